@@ -1,8 +1,12 @@
 /**
- * `node bench/bounds.ts`: what somebody who may write in one namespace costs the operator. Each input is made on a real
- * API server, with the heap that the manifest gives the operator and the limit of its Pod: its memory over time, how long
- * it takes to start, and a cloud in another namespace. With `--before COMMIT` also for the operator of that commit.
- * Printed, never asserted; takes a minute or two for each input (`--only NAME`). What it costs others: `neighbours.ts`.
+ * `node bench/bounds.ts` measures how much load a user with write access to one namespace can put on the operator.
+ *
+ * Each load profile is created on a real API server. The operator runs with the heap size and the memory limit of its
+ * manifest. The benchmark prints the memory usage over time, the startup time, and the time to deploy a control plane
+ * in another namespace. It asserts nothing, and each profile takes one or two minutes.
+ *
+ * `--only NAME` selects one profile. `--before COMMIT` also measures the operator of that commit. See
+ * bench/neighbours.ts for the effect on other tenants.
  */
 import { execFileSync } from 'node:child_process';
 import { connect, type Socket } from 'node:net';
@@ -26,7 +30,7 @@ const versions = [
   ...(values.before === undefined ? [] : [checkOutOperatorVersion(values.before, `before (${values.before})`)]),
   { name: 'this version', folder: join(import.meta.dirname, '..') },
 ];
-// As the image has it.
+// Run the same bundle as the container image does.
 for (const { folder } of versions)
   execFileSync(process.execPath, ['scripts/build.ts'], { cwd: folder, stdio: 'ignore' });
 
@@ -45,7 +49,7 @@ async function measureProfile(name: string): Promise<void> {
       await startLoadWriter(harness, name, 'one', 'all').exited;
       const creationTime = secondsSince(startedAt);
       await sleep(10_000);
-      console.log(`  ${version.name}: made in ${creationTime}; ${operator.formatMemoryReport()}`);
+      console.log(`  ${version.name}: created in ${creationTime}; ${operator.formatMemoryReport()}`);
       await operator.stop();
       const restartedAt = clock.monotonic();
       await operator.start();
@@ -53,7 +57,7 @@ async function measureProfile(name: string): Promise<void> {
       const readySeconds = await measureSecondsToReady(harness, operator, 'another');
       const ready = Number.isFinite(readySeconds) ? `Ready after ${readySeconds.toFixed(1)} s` : 'never Ready';
       console.log(
-        `    started again: up after ${startupTime}, another cloud ${ready}; ${operator.formatMemoryReport()}`,
+        `    restarted: ready after ${startupTime}, another control plane ${ready}; ${operator.formatMemoryReport()}`,
       );
       await operator.stop();
     });
@@ -61,7 +65,7 @@ async function measureProfile(name: string): Promise<void> {
 }
 
 async function measureIdleConnections(): Promise<void> {
-  console.log('\n10,000 connections to the port of the metrics that say half a request');
+  console.log('\n10,000 connections to the metrics port that send an incomplete request');
   for (const version of versions) {
     await withBenchCluster(async () => {
       const operator = new MonitoredOperator(version.folder);
@@ -77,7 +81,7 @@ async function measureIdleConnections(): Promise<void> {
       await sleep(5_000);
       const health = await fetch(`${operator.url}/healthz`, { signal: AbortSignal.timeout(5_000) }).then(
         ({ status }) => String(status),
-        () => 'no answer',
+        () => 'no response',
       );
       console.log(`  ${version.name}: /healthz ${health}; ${operator.formatMemoryReport()}`);
       for (const socket of sockets) socket.destroy();

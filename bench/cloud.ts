@@ -1,6 +1,7 @@
 /**
- * `npm run bench:cloud`: whole control planes on a real API server with simulated nodes, beside the budgets of the
- * design: time, requests, writes, CPU, memory. Printed, never asserted: machines are shared and noisy.
+ * `npm run bench:cloud` deploys complete control planes on a real API server with simulated nodes. It prints the
+ * duration, request count, write count, CPU time and memory next to their design budgets. It asserts nothing, because
+ * timings on shared machines are noisy.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -26,13 +27,13 @@ const { values } = parseArgs({
   options: {
     clouds: { type: 'string', default: '20' },
     runs: { type: 'string', default: '3' },
-    /** `HA`: three of all that holds state, and several of each API. */
+    /** With `HA`, each stateful component has three replicas and each API has several. */
     availability: { type: 'string' },
-    /** More of the spec, such as `{"tls": {"enabled": true}}`. */
+    /** Additional spec fields as JSON, such as `{"tls": {"enabled": true}}`. */
     spec: { type: 'string', default: '{}' },
-    /** The tree of another version. */
+    /** Path to the checkout of the operator version to measure. */
     of: { type: 'string', default: '.' },
-    /** For Node, such as `--flag=--cpu-prof`. */
+    /** Additional Node.js flags, such as `--flag=--cpu-prof`. */
     flag: { type: 'string', multiple: true, default: [] },
   },
 });
@@ -45,7 +46,10 @@ const jobs = [
   'discover-hosts',
   'online-migrations',
 ];
-/** Infrastructure; Keystone's three Jobs and its API; Nova's databases, schema, cell, APIs, compute, mapping. */
+/**
+ * Sum of the simulated delays on the critical path: the infrastructure, then Keystone's three Jobs and its API, then
+ * Nova's databases, schema, cell, APIs, compute service and host mapping.
+ */
 const criticalPathSeconds = 3 + (4 + 4 + 3 + 4) + (4 + 4 + 4 + 3 + 3 + 4);
 const realisticDelays = {
   'sim/ready-delay': '3s',
@@ -65,7 +69,7 @@ await withBenchCluster(
           harness,
           `slow-${run}`,
           realisticDelays,
-          `Jobs of 4 s, Pods of 3 s (a chain of ${criticalPathSeconds} s)`,
+          `Jobs of 4 s, Pods of 3 s (critical path: ${criticalPathSeconds} s)`,
           criticalPathSeconds,
         );
       }
@@ -77,7 +81,7 @@ await withBenchCluster(
   { name: 'bench-cloud', nodes: 5, of: values.of },
 );
 
-/** A process that has compiled nothing yet, and has looked at what there is. */
+/** Restarts the operator to discard its JIT-compiled code, and waits until it has reconciled the existing resources. */
 async function restartOperator(): Promise<void> {
   await operator.stop();
   await operator.start();
@@ -102,10 +106,10 @@ async function measureSingleDeployment(
   const overhead =
     simulatedWaitSeconds === 0
       ? ''
-      : `, ${(seconds - simulatedWaitSeconds).toFixed(2)} s beyond the chain (budget < 1)`;
+      : `, ${(seconds - simulatedWaitSeconds).toFixed(2)} s more than the critical path (budget < 1)`;
   console.log(
     `${description}: ${seconds.toFixed(2)} s${simulatedWaitSeconds === 0 ? ' (budget 3)' : ''}${overhead}; ${namespaceRequests.length} requests (budget 250), ` +
-      `${namespaceRequests.filter(isWriteRequest).length} writes, ${namespaceRequests.filter(({ code }) => code >= 400).length} refused; ` +
+      `${namespaceRequests.filter(isWriteRequest).length} writes, ${namespaceRequests.filter(({ code }) => code >= 400).length} failed; ` +
       `${(readCpuSeconds(operator.pid) - cpu).toFixed(2)} CPU-s of the operator`,
   );
   console.log(`  ${formatOperatorLatency(measureOperatorLatency(harness.cluster.auditLog, namespace))}`);
@@ -149,15 +153,19 @@ async function measureConcurrentDeployments(harness: BenchHarness, count: number
     `  CPU-s each of ${cpuCosts.map(({ name, cost }) => `${name} ${cost}`).join(', ')}: ${totalCpu} together`,
   );
   console.log(`  ${formatFlowControlStats(harness)}`);
-  // What is only told in other words follows within a second or two.
+  // Wait for the last writes. Status updates that only change a message are delayed by one or two seconds.
   for (let requestCount = -1; requestCount !== readOperatorRequests().length; await sleep(2500))
     requestCount = readOperatorRequests().length;
   const before = readOperatorRequests().length;
   await restartOperator();
-  console.log(`started again: ${readOperatorRequests().slice(before).filter(isWriteRequest).length} writes (budget 0)`);
+  console.log(
+    `after a restart: ${readOperatorRequests().slice(before).filter(isWriteRequest).length} writes (budget 0)`,
+  );
 }
 
-/** What API Priority and Fairness did with the requests of service accounts, of which the operator's is the only one here. */
+/**
+ * Summarizes the API Priority and Fairness metrics for ServiceAccounts. The operator uses the only ServiceAccount here.
+ */
 function formatFlowControlStats({ cluster }: BenchHarness): string {
   const lines = cluster.runKubectl('get', '--raw', '/metrics').split('\n');
   const [dispatched, rejected, waited] = [

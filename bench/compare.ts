@@ -1,7 +1,10 @@
 /**
- * `npm run bench:compare -- REV…`: what several commits cost, in turns on one machine, as ratios to the first, all by the
- * benches of this tree. What the machine does besides falls on all alike. `--rounds 3`, `--clouds 20`, and where:
- * `--on api` (a real API server with simulated nodes), `sandbox` (as `npm start` has it), or `node` (the real one; needs root).
+ * `npm run bench:compare -- REV…` benchmarks several commits and prints each result as a ratio to the first commit. All
+ * commits are measured with the benchmarks of this checkout. The runs are interleaved, so background load affects all
+ * commits equally.
+ *
+ * Options: `--rounds 3`, `--clouds 20` and `--on`, which is `api` (a real API server with simulated nodes), `sandbox`
+ * (as in `npm start`) or `node` (a real node, which requires root).
  */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
@@ -16,12 +19,12 @@ const { values, positionals } = parseArgs({
     rounds: { type: 'string', default: '3' },
   },
 });
-if (positionals.length < 2) throw new Error('name two commits at least, the one to compare with first');
+if (positionals.length < 2) throw new Error('specify at least two commits, starting with the baseline');
 
 interface Benchmark {
-  /** For Node, to measure the tree in this folder. */
+  /** Returns the Node.js arguments that measure the checkout in `folder`. */
   readonly args: (folder: string) => string[];
-  /** Figure → what it is printed in. */
+  /** Maps each metric name to a pattern that captures its value from the output of the benchmark. */
   readonly metrics: Readonly<Record<string, RegExp>>;
 }
 
@@ -29,15 +32,15 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   api: {
     args: (folder) => ['bench/cloud.ts', '--runs', '1', '--clouds', values.clouds, '--of', folder],
     metrics: {
-      'one cloud, instant: s': /^instant Jobs and Pods: ([\d.]+) s/m,
-      'one cloud: requests': /^instant Jobs and Pods: .*?; (\d+) requests/m,
-      'one cloud, instant: CPU-s': /^instant Jobs and Pods: .*?([\d.]+) CPU-s of the operator/m,
-      'one cloud, Jobs 4 s: CPU-s': /^Jobs of 4 s.*?([\d.]+) CPU-s of the operator/m,
-      'many clouds: s until all are Ready': /all Ready after ([\d.]+) s/,
-      'many clouds: CPU-s each': /all Ready after [\d.]+ s, ([\d.]+) CPU-s each/,
-      'many clouds: resident MiB': /resident (\d+) MiB/,
-      'many clouds: API server, CPU-s each': /kube-apiserver ([\d.]+)/,
-      'many clouds: Kubernetes, CPU-s each': /([\d.]+) together/,
+      '1 deployment, instant: s': /^instant Jobs and Pods: ([\d.]+) s/m,
+      '1 deployment: requests': /^instant Jobs and Pods: .*?; (\d+) requests/m,
+      '1 deployment, instant: CPU-s': /^instant Jobs and Pods: .*?([\d.]+) CPU-s of the operator/m,
+      '1 deployment, Jobs 4 s: CPU-s': /^Jobs of 4 s.*?([\d.]+) CPU-s of the operator/m,
+      'concurrent: s until all are Ready': /all Ready after ([\d.]+) s/,
+      'concurrent: CPU-s each': /all Ready after [\d.]+ s, ([\d.]+) CPU-s each/,
+      'concurrent: resident MiB': /resident (\d+) MiB/,
+      'concurrent: API server, CPU-s each': /kube-apiserver ([\d.]+)/,
+      'concurrent: Kubernetes, CPU-s each': /([\d.]+) together/,
       'requests dispatched': /(\d+) dispatched/,
       'requests rejected': /(\d+) rejected/,
     },
@@ -50,13 +53,13 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
     args: (folder) => ['bench/node.ts', '--of', folder],
     metrics: {
       's until the infrastructure is Ready': /^the cloud .*?InfrastructureReady ([\d.]+)/m,
-      's until Keystone is': /^the cloud .*?IdentityReady ([\d.]+)/m,
-      's until all is': /is Ready after ([\d.]+) s/,
+      's until Keystone is Ready': /^the cloud .*?IdentityReady ([\d.]+)/m,
+      's until all is Ready': /is Ready after ([\d.]+) s/,
     },
   },
 };
 const benchmark = benchmarks[values.on];
-if (benchmark === undefined) throw new Error(`--on is one of ${Object.keys(benchmarks).join(', ')}`);
+if (benchmark === undefined) throw new Error(`--on must be one of ${Object.keys(benchmarks).join(', ')}`);
 const { metrics } = benchmark;
 
 const versions = positionals.map((rev) => {
@@ -68,7 +71,7 @@ for (let round = 1; round <= Number(values.rounds); round++) {
     const output = execFileSync(process.execPath, benchmark.args(folder), { encoding: 'utf8', maxBuffer: 2 ** 26 });
     for (const [metric, pattern] of Object.entries(metrics)) {
       const value = Number(pattern.exec(output)?.[1]);
-      if (Number.isNaN(value)) throw new Error(`${rev} does not say '${metric}':\n${output}`);
+      if (Number.isNaN(value)) throw new Error(`${rev} did not print '${metric}':\n${output}`);
       samples.set(metric, [...(samples.get(metric) ?? []), value]);
     }
     console.log(
@@ -82,7 +85,7 @@ for (let round = 1; round <= Number(values.rounds); round++) {
 const median = (measurements: readonly number[]): number =>
   measurements.toSorted((a, b) => a - b)[Math.floor(measurements.length / 2)] ?? NaN;
 const [base] = versions;
-console.log(`\nmiddle (least–most) × ${base?.rev ?? ''}`);
+console.log(`\nmedian (min–max) × ${base?.rev ?? ''}`);
 for (const metric of Object.keys(metrics)) {
   const baseline = median(base?.samples.get(metric) ?? []);
   const cells = versions.map(({ rev, samples }) => {

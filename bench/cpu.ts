@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 
-/** User and system time that a process has had so far. */
+/** Returns the total user and system CPU time of a process, in seconds. */
 export function readCpuSeconds(pid: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');

@@ -1,7 +1,9 @@
 /**
- * `node bench/growth.ts REV…`: how much memory the operator has for each resource, of several commits: Memcacheds on a real
- * API server, a few and then many, after a collection of garbage; and how it starts again over them. `--counts 200,2000`,
- * `--replicas 0`. Printed, never asserted.
+ * `node bench/growth.ts REV…` measures the operator's memory usage per custom resource for each commit. It creates
+ * increasing numbers of Memcached resources on a real API server and reads the memory after a garbage collection. It
+ * then measures how long the operator takes to restart. It asserts nothing.
+ *
+ * Options: `--counts 200,2000`, `--replicas 0`.
  */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -29,10 +31,10 @@ const { values, positionals } = parseArgs({
 });
 const counts = values.counts.split(',').map(Number);
 const replicas = Number(values.replicas);
-/** Kubernetes' controllers compare each Pod with each Service of its namespace. */
+/** Limits the size of a namespace, because the Kubernetes controllers match each Pod against each Service in it. */
 const resourcesPerNamespace = 100;
 const podsPerNode = 1000;
-/** As plain JavaScript: what reads TypeScript would be in the memory that is measured. */
+/** The probe is loaded as plain JavaScript. Otherwise, the TypeScript loader would be part of the measured memory. */
 const probeModuleUrl = `data:text/javascript,${encodeURIComponent(readFileSync(join(import.meta.dirname, 'probe.ts'), 'utf8'))}`;
 
 for (const rev of positionals.length === 0 ? ['HEAD'] : positionals) {
@@ -61,7 +63,7 @@ async function measureGrowth(
 ): Promise<void> {
   await operator.start();
   let [createdCount, before] = [0, await measureIdleMemory(operator)];
-  log(`none: ${before.text}`);
+  log(`no resources: ${before.text}`);
   for (const count of counts) {
     const startedAt = performance.now();
     await createMemcacheds(harness, createdCount, count);
@@ -69,7 +71,7 @@ async function measureGrowth(
     const kibPerResource = (metric: 'resident' | 'heap'): string =>
       (((now[metric] - before[metric]) * 1024) / (count - createdCount)).toFixed(1);
     log(
-      `${count} after ${elapsed} s: ${now.text}; ${kibPerResource('resident')} KiB for each new one, ${kibPerResource('heap')} of the heap`,
+      `${count} after ${elapsed} s: ${now.text}; ${kibPerResource('resident')} KiB per added resource, ${kibPerResource('heap')} of the heap`,
     );
     [createdCount, before] = [count, now];
   }
@@ -81,7 +83,7 @@ async function measureGrowth(
     const listed = `listed in ${secondsSince(startedAt)} s, ${readCpuSeconds(operator.pid)} CPU-s`;
     await waitForOperatorIdle(operator);
     log(
-      `started again: ${listed}; looked at all after ${secondsSince(startedAt)} s: ${(await measureIdleMemory(operator)).text}`,
+      `restarted: ${listed}; reconciled all resources after ${secondsSince(startedAt)} s: ${(await measureIdleMemory(operator)).text}`,
     );
   }
 }
@@ -96,7 +98,7 @@ async function createMemcacheds(harness: BenchHarness, from: number, to: number)
   await createAndWaitForReady(harness, memcached.type, resources, 50);
 }
 
-/** MiB once nothing is to be done any more. */
+/** Waits until the operator is idle, triggers a garbage collection, and returns the memory usage in MiB. */
 async function measureIdleMemory(operator: OperatorProcess): Promise<{ resident: number; heap: number; text: string }> {
   await waitForOperatorIdle(operator);
   process.kill(operator.pid, 'SIGUSR2');
@@ -104,7 +106,7 @@ async function measureIdleMemory(operator: OperatorProcess): Promise<{ resident:
   await sleep(1000);
   const [, bytes, lag] = [...operator.output.matchAll(/^probe: (\d+) (.*)$/gm)].at(-1) ?? [];
   const [resident, heap] = [operator.residentMiB(), Number(bytes) / 2 ** 20];
-  const text = `${resident.toFixed(1)} MiB (at most ${operator.peakResidentMiB().toFixed(0)}), heap ${heap.toFixed(1)}, ${lag}`;
+  const text = `${resident.toFixed(1)} MiB (peak ${operator.peakResidentMiB().toFixed(0)}), heap ${heap.toFixed(1)}, ${lag}`;
   return { resident, heap, text };
 }
 

@@ -3,23 +3,25 @@ import { Label, MANAGED_BY } from '../src/machines/engine/annotations.ts';
 import { API_GROUP } from '../src/machines/engine/resource.ts';
 import { kinds } from '../src/machines/index.ts';
 
-/** What somebody may write who has one namespace. */
+/** A set of large or numerous objects that a user with access to one namespace can create. */
 export interface LoadProfile {
   readonly description: string;
   readonly count: number;
-  /** In a second, where others are looked at meanwhile: what an API server with half a core to itself keeps up with. */
+  /** Write rate while another deployment is measured. An API server with half a CPU core can sustain this rate. */
   readonly objectsPerSecond: number;
   readonly build: (index: number, namespace: string) => LoadObject;
 }
 
+/** An object to create, with its resource type. */
 export interface LoadObject {
   readonly type: ResourceType;
   readonly object: KubeObject;
 }
 
+/** The load profiles, keyed by the name that `--only` accepts. */
 export const loadProfiles: Readonly<Record<string, LoadProfile>> = {
   secrets: {
-    description: 'Secrets of 1 MB that bear our label',
+    description: 'Secrets of 1 MB with the managed-by label',
     count: 160,
     objectsPerSecond: 8,
     build: (index, namespace) =>
@@ -33,14 +35,14 @@ export const loadProfiles: Readonly<Record<string, LoadProfile>> = {
       buildCustomResource('Memcached', index, namespace, {}, { annotations: { note: 'x'.repeat(250_000) } }),
   },
   references: {
-    description: 'resources that each name another Secret',
+    description: 'resources that each reference a different Secret',
     count: 1500,
     objectsPerSecond: 30,
     build: (index, namespace) =>
       buildCustomResource('Keystone', index, namespace, { adminPasswordSecretName: `secret-${index}` }),
   },
   templates: {
-    description: 'Deployments of 1 MB that bear our label',
+    description: 'Deployments of 1 MB with the managed-by label',
     count: 160,
     objectsPerSecond: 4,
     build: (index, namespace) => {
@@ -53,7 +55,7 @@ export const loadProfiles: Readonly<Record<string, LoadProfile>> = {
     },
   },
   keys: {
-    description: 'Secrets of 20,000 keys that bear our label',
+    description: 'Secrets of 20,000 keys with the managed-by label',
     count: 160,
     objectsPerSecond: 8,
     build: (index, namespace) =>
@@ -72,16 +74,16 @@ export const loadProfiles: Readonly<Record<string, LoadProfile>> = {
   },
 };
 
-/** Of our CustomResourceDefinitions under the name of somebody else. */
+/** API group for copies of the operator's CRDs. The operator does not watch this group. */
 export const unwatchedApiGroup = 'bench.example.org';
 
-/** As much for the API server, and nothing that the operator looks at. */
+/** Returns a variant of the object that costs the API server the same, but that the operator does not watch. */
 export function toUnwatchedObject({ type, object }: LoadObject): LoadObject {
   if (type.group === API_GROUP) {
     const unwatchedType = { ...type, group: unwatchedApiGroup };
     return { type: unwatchedType, object: { ...object, apiVersion: `${unwatchedApiGroup}/${type.version}` } };
   }
-  const labels = { ...object.metadata.labels, [Label.managedBy]: 'somebody-else' };
+  const labels = { ...object.metadata.labels, [Label.managedBy]: 'other-controller' };
   return { type, object: { ...object, metadata: { ...object.metadata, labels } } };
 }
 

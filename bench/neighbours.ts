@@ -1,8 +1,12 @@
 /**
- * `node bench/neighbours.ts`: how much longer a cloud takes while somebody in another namespace writes what is large or
- * plentiful, because the operator looks at it. On a machine where all share the processors most of it is the API server's
- * own work, which anybody would feel. So in turns, at the same pace, the same is written that is nothing to the operator
- * (`unseen` in `inputs.ts`), and what is told is the ratio. Printed, never asserted; `--only NAME`, `--pairs N`.
+ * `node bench/neighbours.ts` measures how much the operator slows down a deployment while a user in another namespace
+ * writes large or numerous objects.
+ *
+ * When all processes share the CPUs, most of the slowdown comes from the API server and affects every client. To
+ * exclude that part, each run is paired with a run that writes equivalent unwatched objects at the same rate (see
+ * `toUnwatchedObject`). The benchmark prints the ratio of the two durations and asserts nothing.
+ *
+ * Options: `--only NAME`, `--pairs N`.
  */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -30,15 +34,15 @@ execFileSync(process.execPath, ['scripts/build.ts'], { cwd: folder, stdio: 'igno
 
 for (const name of Object.keys(loadProfiles)) {
   if (values.only !== undefined && !values.only.split(',').includes(name)) continue;
-  console.log(`\n${loadProfiles[name]!.description}, ${loadProfiles[name]!.objectsPerSecond} in a second`);
+  console.log(`\n${loadProfiles[name]!.description}, ${loadProfiles[name]!.objectsPerSecond} per second`);
   await withBenchCluster(async (harness) => {
     installUnwatchedCrds(harness);
     const operator = new MonitoredOperator(folder);
     await operator.start();
-    // The first one finds an operator whose code is not compiled yet.
+    // The first deployment only warms up the JIT compiler.
     await measureSecondsToReady(harness, operator, 'first');
     console.log(
-      `  a cloud with nobody beside it: ${(await measureSecondsToReady(harness, operator, 'alone')).toFixed(1)} s`,
+      `  control plane without load: ${(await measureSecondsToReady(harness, operator, 'alone')).toFixed(1)} s`,
     );
     const ratios: number[] = [];
     for (let pair = 1; pair <= Number(values.pairs); pair++) {
@@ -50,12 +54,14 @@ for (const name of Object.keys(loadProfiles)) {
     const [min, median, max] = [0, (ratios.length - 1) / 2, ratios.length - 1].map((position) =>
       ((ratios[Math.floor(position)]! + ratios[Math.ceil(position)]!) / 2).toFixed(2),
     );
-    console.log(`  ours / others: ${median} (${min}–${max}, ${ratios.length} pairs); ${operator.formatMemoryReport()}`);
+    console.log(
+      `  watched / unwatched: ${median} (${min}–${max}, ${ratios.length} pairs); ${operator.formatMemoryReport()}`,
+    );
     await operator.stop();
   });
 }
 
-/** The seconds that a cloud takes beside such a writer. */
+/** Returns the number of seconds that a control plane takes to become Ready while the load profile is written. */
 async function measureUnderLoad(
   harness: BenchHarness,
   operator: MonitoredOperator,
@@ -81,7 +87,7 @@ async function measureUnderLoad(
     ? measureOperatorLatency(harness.cluster.auditLog, controlPlaneNamespace).seconds.toFixed(1)
     : '?';
   console.log(
-    `  ${mode}: ${seconds.toFixed(1)} s, the operator's own share ${latency} s; ${writesPerSecond.toFixed(1)} written in a second; processors: operator ${operatorCores}, ` +
+    `  ${mode}: ${seconds.toFixed(1)} s, operator latency ${latency} s; ${writesPerSecond.toFixed(1)} writes per second; CPU cores: operator ${operatorCores}, ` +
       `API server ${apiServerCores}; load average ${loadavg()[0]!.toFixed(1)}`,
   );
   await load.stop();
@@ -89,7 +95,7 @@ async function measureUnderLoad(
   return seconds;
 }
 
-/** Our kinds once more, as those of somebody else. */
+/** Installs copies of the operator's CRDs in an API group that it does not watch. */
 function installUnwatchedCrds({ cluster }: BenchHarness): void {
   const kubectl = (args: string[], input = ''): void =>
     void execFileSync(cluster.kubectl, ['--kubeconfig', cluster.kubeconfig, ...args], { input });

@@ -1,6 +1,8 @@
 /**
- * `node bench/node.ts`: a whole cloud on the real node, from `kubectl apply` until it is Ready. Needs root, and takes the node
- * for itself. `--of` the tree of another version; `--release` the OpenStack release. Printed, never asserted.
+ * `node bench/node.ts` measures the time from `kubectl apply` until a control plane is Ready on a real node. It
+ * requires root and exclusive use of the node, and it asserts nothing.
+ *
+ * `--of` is the checkout of the operator version to measure. `--release` is the OpenStack release.
  */
 import { parseArgs } from 'node:util';
 import { waitForCondition, installOperator, createRestrictedNamespace } from '../test/e2e/support/cloud.ts';
@@ -33,7 +35,7 @@ try {
   const startedAt = Date.now();
   await kubectl(['apply', '-f', '-'], JSON.stringify(manifest));
   await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready', 600);
-  console.log(`the whole cloud is Ready after ${((Date.now() - startedAt) / 1000).toFixed(1)} s`);
+  console.log(`the control plane is Ready after ${((Date.now() - startedAt) / 1000).toFixed(1)} s`);
   console.log(await formatStateTimeline(startedAt));
   console.log(
     formatOperatorLatency(measureOperatorLatency(readClusterInfo().auditLog, controlPlaneNamespace, controlPlaneName)),

@@ -1,6 +1,7 @@
 /**
- * Prints every object of whole clouds as they are when all is Ready, on virtual time and with fixed randomness: two
- * versions of this code that do the same print the same, to the byte. `node bench/objects.ts | sha256sum`
+ * Deploys the samples in the simulated cluster and prints every object after all resources are Ready. The clock is
+ * virtual and the random seed is fixed, so two versions with the same behavior produce identical output. Compare them
+ * with `node bench/objects.ts | sha256sum`.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,7 +22,8 @@ for (const sample of samples) {
   }
 }
 const isEverythingReady = (): boolean => applied.every(([kind, name]) => isReady(cloud.cr(kind, name)));
-if (!(await cloud.clock.advanceUntil(isEverythingReady, 3_600_000))) throw new Error('not all is Ready after an hour');
+if (!(await cloud.clock.advanceUntil(isEverythingReady, 3_600_000)))
+  throw new Error('some resources are not Ready after one hour');
 await cloud.clock.advance(600_000);
 const objects = cloud.world.api.store.listNamespace(namespace).map(({ object }) => object);
 process.stdout.write(`${JSON.stringify(objects, undefined, 1)}\n`, () => process.exit());

@@ -17,30 +17,30 @@ const timeoutMs = 180_000;
 
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** A real API server with simulated nodes, and no operator yet. */
+/** A real API server with simulated nodes, and a client for it. Each benchmark starts its own operator. */
 export interface BenchHarness {
   readonly cluster: RealCluster;
   readonly client: HttpKubeClient;
 }
 
-/** Bundles the operator of this tree. */
+/** Builds the operator bundle of the checkout in `folder`. */
 export function buildOperatorBundle(folder: string): void {
   execFileSync(process.execPath, ['scripts/build.ts'], { cwd: folder, stdio: 'ignore' });
 }
 
-/** What Node is given to run that bundle as its image and its manifest would; `more` wins. */
+/** Returns the Node.js arguments that run the bundle as the image and the manifest do. `extraFlags` take precedence. */
 export function productionNodeArgs(folder: string, ...extraFlags: readonly string[]): string[] {
   const entry = /^ENTRYPOINT (.*)$/m.exec(readFileSync(join(folder, 'Dockerfile'), 'utf8'))?.[1] ?? '';
   const flags = (JSON.parse(entry) as string[]).slice(1, -1);
   return ['--max-old-space-size=192', ...flags, ...extraFlags, join(folder, 'dist', 'operator.js')];
 }
 
-/** Until it has listed all. */
+/** Waits until the operator has listed all watched resources. */
 export async function waitForCacheSync({ url }: OperatorProcess): Promise<void> {
   while (!(await fetch(`${url}/readyz`)).ok) await sleep(50);
 }
 
-/** Until it has done next to nothing for half a second. */
+/** Waits until the operator has used almost no CPU time for half a second. */
 export async function waitForOperatorIdle({ pid }: OperatorProcess): Promise<void> {
   for (let previousCpuSeconds = -1; readCpuSeconds(pid) - previousCpuSeconds > 0.035; await sleep(500))
     previousCpuSeconds = readCpuSeconds(pid);
@@ -52,8 +52,9 @@ function isReady(cr: KubeObject): boolean {
 }
 
 /**
- * Makes these resources and resolves when each was Ready; `ahead`: so many are on their way at most. By a watch: to ask again
- * and again costs the API server more than what is measured. Throws when nothing is heard of them for three minutes.
+ * Creates the resources and resolves when each has been Ready. At most `maxInFlight` resources are pending at a time.
+ * Uses a watch, because polling would cost the API server more than the measured work.
+ * @throws If the watch delivers no event for three minutes.
  */
 export async function createAndWaitForReady(
   { client }: BenchHarness,
@@ -83,6 +84,7 @@ export async function createAndWaitForReady(
   }
 }
 
+/** Starts a cluster, calls `run`, and stops the cluster afterwards. */
 export async function withBenchCluster(
   run: (harness: BenchHarness) => Promise<void>,
   { name = 'bench-bounds', nodes = 2, of = '.' } = {},
@@ -100,7 +102,7 @@ export async function withBenchCluster(
   }
 }
 
-/** What somebody writes, by a process of its own: see `writer.ts`. */
+/** Starts bench/writer.ts in a separate process to write a load profile into the namespace. */
 export function startLoadWriter(
   { cluster }: BenchHarness,
   profile: string,
@@ -109,7 +111,7 @@ export function startLoadWriter(
 ): LoadWriter {
   const writer = fork(join(import.meta.dirname, 'writer.ts'), [cluster.kubeconfig, profile, namespace, mode]);
   const exited = once(writer, 'exit').then(([code]) => {
-    if (code !== 0) throw new Error(`the writer of ${profile} ended with ${code}`);
+    if (code !== 0) throw new Error(`the writer of ${profile} exited with code ${code}`);
   });
   exited.catch(() => {});
   const load = { written: 0, exited, stop: () => (writer.disconnect(), exited) };
@@ -117,13 +119,17 @@ export function startLoadWriter(
   return load;
 }
 
+/** A running process that writes the objects of a load profile. */
 export interface LoadWriter {
-  /** How many objects so far. */
+  /** Number of objects that have been created so far. */
   readonly written: number;
   readonly exited: Promise<void>;
   stop(): Promise<void>;
 }
 
+/**
+ * Creates a namespace whose simulated Pods and Jobs finish immediately, unless the `delays` annotations override that.
+ */
 export async function createSimulatedNamespace(
   { client }: BenchHarness,
   name: string,
@@ -132,7 +138,7 @@ export async function createSimulatedNamespace(
   const annotations = {
     'sim/ready-delay': '0s',
     'sim/run-time': '0s',
-    // What the program of this Job says as it ends well: images have no programs here.
+    // The output of a successful cell-setup Job. Simulated Pods run no process that could print it.
     'cell-setup.sim/message': '0c9d4f0e-6f0f-4a55-9d3c-5b2f3f6f1a77',
     ...delays,
   };
@@ -140,7 +146,7 @@ export async function createSimulatedNamespace(
   while ((await client.list(Builtin.ServiceAccount, { namespace: name })).items.length === 0) await sleep(50);
 }
 
-/** With all that is in it. */
+/** Deletes the namespace and waits until it and its contents no longer exist. */
 export async function deleteNamespaceAndWait({ client }: BenchHarness, name: string): Promise<void> {
   await client.delete(Builtin.Namespace, { name });
   for (;;) {
@@ -153,7 +159,9 @@ export async function deleteNamespaceAndWait({ client }: BenchHarness, name: str
   }
 }
 
-/** The seconds that a whole control plane takes in a namespace of its own; infinite: it is never Ready. */
+/**
+ * Deploys a control plane in a new namespace and returns the seconds until it is Ready, or `Infinity` if it never is.
+ */
 export async function measureSecondsToReady(
   harness: BenchHarness,
   operator: MonitoredOperator,
@@ -174,7 +182,7 @@ export async function measureSecondsToReady(
   return Number.POSITIVE_INFINITY;
 }
 
-/** An operator whose memory is looked at, and that is ended at its limit as its Pod would be. */
+/** An operator process whose memory is sampled. It is killed when it exceeds the memory limit of its Pod. */
 export class MonitoredOperator {
   readonly #process: OperatorProcess;
   #samplesMiB: number[] = [];
@@ -193,10 +201,10 @@ export class MonitoredOperator {
     return this.#process.pid;
   }
 
-  /** Resolves when it is ready, or has ended. */
+  /** Resolves when the operator is ready or has exited. */
   async start(): Promise<void> {
     [this.#samplesMiB, this.exitReason] = [[], undefined];
-    // It never resolves where the process ends later on; that is seen by its memory.
+    // This catches only a failure at startup. `#sampleMemory` detects a later exit.
     await this.#process.start().catch((error: unknown) => (this.exitReason = String(error).split('\n')[0]));
     this.#timer = setInterval(() => this.#sampleMemory(), 250);
     const deadline = clock.monotonic() + timeoutMs;
@@ -218,11 +226,11 @@ export class MonitoredOperator {
     await this.#process.kill();
   }
 
-  /** Its memory every two seconds, the most of it, and what became of it. */
+  /** Returns the peak memory usage, one sample for every two seconds, and the state of the process. */
   formatMemoryReport(): string {
     const series = this.#samplesMiB.filter((_, index) => index % 8 === 0).map((mib) => mib.toFixed(0));
     const peak = Math.max(0, ...this.#samplesMiB).toFixed(0);
-    return `at most ${peak} MiB (${series.join(' ')}); ${this.exitReason ?? 'it runs'}`;
+    return `peak ${peak} MiB (${series.join(' ')}); ${this.exitReason ?? 'running'}`;
   }
 
   #sampleMemory(): void {
@@ -230,12 +238,12 @@ export class MonitoredOperator {
     try {
       const mib = this.#process.residentMiB();
       if (mib > 0) this.#samplesMiB.push(mib);
-      if (mib === 0) this.exitReason = 'it ended: out of heap';
+      if (mib === 0) this.exitReason = 'exited: out of heap memory';
       if (mib <= memoryLimitMiB) return;
-      this.exitReason = `ended at its limit of ${memoryLimitMiB} MiB`;
+      this.exitReason = `killed at the memory limit of ${memoryLimitMiB} MiB`;
       void this.#process.kill();
     } catch {
-      this.exitReason = 'it ended by itself';
+      this.exitReason = 'exited unexpectedly';
     }
   }
 }

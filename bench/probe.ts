@@ -1,4 +1,7 @@
-/** Loaded into an operator that is measured. At SIGUSR2 it tells the lag of its event loop since the last, and collects all garbage. */
+/**
+ * Preloaded into an operator under measurement. On SIGUSR2, it runs a full garbage collection, then prints the heap
+ * size and the event loop lag since the previous signal.
+ */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 
 const lag = monitorEventLoopDelay({ resolution: 5 });

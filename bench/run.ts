@@ -1,4 +1,4 @@
-/** `npm run bench`: what a decision costs and what the operator's memory grows by; printed, never asserted. */
+/** `npm run bench` prints the CPU time of one state machine decision for each kind. It asserts nothing. */
 import { getCompiledMachine, nextState } from '../src/machines/engine/machine/decide.ts';
 import { deletionSteps, createStepStatus, type MachineInput } from '../src/machines/engine/machine/facts.ts';
 import { kinds } from '../src/machines/index.ts';
@@ -7,7 +7,7 @@ const pendingDeletionSteps = Object.fromEntries(
   deletionSteps.map((step) => [step, createStepStatus('todo')]),
 ) as MachineInput['deletion'];
 
-/** CPU microseconds of one call: the least and the median of five batches. */
+/** Measures the CPU time per call in five batches, and formats the minimum, median and maximum in microseconds. */
 function measureCpuTime(run: () => void, times = 2000): string {
   for (let i = 0; i < 500; i++) run();
   const batches = Array.from({ length: 5 }, () => {
@@ -16,7 +16,7 @@ function measureCpuTime(run: () => void, times = 2000): string {
     const { user, system } = process.cpuUsage(startUsage);
     return (user + system) / times;
   }).sort((a, b) => a - b);
-  return `${batches[0]?.toFixed(1)} µs at least, ${batches[2]?.toFixed(1)} µs in the median, ${batches[4]?.toFixed(1)} µs at most`;
+  return `${batches[0]?.toFixed(1)} µs min, ${batches[2]?.toFixed(1)} µs median, ${batches[4]?.toFixed(1)} µs max`;
 }
 
 for (const kind of kinds) {

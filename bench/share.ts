@@ -1,19 +1,22 @@
 import { readFileSync } from 'node:fs';
 
 /**
- * The operator's own share of bringing up the control plane `cloud`, from the audit log: along the longest chain of
- * waits, the time between the write that it waited for and the write by which it went on.
+ * The time that the operator itself adds to the deployment of a control plane, taken from the audit log. It is the sum
+ * of the delays between each triggering write and the operator's reaction, along the critical path.
  */
 export interface OperatorLatency {
   readonly seconds: number;
-  /** From what it saw to what it did, with the milliseconds between, in order. */
+  /** The steps of the critical path in order, each with the milliseconds from the trigger to the reaction. */
   readonly steps: readonly { readonly trigger: string; readonly reaction: string; readonly ms: number }[];
 }
 
-/** A Job's Pod tells first that it has ended. */
+/** Also matches the Pod of the Job, because the Pod status reports completion before the Job status does. */
 const jobCompletionPattern = (job: string): RegExp => new RegExp(`^(jobs ${job}|pods ${job}-[a-z0-9]+)$`);
 
-/** What the operator does, and what of others it does that for. Resource and name, without the prefix of the cloud. */
+/**
+ * Pairs each write of the operator with the pattern of the writes that trigger it. Objects have the form `RESOURCE
+ * NAME`, without the control plane's name prefix.
+ */
 const criticalPath: readonly (readonly [reaction: string, trigger: RegExp])[] = [
   ['keystones keystone', /^(statefulsets|deployments) (mariadb|rabbitmq|memcached|ovn-.*)$/],
   ['jobs keystone-db-create', /^keystones keystone$/],
@@ -30,7 +33,10 @@ const criticalPath: readonly (readonly [reaction: string, trigger: RegExp])[] = 
   ['openstackcontrolplanes ', /^(jobs|pods|deployments|statefulsets) .*$/],
 ];
 
-/** Throws where a step of the chain is not in the log. */
+/**
+ * Computes the operator's latency from the audit log at the path `auditLog`.
+ * @throws If a step of the critical path is missing from the log.
+ */
 export function measureOperatorLatency(auditLog: string, namespace: string, name = 'cloud'): OperatorLatency {
   const writes = readAuditedWrites(auditLog, namespace, name);
   const findCreation = (target: string) =>
@@ -39,22 +45,23 @@ export function measureOperatorLatency(auditLog: string, namespace: string, name
     const reaction = target.endsWith(' ')
       ? writes.findLast(({ subject, isByOperator }) => isByOperator && subject === target)
       : findCreation(target);
-    if (reaction === undefined) throw new Error(`the audit log does not tell of ${target}`);
-    // What the operator made itself is seen as it was made; of everything else the last word counts.
+    if (reaction === undefined) throw new Error(`the audit log has no entry for ${target}`);
+    // The trigger is the last matching write by another client. If there is none, it is the operator's own creation of
+    // the object.
     const trigger =
       writes.findLast(({ subject, isByOperator, at }) => !isByOperator && cause.test(subject) && at < reaction.at) ??
       writes.find(({ subject, isByOperator }) => isByOperator && cause.test(subject));
-    if (trigger === undefined) throw new Error(`the audit log does not tell what came before ${target}`);
+    if (trigger === undefined) throw new Error(`the audit log has no trigger for ${target}`);
     return { trigger: trigger.subject, reaction: target, ms: reaction.at - trigger.at };
   });
   return { seconds: steps.reduce((sum, { ms }) => sum + ms, 0) / 1000, steps };
 }
 
-/** One line, and the steps that took longest. */
+/** Formats the total latency and the three slowest steps as one line. */
 export function formatOperatorLatency({ seconds, steps }: OperatorLatency): string {
   const longest = steps.toSorted((a, b) => b.ms - a.ms).slice(0, 3);
   return (
-    `the operator's own share: ${seconds.toFixed(2)} s over ${steps.length} steps; the longest: ` +
+    `operator latency: ${seconds.toFixed(2)} s over ${steps.length} steps; slowest: ` +
     longest.map(({ trigger, reaction, ms }) => `${trigger.trim()} → ${reaction.trim()} ${ms} ms`).join(', ')
   );
 }
@@ -94,7 +101,7 @@ interface AuditEntry {
   responseStatus?: { code?: number };
 }
 
-/** Undefined for the last line, which may be half written. */
+/** Returns undefined for invalid JSON, because the last line of the log can be incomplete. */
 function parseAuditEntry(line: string): AuditEntry | undefined {
   try {
     return JSON.parse(line) as AuditEntry;

@@ -1,8 +1,10 @@
 /**
- * `node bench/writer.ts KUBECONFIG INPUT NAMESPACE all|ours|others`: writes one of `inputs.ts` as somebody in a namespace
- * of his own would. `all` as quickly as the server takes them, and ends; `ours` and what is the same to the server but
- * nothing to the operator, `others`, at the input's pace until its parent lets go. Behind all who are measured, and a
- * process of its own.
+ * `node bench/writer.ts KUBECONFIG PROFILE NAMESPACE all|ours|others` writes a load profile from bench/inputs.ts into a
+ * namespace. It runs as a separate process, with a lower priority than the measured processes.
+ *
+ * - `all` creates all objects as fast as the API server accepts them, and exits.
+ * - `ours` creates objects at the rate of the profile until the parent process disconnects.
+ * - `others` does the same with equivalent objects that the operator does not watch.
  */
 import { setPriority } from 'node:os';
 import { HttpKubeClient } from '../src/runtime/client/client.ts';
@@ -31,7 +33,7 @@ async function runWorker(): Promise<void> {
     if (mode !== 'all') await sleepUntil(startedAt + (index * 1000) / objectsPerSecond);
     if (!process.connected) return;
     await client.create(type, object);
-    // Who has let go meanwhile is told nothing.
+    // The parent process may have disconnected during the request.
     if (process.connected) process.send?.(++written, undefined, undefined, () => {});
   }
 }

@@ -1,4 +1,7 @@
-/** Bundles the operator into `dist/operator.js`, with what it needs only sometimes in chunks beside it, and the plugin into one file, `dist/kubectl-openstack`. */
+/**
+ * Bundles the operator into `dist/operator.js`, with lazily imported modules in separate chunks. Also bundles the
+ * kubectl plugin into the single file `dist/kubectl-openstack`.
+ */
 import { cpSync, rmSync } from 'node:fs';
 import { build } from 'esbuild';
 import { buildKubectlPlugin } from './plugin.ts';
@@ -13,7 +16,7 @@ const { metafile } = await build({
   platform: 'node',
   target: 'node24',
   format: 'esm',
-  // CommonJS packages inside an ES module still ask for Node's own modules by `require`.
+  // CommonJS packages that are bundled into an ES module still load Node.js built-in modules with `require`.
   banner: { js: "import { createRequire } from 'node:module';\nconst require = createRequire(import.meta.url);" },
   define: { 'process.env.NODE_ENV': '"production"' },
   minifySyntax: true,
@@ -23,7 +26,7 @@ const { metafile } = await build({
   metafile: true,
 });
 await buildKubectlPlugin('dist/kubectl-openstack');
-// What the web view serves.
+// The web UI serves these files at run time.
 cpSync('visualizations', 'dist/visualizations', { recursive: true });
 for (const [path, { bytes }] of Object.entries(metafile.outputs))
   console.log(`${path}  ${(bytes / 1024).toFixed(0)} KiB`);

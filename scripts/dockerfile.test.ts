@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 
-it('sends docker build everything that the Dockerfile copies', () => {
+it('includes every path that the Dockerfile copies in the build context', () => {
   const copyInstructions = [...readFileSync('Dockerfile', 'utf8').matchAll(/^COPY (?!--from)(.+) \S+$/gm)];
   const dockerignoreLines = readFileSync('.dockerignore', 'utf8').split('\n');
   const sources = copyInstructions.flatMap(([, names = '']) => names.split(' '));

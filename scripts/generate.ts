@@ -1,4 +1,7 @@
-/** Writes what follows from the declarations: CRDs, RBAC, the reference of kinds, diagrams. `--check` fails where a file is stale. */
+/**
+ * Generates the CRDs, RBAC manifests, reference pages and diagrams from the kind definitions. With `--check`, the
+ * script writes nothing and fails if a generated file is out of date.
+ */
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { build } from 'esbuild';
@@ -44,7 +47,7 @@ files.set(
 const name = 'openstack-operator';
 const rbacGroup = 'rbac.authorization.k8s.io';
 const labels = { 'app.kubernetes.io/part-of': name };
-/** A Role or a ClusterRole with the operator's account bound to it. */
+/** Returns a Role or ClusterRole, and the binding that grants it to the operator's ServiceAccount. */
 const roleWithBinding = (kind: 'Role' | 'ClusterRole', rules: readonly PolicyRule[], namespace?: string): object[] => {
   const metadata = namespace === undefined ? { name, labels } : { name, namespace, labels };
   return [
@@ -70,7 +73,8 @@ files.set(
   'config/namespaced/generated.yaml',
   toYaml(...roleWithBinding('Role', [...namespaced, ...leaderElectionRules], name)),
 );
-// Whoever has the role view, edit or admin in a namespace may read the clouds there, and sign in to the web view.
+// Users with the built-in view, edit or admin role in a namespace can read its custom resources and sign in to the web
+// UI.
 const aggregationLabels = { 'rbac.authorization.k8s.io/aggregate-to-view': 'true' };
 files.set(
   'config/rbac/viewer.yaml',
@@ -124,7 +128,7 @@ files.set('docs/troubleshooting/condition-reasons.md', renderConditionReasonsPag
 for (const kind of kinds) {
   const graph = buildStateMachineGraph(kind);
   const path = `visualizations/${kind.declaration.kind.toLowerCase()}`;
-  // One file for each; the hash of the machine is in the JSON.
+  // Each kind has one file per format. The JSON file contains the hash of the state machine.
   const geometry = await layoutGraph(graph);
   files.set(`${path}.json`, `${JSON.stringify(geometry, undefined, 1)}\n`);
   files.set(`${path}.svg`, renderSvg(geometry, { isStandalone: true }));

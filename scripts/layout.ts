@@ -8,10 +8,10 @@ import {
 } from '../src/web/diagram/geometry.ts';
 import type { StateMachineGraph, GraphEdge, GraphNode } from '../src/web/diagram/graph.ts';
 
-// CommonJS with `exports.default`, which Node takes for the module itself.
+// elkjs is a CommonJS module. Node.js imports its constructor directly, but its types declare it as `exports.default`.
 const Elk = elk as unknown as typeof elk.default;
 
-/** Places for a graph, by ELK's layered layout. The same graph always gives the same places. */
+/** Computes the coordinates of a state diagram with ELK's layered algorithm. The result is deterministic. */
 export async function layoutGraph(graph: StateMachineGraph): Promise<DiagramLayout> {
   const { x: _x, y: _y, width = 0, height = 0, ...root } = await runElkLayout(graph);
   const boxes = new Map<string, ElkNode>();
@@ -23,7 +23,7 @@ export async function layoutGraph(graph: StateMachineGraph): Promise<DiagramLayo
   const edges = graph.edges.map((edge): PositionedEdge => {
     const { sections = [], labels = [] } = elkEdges.get(edge.id) ?? { sections: [], labels: [] };
     const [section] = sections;
-    if (section === undefined) throw new Error(`${graph.id}: the arrow ${edge.id} was not placed`);
+    if (section === undefined) throw new Error(`${graph.id}: ELK did not route the transition ${edge.id}`);
     const points = [section.startPoint, ...(section.bendPoints ?? []), section.endPoint];
     const [label] = labels;
     return {
@@ -36,21 +36,24 @@ export async function layoutGraph(graph: StateMachineGraph): Promise<DiagramLayo
 }
 
 /**
- * Columns from left to right: the states at work, then what lies aside of them; inside each, from top to bottom.
- * An arrow into the first state of a frame ends at the frame, as statecharts have it.
+ * Arranges the top-level nodes from left to right and the children of each compound state from top to bottom. Following
+ * the statechart convention, a transition to the initial state of a compound state ends at the border of the compound
+ * state.
  */
 async function runElkLayout(graph: StateMachineGraph): Promise<ElkNode> {
   const nodes = new Map(graph.nodes.map((node) => [node.id, node]));
   for (const { id, from, to } of graph.edges) {
-    // ELK's own message for this is its whole source.
-    if (!nodes.has(from) || !nodes.has(to)) throw new Error(`${graph.id}: the arrow ${id} leads to no state`);
+    // Check this here, because ELK's error message for a dangling edge contains its entire source code.
+    if (!nodes.has(from) || !nodes.has(to))
+      throw new Error(`${graph.id}: the transition ${id} refers to an unknown state`);
   }
   const parentOf = (node: string): string | undefined => nodes.get(node)?.parent;
   const buildEdges = (parent: string | undefined): ElkExtendedEdge[] =>
     graph.edges.flatMap((edge): ElkExtendedEdge[] => {
       const target = nodes.get(edge.to);
       const crossesContainer = parentOf(edge.from) !== parentOf(edge.to);
-      if (crossesContainer && target?.isInitial !== true) throw new Error(`${graph.id}: ${edge.id} leads into a frame`);
+      if (crossesContainer && target?.isInitial !== true)
+        throw new Error(`${graph.id}: ${edge.id} enters a compound state but does not target its initial state`);
       const to = crossesContainer ? (target?.parent ?? edge.to) : edge.to;
       if (parentOf(edge.from) !== parent) return [];
       return [
@@ -122,7 +125,7 @@ function edgeLayoutOptions({ goes }: GraphEdge): Record<string, string> {
   return { 'elk.edgeLabels.placement': 'CENTER', ...(goes === 'forward' ? straightEdgeOptions : {}) };
 }
 
-/** Room for the name and for a line below it: a glyph, a word, a count. */
+/** Returns a size that fits the state name and a second line with an icon, a status word and a count. */
 function nodeSize(node: GraphNode): { width: number; height: number } {
   const name = node.id.split('.').at(-1) ?? node.id;
   return { width: Math.max(168, estimateTextWidth(name, fontSizesPx.title) + 32), height: 52 };

@@ -6,8 +6,8 @@ import { findPackagePolicyViolations } from './packages.ts';
 const { packages } = JSON.parse(readFileSync('package-lock.json', 'utf8')) as { packages: Record<string, object> };
 const deniedScripts = { esbuild: false };
 
-describe('packages', () => {
-  it('are refused under a licence that nobody has agreed to, or that is for tools alone', () => {
+describe('package policy', () => {
+  it('rejects unapproved licenses, and development-only licenses in runtime dependencies', () => {
     expect(findPackagePolicyViolations(packages, deniedScripts)).toEqual([]);
     const added = {
       'node_modules/tool-a': { license: 'AGPL-3.0-only', dev: true },
@@ -21,7 +21,7 @@ describe('packages', () => {
     ]);
   });
 
-  it('are refused where they run a script at installation that nobody has read, or has denied', () => {
+  it('rejects install scripts that are not reviewed or not denied', () => {
     const added = { 'node_modules/scripted': { license: 'MIT', hasInstallScript: true } };
     expect(findPackagePolicyViolations({ ...packages, ...added }, { ...deniedScripts, scripted: false })).toEqual([
       expect.stringMatching(/^(?!.*install-scripts deny).*scripted/),

@@ -1,23 +1,26 @@
-/** Checks what `npm ci` brings, by package-lock.json: under which licences it is, and what would run while it is installed. */
+/** Checks the licenses and install scripts of all packages in package-lock.json against allowlists. */
 import { readFileSync } from 'node:fs';
 
 interface LockfilePackage {
   readonly license?: string;
-  /** Needed to work on this repository only: not in the operator's image. */
+  /** True for a development dependency, which is not included in the operator image. */
   readonly dev?: boolean;
   readonly hasInstallScript?: boolean;
 }
 
-/** What may be in the operator's image. */
+/** Licenses that are allowed in the operator image. */
 const runtimeLicenses = ['MIT', 'Apache-2.0', 'ISC', 'BSD-3-Clause', 'PSF-2.0', 'Unlicense', '0BSD'];
-/** What tools may be besides. */
+/** Additional licenses that are allowed for development dependencies. */
 const devOnlyLicenses = ['MPL-2.0', 'EPL-2.0 OR GPL-3.0-or-later'];
-/** Packages with scripts that would run at installation, and why they are not needed. `allowScripts` in package.json denies each. */
+/**
+ * Maps each package that has an install script to the reason why the script is not needed. `allowScripts` in
+ * package.json must deny each of these scripts.
+ */
 const reviewedInstallScripts: Readonly<Record<string, string>> = {
-  esbuild: 'it only makes its start a little faster',
+  esbuild: 'the script only reduces the startup time slightly',
 };
 
-/** What nobody has agreed to, and what was agreed to and is not there any more. */
+/** Returns one message for each license or install script that is not approved, and for each unused allowlist entry. */
 export function findPackagePolicyViolations(
   packages: Readonly<Record<string, LockfilePackage>>,
   allowScripts: Readonly<Record<string, boolean>>,
@@ -28,17 +31,22 @@ export function findPackagePolicyViolations(
   const problems: string[] = [];
   for (const { name, license = 'none', dev = false, hasInstallScript = false } of installed) {
     if (!runtimeLicenses.includes(license) && !(dev && devOnlyLicenses.includes(license)))
-      problems.push(`${name} is under ${license}, which is not agreed to for ${dev ? 'a tool' : 'what is shipped'}`);
+      problems.push(
+        `${name} has the license ${license}, which is not allowed for ${dev ? 'development' : 'runtime'} dependencies`,
+      );
     if (!hasInstallScript) continue;
-    if (!(name in reviewedInstallScripts))
-      problems.push(`${name} wants to run a script when it is installed, which nobody has read`);
-    if (allowScripts[name] !== false) problems.push(`${name} may run its script: \`npm install-scripts deny ${name}\``);
+    if (!(name in reviewedInstallScripts)) problems.push(`${name} has an install script that has not been reviewed`);
+    if (allowScripts[name] !== false)
+      problems.push(
+        `${name} is allowed to run its install script. To deny it, run \`npm install-scripts deny ${name}\``,
+      );
   }
   for (const license of [...runtimeLicenses, ...devOnlyLicenses])
-    if (installed.every((entry) => entry.license !== license)) problems.push(`nothing is under ${license} any more`);
+    if (installed.every((entry) => entry.license !== license))
+      problems.push(`No package uses the allowed license ${license}`);
   for (const name of Object.keys(reviewedInstallScripts))
     if (!installed.some((entry) => entry.name === name && entry.hasInstallScript === true))
-      problems.push(`${name} has no script any more`);
+      problems.push(`${name} no longer has an install script`);
   return problems;
 }
 

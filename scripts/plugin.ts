@@ -3,10 +3,12 @@ import { build } from 'esbuild';
 import { kinds } from '../src/machines/index.ts';
 import { findDiagramDirectory, loadDiagrams } from '../src/web/diagrams.ts';
 
-/** Before anything that an older Node lacks. */
+/** This code runs first, so that an outdated Node.js version produces a clear error before a missing API is used. */
 const nodeVersionCheck = readFileSync(new URL('require-node.cjs', import.meta.url), 'utf8');
 
-/** `kubectl-openstack` as one file, which works in any folder of the PATH by a Node alone. */
+/**
+ * Bundles `kubectl-openstack` into one executable file. The file works from any directory and requires only Node.js.
+ */
 export async function buildKubectlPlugin(file: string): Promise<void> {
   await build({
     entryPoints: ['src/cli/main.ts'],
@@ -14,7 +16,8 @@ export async function buildKubectlPlugin(file: string): Promise<void> {
     bundle: true,
     platform: 'node',
     target: 'node22',
-    // A package.json above that folder may take it for a module or for none: this is valid as both.
+    // A package.json above the install directory can mark the file as an ES module or as CommonJS. An IIFE is valid as
+    // both.
     format: 'iife',
     banner: {
       js: nodeVersionCheck + "var require = process.getBuiltinModule('node:module').createRequire(process.execPath);",

@@ -4,6 +4,7 @@ import { defaultOperatorConfig } from './machines/engine/settings.ts';
 import { supportedReleases, defaultRelease } from './machines/parts/data/releases.ts';
 import { version } from './version.ts';
 
+/** The parsed command-line flags of the operator. `flagGroups` describes each flag. */
 export interface OperatorFlags {
   readonly kubeconfig?: string;
   readonly namespace?: string;

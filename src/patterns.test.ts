@@ -2,7 +2,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { analyse } from 'scslre';
 import { expect, it } from 'vitest';
 
-/** Regular expressions of the source, by the place where they stand. */
+/** Returns the regular expression literals in the operator's source code, keyed by file, line and pattern. */
 function findRegexLiterals(): Map<string, RegExp> {
   const literal =
     /(?<=(?:[(,=:!&|?[{>]|^|return)\s*)\/(?![*/])((?:[^/\\\n[]|\\.|\[(?:[^\]\\\n]|\\.)*\])+)\/([dgimsuvy]*)/g;

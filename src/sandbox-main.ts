@@ -20,19 +20,19 @@ export interface SandboxOptions {
   readonly kinds: readonly KindDefinition[];
   readonly settings: OperatorConfig;
   readonly workers: number;
-  /** YAML to apply instead of the folder samples: files and folders. */
+  /** YAML files and directories to apply. If the list is empty, the sandbox applies `samples/`. */
   readonly files: readonly string[];
-  /** Ends when everything is Ready. */
+  /** If true, the sandbox exits when all custom resources are Ready. */
   readonly once: boolean;
   readonly quiet: boolean;
-  /** Of the simulated API; 0: any that is free. */
+  /** Port of the simulated API server. 0 selects a free port. */
   readonly apiPort: number;
-  /** Of the operator's own pages; 0: any that is free. */
+  /** Port of the operator's HTTP server, which includes the web UI. 0 selects a free port. */
   readonly httpPort: number;
-  /** How many times faster than real-looking the nodes are. */
+  /** Factor by which the simulated nodes run faster than their realistic default timing. */
   readonly speed: number;
   readonly nodes: number;
-  /** Faults to begin with. */
+  /** Faults to inject at startup. */
   readonly faults: readonly string[];
 }
 
@@ -40,8 +40,10 @@ const namespace = 'openstack';
 const ownNamespace = 'openstack-operator';
 
 /**
- * A simulated cluster with an API on loopback, and the operator beside it, which knows it as any other cluster. Applies
- * the files and tells what happens. Ctrl-C leaves nothing.
+ * Starts a simulated cluster with an API server on the loopback interface, and runs the operator against it as against
+ * a real cluster. Applies the manifests and prints each state transition. Ctrl+C removes all temporary files.
+ *
+ * @returns The exit code of the process.
  */
 export async function runInSandbox(options: SandboxOptions): Promise<number> {
   const clock = systemClock;
@@ -83,7 +85,8 @@ export async function runInSandbox(options: SandboxOptions): Promise<number> {
         logLevel: options.quiet ? 'error' : 'warn',
         logFormat: 'text',
         signal: shutdown.signal,
-        // Only this machine can come here, and there is nothing on it to steal.
+        // The web UI needs no authentication, because it listens only on loopback and the sandbox holds no real
+        // secrets.
         webUi: {
           mount: (app, view, client) =>
             mountWebUiAndApi(app, {
@@ -95,7 +98,7 @@ export async function runInSandbox(options: SandboxOptions): Promise<number> {
               folder: findDiagramDirectory(),
             }),
         },
-        // The log has warned of an outage, as of everything that fails.
+        // Transitions to Degraded are not printed, because the operator already logs them as warnings.
         onTransition: (cr, { from, to, why }) => {
           if (to !== 'Degraded') printProgress(`${cr.kind}/${cr.metadata.name}  ${from} → ${to}: ${why}`);
         },
@@ -141,7 +144,10 @@ function usageHint(kubeconfig: string): string {
   return `\nTo inspect the cluster, run these commands in another terminal:\n\n${commands.map((command) => `  ${command}\n`).join('')}\n`;
 }
 
-/** A Lease, by which who asks knows that the operator is there. Nothing hangs on it: a computer may sleep for a night. */
+/**
+ * Renews the leader Lease so that the CLI can detect the running operator. Losing the Lease does not stop the operator,
+ * because the host may be suspended for hours.
+ */
 async function renewOperatorLease(world: SimulatedCluster, signal: AbortSignal): Promise<void> {
   const noop = (): void => {};
   const elector = new LeaderElector({
@@ -163,7 +169,7 @@ interface TypedManifest {
   readonly object: KubeObject;
 }
 
-/** Namespaces, CRDs and the faults to begin with; resolves to what is to be applied. */
+/** Creates the namespaces and CRDs and injects the initial faults. Returns the manifests to apply. */
 async function prepareCluster(
   world: SimulatedCluster,
   options: SandboxOptions,
@@ -191,7 +197,7 @@ async function applyAll(
   }
 }
 
-/** Calls `then` once, when all of them are Ready for the first time. */
+/** Calls `callback` once, when all custom resources in `manifests` are Ready for the first time. */
 function onAllReady(world: SimulatedCluster, manifests: readonly TypedManifest[], callback: () => void): void {
   const isReady = ({ type, object: { metadata } }: TypedManifest): boolean => {
     const live = world.api.find(type, { namespace: metadata.namespace ?? namespace, name: metadata.name });
@@ -202,17 +208,17 @@ function onAllReady(world: SimulatedCluster, manifests: readonly TypedManifest[]
   const unsubscribe = world.api.store.subscribe(undefined, () => {
     if (!crs.every(isReady)) return;
     unsubscribe();
-    // The transition that made the last one Ready is told first.
+    // Wait briefly, so that the transition of the last resource to Ready is printed first.
     systemClock.after(50, callback);
   });
 }
 
-/** Tells this process from one before or after it on the same port. */
+/** Returns an ID that distinguishes this process from earlier or later processes on the same port. */
 function createEpoch(clock: Clock): string {
   return clock.now().toString(36);
 }
 
-/** For kubectl; there is nothing secret in it. */
+/** Returns a kubeconfig for the simulated API server. It contains no credentials. */
 function renderKubeconfig(server: string): string {
   return stringify({
     apiVersion: 'v1',
@@ -226,7 +232,10 @@ function renderKubeconfig(server: string): string {
 
 const samplesDir = join(import.meta.dirname, '..', 'samples');
 
-/** As kubectl takes a path: of a folder what its kustomization lists, without one every YAML in it. */
+/**
+ * Expands a path to manifest files. For a directory, returns the resources of its kustomization.yaml, or all of its
+ * YAML files if it has no kustomization.yaml.
+ */
 function listManifestFiles(path: string): string[] {
   if (!existsSync(path)) throw new Error(`--file: ${path} does not exist (working directory: ${process.cwd()})`);
   if (!statSync(path).isDirectory()) return [path];

@@ -1,4 +1,4 @@
 import manifest from '../package.json' with { type: 'json' };
 
-/** Of the operator and of the plugin, which come together. */
+/** Version of the operator and the kubectl plugin, which are released together. */
 export const { version } = manifest;

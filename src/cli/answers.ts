@@ -17,7 +17,10 @@ import type { ResourceEntry } from './cloud.ts';
 import { getOperatorNamespace } from './operator.ts';
 import type { PodReport } from './pod.ts';
 
-/** Why a resource is where it is, from its status alone: it can be said while the operator is away. */
+/**
+ * Explains the current state of a custom resource. This is the JSON output of `kubectl openstack why`. It is derived
+ * from the stored status, so it is available while the operator is down.
+ */
 export interface ResourceDiagnosis {
   readonly kind: string;
   readonly namespace: string;
@@ -30,24 +33,25 @@ export interface ResourceDiagnosis {
   readonly steps: readonly { readonly name: string; readonly done: boolean; readonly message: string }[];
   readonly failures: number;
   readonly retryAt?: string;
-  /** The object that decides, as Kind/name; the way to where that ends is `cause`. */
+  /** The object that directly blocks this resource, as `Kind/name`. `cause` holds the chain to the root cause. */
   readonly blockedBy?: string;
   readonly cause?: RootCause;
-  /** Where the way ends: what is wrong there, since when, and who has to act. */
+  /** The root cause: the affected object, the reason, the start time and the required action. */
   readonly root?: ResourceSummary['cause'];
-  /** The Pod where the way ends, as it is now. */
+  /** The live state of the Pod at the root cause. */
   readonly pod?: PodReport;
-  /** Since when that resource is no longer Ready; absent of one that has never been. */
+  /** When the root-cause resource stopped being Ready. Absent if it has never been Ready. */
   readonly wasReadyUntil?: string;
-  /** The last write of its spec, or when a rotation was asked for; absent where it has been Ready since. */
+  /** The most recent spec change or rotation request. Absent if the resource has been Ready since then. */
   readonly changed?: FieldManagerWrite & { readonly what: 'spec' | 'rotation' };
-  /** All that wait for it, whether at once or by way of others. */
+  /** The resources that this resource blocks, directly or transitively, as `Kind/name`. */
   readonly blocks: readonly string[];
-  /** Others that the same object holds. */
+  /** Other resources with the same root cause, as `Kind/name`. */
   readonly similar: readonly string[];
   readonly advice?: SuggestedAction;
 }
 
+/** Builds the diagnosis of `entry`. `entries` is used to follow blocked dependencies to the root cause. */
 export function diagnoseResource(
   entry: ResourceEntry,
   entries: readonly ResourceEntry[],
@@ -95,14 +99,17 @@ export function diagnoseResource(
   };
 }
 
-/** What a cloud cannot do though all of it may be Ready. */
+/** Returns one message for each capability that the control plane lacks, even if all of its resources are Ready. */
 export function listMissingCapabilities(entries: readonly ResourceEntry[]): string[] {
   return collectUniqueWarnings(entries).map(
     ({ resource, message }) => `${resource.kind}/${resource.metadata.name}: ${message}`,
   );
 }
 
-/** The Pod tells more than its workload; one whose node is lost is another matter than what its status gives. */
+/**
+ * Replaces the workload in the cause with its Pod, which allows more specific advice. If the Pod's node is unreachable,
+ * the reason is replaced too, because the Pod's status is stale.
+ */
 function withPodCause(summary: ResourceSummary, pod: PodReport | undefined): ResourceSummary {
   const { cause } = summary;
   if (cause === undefined || pod === undefined) return summary;
@@ -110,7 +117,7 @@ function withPodCause(summary: ResourceSummary, pod: PodReport | undefined): Res
   return { ...summary, cause: { ...cause, kind: 'Pod', name: pod.name, reason } };
 }
 
-/** The resource where the way ends that begins at this one; mostly itself. */
+/** Follows the chain of blocking resources from `entry` and returns the last one. This is often `entry` itself. */
 export function findRootCauseEntry(entry: ResourceEntry, entries: readonly ResourceEntry[]): ResourceEntry {
   const rootSummary = followBlockingChain(
     entry.summary,
@@ -119,7 +126,10 @@ export function findRootCauseEntry(entry: ResourceEntry, entries: readonly Resou
   return entries.find(({ summary }) => summary === rootSummary) ?? entry;
 }
 
-/** What is wrong once is told once: of those that the same object holds, the same lost node or too few of them, the first. */
+/**
+ * Merges diagnoses that share a cause: the same blocking object, the same unreachable node, or unschedulable Pods. The
+ * first diagnosis of each group is kept and lists the others in `similar`.
+ */
 export function mergeDiagnosesByCause(roots: readonly ResourceDiagnosis[]): ResourceDiagnosis[] {
   const groups = Map.groupBy(roots, ({ namespace, root, pod, kind, name }) => {
     if (pod?.lostNode !== undefined) return `Node/${pod.lostNode.name}`;
@@ -152,13 +162,16 @@ function findReadyEndTime({ cr, summary }: ResourceEntry): string | undefined {
   if (lastOutage !== undefined && lastOutage.endTime === undefined && lastOutage.startTime !== undefined)
     return lastOutage.startTime;
   const since = status.conditions.find(({ type }) => type === 'Ready')?.lastTransitionTime;
-  // One that was made anew over what the last has left is Degraded from its first moment.
+  // A resource that was recreated over retained data starts as Degraded, although it has never been Ready.
   const isNew = Date.parse(since ?? '') - Date.parse(cr.metadata.creationTimestamp ?? '') < 5_000;
   const hasBeenReady = status.state === 'Degraded' || status.machine.history.some(({ to }) => to === 'Ready');
   return hasBeenReady && !isNew ? since : undefined;
 }
 
-/** What another resource makes of it is changed by way of that one. */
+/**
+ * Returns the last change since the resource was Ready. The spec of a component is written by its owner, so a spec
+ * change is attributed to the last writer of the owner.
+ */
 function findRecentChange(
   { cr, summary }: ResourceEntry,
   entries: readonly ResourceEntry[],
@@ -166,7 +179,7 @@ function findRecentChange(
   const [spec, rotation] = [findLastSpecWrite(cr), findLastRotationRequest(cr)];
   const isRotation = rotation !== undefined && (spec === undefined || spec.at < rotation.at);
   const change = isRotation ? { ...rotation, what: 'rotation' as const } : spec && { ...spec, what: 'spec' as const };
-  // The server notes seconds.
+  // The API server records times with a resolution of one second.
   if (change === undefined || Date.parse(change.at) <= lastReadyTimeMs(cr)) return undefined;
   const { owner, namespace } = summary;
   if (owner === undefined || isRotation) return change;
@@ -175,7 +188,10 @@ function findRecentChange(
   return { ...change, by: `${by === undefined ? '' : `${by} in `}${owner.kind}/${owner.name}` };
 }
 
-/** When it was last found Ready; its machine passes through that state on its way to Degraded, too. */
+/**
+ * Returns when the resource last became Ready, or NaN. Transitions after the Ready condition became False are ignored,
+ * because the state machine also passes through Ready on its way to Degraded.
+ */
 function lastReadyTimeMs(cr: KubeObject): number {
   const { machine, conditions = [] } = readStoredStatus(cr) ?? {};
   const ready = conditions.find(({ type }) => type === 'Ready');
@@ -185,7 +201,7 @@ function lastReadyTimeMs(cr: KubeObject): number {
   );
 }
 
-/** The resource of that name in a namespace. */
+/** Returns the entry with the given namespace, kind and name. */
 function findEntry(
   entries: readonly ResourceEntry[],
   namespace: string,
@@ -197,28 +213,31 @@ function findEntry(
   return entriesByKey.get(formatResourceKey({ kind, namespace, name }));
 }
 
-/** Each is looked for many times in the same cloud. */
+/** Caches an index for each list of entries, because one command performs many lookups in the same list. */
 const entryIndexCache = new WeakMap<readonly ResourceEntry[], ReadonlyMap<string, ResourceEntry>>();
 
-/** A resource, and what it is made of and built on, down to what holds it. */
+/** A custom resource with its components and dependencies. This is the JSON output of `kubectl openstack trace`. */
 export interface DependencyTree {
   readonly kind: string;
   readonly name: string;
-  /** Of the resource above, that makes it. */
+  /** The step of the parent resource that creates this resource. */
   readonly step?: string;
   readonly health?: string;
   readonly state?: string;
   readonly waitingFor?: string;
-  /** False: something refers to it, and it is not there. */
+  /** False if the resource is referenced but does not exist. */
   readonly exists: boolean;
-  /** It stands further above with all that is below it. */
+  /** True if the resource and its subtree already appear earlier in the tree. */
   readonly again?: boolean;
   readonly uses: readonly DependencyTree[];
-  /** Where no resource below it holds it: the object that does, as Kind/name. */
+  /** The object that blocks this resource, as `Kind/name`. Absent if that object is listed in `uses`. */
   readonly blockedBy?: string;
 }
 
-/** All that the resource itself is made of and built on; further below only what is not Ready, and each once. */
+/**
+ * Builds the tree for `entry`. The first level lists all components and dependencies. Deeper levels list only resources
+ * that are not Ready, and each resource is expanded once.
+ */
 export function buildDependencyTree(entry: ResourceEntry, entries: readonly ResourceEntry[]): DependencyTree {
   return buildSubtree(entry, entries, new Set());
 }
@@ -258,7 +277,7 @@ function buildSubtree(
   };
 }
 
-/** What it is made of, step by step, and what it is built on. */
+/** Returns the components of a resource in step order, followed by its dependencies. */
 function listComponentsAndDependencies(
   entry: ResourceEntry,
   entries: readonly ResourceEntry[],
@@ -273,7 +292,9 @@ function listComponentsAndDependencies(
   ];
 }
 
-/** The resources of its namespace that it is built on, there or not. */
+/**
+ * Returns references to the dependencies in the spec, whether or not they exist. They are in the resource's namespace.
+ */
 export function listDependencyRefs({ kind, cr }: ResourceEntry): ResourceRef[] {
   const parsed = kind.declaration.spec.safeParse(cr['spec'] ?? {});
   if (!parsed.success) return [];

@@ -4,7 +4,7 @@ import type { Clock } from '../kube/ports.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import type { DiagramLayout } from '../web/diagram/geometry.ts';
 
-/** What the program needs of the world. */
+/** The external dependencies of the kubectl plugin: cluster access, kubectl, the terminal and the clock. */
 export interface CliEnvironment {
   readonly kinds: readonly KindDefinition[];
   readonly diagrams: ReadonlyMap<string, DiagramLayout>;
@@ -12,7 +12,7 @@ export interface CliEnvironment {
     kubeconfig?: string;
     context?: string;
   }) => Promise<{ client: KubeClient; namespace: string }>;
-  /** Runs kubectl until it ends; resolves to its exit code. */
+  /** Runs kubectl with the standard streams of this process, and resolves to its exit code. */
   readonly kubectl: (args: readonly string[]) => Promise<number>;
   /**
    * Runs kubectl and copies its standard output to `output`, or to that of this process. Resolves to the exit code and the last kilobyte of the
@@ -22,15 +22,15 @@ export interface CliEnvironment {
     args: readonly string[],
     output?: Writable & { readonly fd: number },
   ) => Promise<{ code: number; tail: string }>;
-  /** What kubectl prints, and what it complains of after that. */
+  /** Runs kubectl and resolves to its standard output followed by its standard error. */
   readonly captureKubectl: (args: readonly string[]) => Promise<string>;
-  /** Whether a person says yes; false where nobody can be asked. */
+  /** Prompts for confirmation. Resolves to false if the user declines or standard input is not a terminal. */
   readonly prompt: (question: string) => Promise<boolean>;
-  /** Whether a page of ours is there. */
+  /** Resolves to true if the operator's web UI responds at `url`. */
   readonly isWebUiReachable: (url: string) => Promise<boolean>;
   readonly clock: Clock;
   readonly print: (text: string) => void;
-  /** Whether a person sees what is printed; else it goes into a file or another program. */
+  /** True if standard output is a terminal, and false if it is redirected to a file or a pipe. */
   readonly isTerminal: boolean;
   readonly printError: (text: string) => void;
 }

@@ -8,14 +8,17 @@ import { isControlledBy } from '../web/made.ts';
 import type { CommandContext } from './command.ts';
 import { listPaginated } from './held.ts';
 
-/** A resource as it was read, with its line. */
+/** A custom resource that was read from the cluster, with its kind definition and a summary of its status. */
 export interface ResourceEntry {
   readonly kind: KindDefinition;
   readonly cr: KubeObject;
   readonly summary: ResourceSummary;
 }
 
-/** All resources that may be read; a kind whose CRD is not there has none. With the time, old statuses are doubted. */
+/**
+ * Lists the custom resources of all kinds in `namespace`, or in all namespaces if it is undefined. Kinds whose CRD is
+ * not installed are skipped. If `now` is given, outdated statuses are reported with unknown health.
+ */
 export async function listCustomResources(
   client: KubeClient,
   kinds: readonly KindDefinition[],
@@ -50,7 +53,7 @@ async function listResourcesOfKind(
 /**
  * Returns the resource that `keystone/main`, `Keystone main`, `keystones/main`, `ks/main` or `main` names.
  *
- * @throws Misuse if the words name no resource or more than one.
+ * @throws UsageError if the arguments match no resource or more than one.
  */
 export function selectResourceByArgs(
   kinds: readonly KindDefinition[],
@@ -81,10 +84,10 @@ export function selectResourceByArgs(
 }
 
 /**
- * Returns the resource of the given kind that the arguments name, directly or through its control plane. Without arguments,
- * returns the only resource of that kind.
+ * Returns the resource of the given kind that the arguments name, directly or through its control plane. Without
+ * arguments, returns the only resource of that kind.
  *
- * @throws Misuse if there is no such resource, or more than one.
+ * @throws UsageError if there is no such resource, or more than one.
  */
 export function selectResourceOfKind(
   { cli: { kinds }, args }: CommandContext,
@@ -101,7 +104,7 @@ export function selectResourceOfKind(
   );
 }
 
-/** Returns the kind that `Keystone`, `keystone` or `keystones` names. Throws `Misuse` for an unknown kind. */
+/** Returns the kind that `Keystone`, `keystone` or `keystones` names. Throws `UsageError` for an unknown kind. */
 export function resolveKindName(kinds: readonly KindDefinition[], kindOrName: string): KindDefinition {
   const found = kinds.find((kind) => isKindName([kind], kindOrName));
   if (found !== undefined) return found;

@@ -3,6 +3,7 @@ import { InvalidArgumentError, Option, type Argument } from 'commander';
 import type { KubeClient } from '../kube/client.ts';
 import type { CliEnvironment } from './cli.ts';
 
+/** Exit codes of the kubectl plugin. */
 export const ExitCode = {
   success: 0,
   /** A resource is not Ready yet, or the command did not complete. */
@@ -13,7 +14,7 @@ export const ExitCode = {
   error: 3,
 } as const;
 
-/** Ends a command. `run` prints the message with the prefix `Error:` and returns the exit code. */
+/** Aborts a command. `run` prints the message with the prefix `Error:` and returns `exitCode`. */
 export class CommandError extends Error {
   readonly exitCode: number;
 
@@ -23,6 +24,7 @@ export class CommandError extends Error {
   }
 }
 
+/** The connection and arguments that are passed to every command. */
 export interface CommandContext {
   readonly cli: CliEnvironment;
   readonly client: KubeClient;
@@ -57,7 +59,7 @@ export const allNamespacesOption = new Option(
 
 export const yesOption = new Option('-y, --yes', 'Do not prompt for confirmation').default(false, 'prompt');
 
-/** The value is in milliseconds. */
+/** The `--timeout` option. Its parsed value is in milliseconds. */
 export const timeoutOption = new Option('--timeout <duration>', 'Maximum time to wait, such as 90s or 30m')
   .argParser(parseDurationMs)
   .default(15 * 60_000, '15m');
@@ -74,6 +76,7 @@ export function parseDurationMs(text: string): number {
   return Number(count) * ({ s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }[unit] ?? 0);
 }
 
+/** Serializes a value as indented JSON with a trailing newline. */
 export function toJson(value: unknown): string {
   return `${JSON.stringify(value, undefined, 2)}\n`;
 }

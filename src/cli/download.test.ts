@@ -17,7 +17,7 @@ async function openFile(flags: string): Promise<WriteStream & { fd: number }> {
   return file as WriteStream & { fd: number };
 }
 
-it('copies the whole output and returns its end', async () => {
+it('copies the whole output and returns its last kilobyte', async () => {
   const file = await openFile('w');
   const { code, tail } = await streamCommandOutput('seq', ['100000'], file);
   const written = readFileSync(file.path, 'utf8');

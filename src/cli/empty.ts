@@ -27,7 +27,10 @@ export async function explainEmptyResult(
   return new CommandError(`No OpenStack resources found in namespace '${namespace}'. ${hint}`, ExitCode.incomplete);
 }
 
-/** Namespaces that have resources, and how many; none where they may not be read. */
+/**
+ * Counts the custom resources in each namespace, and skips kinds that the user may not list. Returns `'unknown'` if
+ * none of the CRDs is installed.
+ */
 async function countResourcesByNamespace(
   client: KubeClient,
   kinds: readonly KindDefinition[],
@@ -58,7 +61,7 @@ async function namespaceExists(client: KubeClient, name: string): Promise<boolea
     return true;
   } catch (error) {
     if (isApiError(error, 'NotFound')) return false;
-    // Who may not read it is not told that it is missing.
+    // Without permission to get the namespace, assume that it exists.
     if (isApiError(error, 'Forbidden')) return true;
     throw error;
   }

@@ -3,7 +3,7 @@ import { isApiError } from '../kube/errors.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from '../machines/engine/annotations.ts';
 
-/** What a resource is made of besides other resources. */
+/** The built-in object types that the CLI searches for objects that belong to a custom resource. */
 export const managedObjectTypes = [
   Builtin.Secret,
   Builtin.PersistentVolumeClaim,
@@ -14,7 +14,10 @@ export const managedObjectTypes = [
   Builtin.Job,
 ] as const satisfies readonly ResourceType[];
 
-/** What bears our label and does not go with an owner: data, and what was orphaned. Undefined where it may not be listed. */
+/**
+ * Lists the operator-managed objects that have no owner reference: retained data and orphaned objects. Returns
+ * undefined if the user lacks permission to list them.
+ */
 export async function listOwnerlessManagedObjects(
   client: KubeClient,
   namespace: string | undefined,
@@ -28,7 +31,7 @@ export async function listOwnerlessManagedObjects(
   }
 }
 
-/** All that a list has; `selection` says how much comes at a time. */
+/** Yields every object of a list and follows the continue tokens. `listOptions.limit` sets the page size. */
 export async function* listPaginated(
   client: KubeClient,
   type: ResourceType,
@@ -42,7 +45,10 @@ export async function* listPaginated(
   }
 }
 
-/** All of a type that bear our label, page by page; of what they hold only what `keep` takes of it. */
+/**
+ * Lists the objects of one type that have the operator's managed-by label. Each result contains only the kind, the
+ * metadata and the fields that `selectFields` returns.
+ */
 export async function listManagedObjects(
   client: KubeClient,
   type: ResourceType,
@@ -62,7 +68,10 @@ export async function listManagedObjects(
   return objects;
 }
 
-/** Whose an object says it is, as `Kind/name`; anybody may write that. */
+/**
+ * Returns the `Kind/name` in the owner annotation. The value is not verified, and any user with write access can set
+ * it.
+ */
 export function getAnnotatedOwner({ metadata }: KubeObject): string | undefined {
   const annotation = metadata.annotations?.[Annotation.owner];
   return annotation?.split('/').slice(0, 2).join('/');

@@ -11,7 +11,7 @@ import { ExitCode } from './command.ts';
 import { streamCommandOutput } from './download.ts';
 import { runCli } from './run.ts';
 
-/** In the plugin that is one file: the drawings of all machines, which else lie in a folder. */
+/** The diagrams of all state machines, inlined by the plugin build. Undefined when the plugin runs from source. */
 declare const BUNDLED_DIAGRAMS: Readonly<Record<string, DiagramLayout>> | undefined;
 
 // A reader such as `head` may close the pipe early. Exit silently, with the code that SIGPIPE would cause.
@@ -20,7 +20,7 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   process.exit(error.code === 'EPIPE' ? 141 : ExitCode.error);
 });
 
-/** As a plugin: `kubectl-openstack` on the PATH makes `kubectl openstack`. */
+/** The client that `connect` creates. It is closed after the command finishes. */
 let client: HttpKubeClient | undefined;
 void runCli(process.argv.slice(2), {
   kinds,

@@ -5,17 +5,17 @@ import { sleep, type Clock } from '../kube/ports.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
 import type { SuggestedAction } from '../web/advice.ts';
 
-/** Where an operator lives that nobody has put elsewhere. Its Deployment and its Lease are called the same. */
+/** The operator's default namespace, and also the name of its Deployment and its Lease. */
 export const defaultOperatorName = 'openstack-operator';
 
-/** What is known of the operator that looks after a resource. */
+/** Whether the operator is running, according to its leader Lease. */
 export type OperatorHealth =
   | { readonly state: 'there'; readonly renewedAt: string }
-  /** It leads no more; `since` is when it spoke last. */
+  /** The Lease is no longer renewed. `since` is the time of the last renewal. */
   | { readonly state: 'silent'; readonly since?: string }
-  /** None has ever led there. */
+  /** The Lease does not exist, so no operator has been the leader in this namespace. */
   | { readonly state: 'absent' }
-  /** Who asks may not read its Lease. */
+  /** The user lacks permission to read the Lease. */
   | { readonly state: 'unread' };
 
 interface Lease extends KubeObject {
@@ -26,14 +26,14 @@ interface Lease extends KubeObject {
   };
 }
 
-/** The namespace of the operator that looks after a resource: it writes that on each. */
+/** Returns the namespace of the operator that manages a custom resource. The operator records it in an annotation. */
 export function getOperatorNamespace({ metadata }: KubeObject): string {
   return metadata.annotations?.[Annotation.operator] ?? defaultOperatorName;
 }
 
 /**
- * Whether an operator leads, by the Lease that it renews every two seconds. The clock of this machine may be wrong: before
- * somebody is said to be silent, he is listened to.
+ * Checks the Lease that the leader renews every two seconds. The local clock may be wrong, so a Lease that appears
+ * expired is polled for four seconds before the operator is reported as unresponsive.
  */
 export async function checkOperatorHealth(
   client: KubeClient,
@@ -65,7 +65,7 @@ function isLeaseFresh({ spec = {} }: Lease, now: number): boolean {
   return !!holderIdentity && ageMs > -2000 && ageMs < leaseDurationSeconds * 1000;
 }
 
-/** Why no operator speaks, and what to do, as far as its Deployment tells. */
+/** Returns advice for an operator that does not renew its Lease, based on the state of its Deployment. */
 export async function adviceForMissingLeader(client: KubeClient, namespace: string): Promise<SuggestedAction> {
   const logsCommand = `kubectl -n ${namespace} logs deployment/${defaultOperatorName} --tail=50`;
   const noLeaderAdvice = {
@@ -75,7 +75,10 @@ export async function adviceForMissingLeader(client: KubeClient, namespace: stri
   return (await diagnoseOperatorDeployment(client, namespace)) ?? noLeaderAdvice;
 }
 
-/** What its Deployment lacks to answer; undefined where its Pods are ready. */
+/**
+ * Returns advice if the operator's Deployment is missing, is scaled to zero or has no ready Pod. Returns undefined if a
+ * Pod is ready or the user may not read the Deployment.
+ */
 export async function diagnoseOperatorDeployment(
   client: KubeClient,
   namespace: string,

@@ -7,22 +7,22 @@ import type { ResourceRef } from '../web/cause.ts';
 import { findFailingContainer } from '../web/children.ts';
 import { summarizeEvents } from '../web/events.ts';
 
-/** What a Pod in trouble says of itself, beyond what the status of its resource does. */
+/** Live details of a failing Pod that the status of its custom resource does not contain. */
 export interface PodReport {
   readonly name: string;
-  /** It was to end then. */
+  /** The Pod's `deletionTimestamp`, which is the end of its termination grace period. */
   readonly endsSince?: string;
   readonly container?: string;
   readonly restarts: number;
-  /** How the program ended last. */
+  /** The most recent termination of the container. */
   readonly ended?: { readonly at: string; readonly exitCode: number; readonly reason: string };
-  /** The last failure of a probe. */
+  /** The most recent probe failure. */
   readonly probe?: { readonly at: string; readonly message: string; readonly count: number };
-  /** The node that it is on, where that does not answer. */
+  /** The Pod's node, if that node is not Ready. */
   readonly lostNode?: { readonly name: string; readonly since: string };
 }
 
-/** The last failure that counts comes before the Pod is told not to be ready. */
+/** How long before the Pod became unready a probe failure still counts as the cause. */
 const probeLagMs = 60_000;
 
 interface PodFields extends KubeObject {
@@ -48,7 +48,10 @@ interface ContainerTermination {
   readonly reason?: string;
 }
 
-/** Of a Pod, or of the one of a workload that is in trouble; undefined where there is none, or it may not be read. */
+/**
+ * Returns a report on a Pod, or on the first unready Pod of a workload. Returns undefined if there is no such Pod or
+ * the user may not read it.
+ */
 export async function fetchPodReport(
   client: KubeClient,
   namespace: string,
@@ -69,7 +72,7 @@ export async function fetchPodReport(
   const unreadySince = Date.parse(
     pod.status?.conditions?.find(({ type }) => type === 'Ready')?.lastTransitionTime ?? '',
   );
-  // One that failed as it came up, long ago, is not why it does not answer now.
+  // Ignore old probe failures, such as those during startup, because they do not explain the current problem.
   const probe = summarizeEvents(events).find(
     ({ reason, at }) => reason === 'Unhealthy' && !(Date.parse(at) < unreadySince - probeLagMs),
   );

@@ -19,7 +19,7 @@ describe('kubectl openstack', () => {
   it.each([
     [['-n', 'misspelt'], 3],
     [['-n', 'operator'], 1],
-  ])('says of %j why there is nothing to see', async (namespaceFlags, code) => {
+  ])('explains why %j finds no resources', async (namespaceFlags, code) => {
     await cliTestCluster.apply('Keystone', 'keystone');
     expect(await runCliCommand('status', ...namespaceFlags)).toBe(code);
     expect(capturedStderr).toMatch(mentions(namespaceFlags[1]!, 'default (1)', '-n'));
@@ -29,7 +29,7 @@ describe('kubectl openstack', () => {
     expect(capturedStderr).toBe(statusError);
   });
 
-  it('says that the cluster does not know our kinds, and that there is nothing at all', async () => {
+  it('distinguishes an empty cluster from missing CRDs', async () => {
     expect(await runCliCommand('status')).toBe(1);
     expect(capturedStderr).toContain('default');
     expectOutputSnapshot();
@@ -74,7 +74,7 @@ describe('kubectl openstack', () => {
       ['why', 'absent'],
       ['absent', 'keystone/keystone', '-n NAMESPACE'],
     ],
-  ])('says what is wrong with %j', async (args, expectedTerms) => {
+  ])('explains the usage error in %j', async (args, expectedTerms) => {
     await cliTestCluster.apply('Keystone', 'keystone');
     expect(await runCliCommand(...args)).toBe(3);
     expect(capturedStderr).toMatch(mentions(...expectedTerms));
@@ -82,7 +82,7 @@ describe('kubectl openstack', () => {
     expect(capturedStdout).toBe('');
   });
 
-  it('takes a name alone where one resource has it, and asks where several have', async () => {
+  it('accepts a unique name without a kind, and lists the matches of an ambiguous name', async () => {
     await cliTestCluster.apply('Keystone', 'logins');
     await runCliCommand('why', 'logins');
     expect(capturedStdout).toContain('Keystone/logins');
@@ -92,7 +92,7 @@ describe('kubectl openstack', () => {
     expectOutputSnapshot();
   });
 
-  it('says what right is missing, and that a server is away', async () => {
+  it('reports a missing permission and an unreachable API server', async () => {
     const failingCli = (error: Error): CliEnvironment => ({
       ...cliUnderTest,
       connect: () =>

@@ -33,14 +33,14 @@ async function runJson<T>(...args: string[]): Promise<T> {
 }
 
 describe('kubectl openstack', () => {
-  it('status tells how all stand, and ends with 0 where all is Ready', async () => {
+  it('status lists every resource and exits with 0 if all are Ready', async () => {
     await startCliFixtureWithKeystone();
     expect(await runCliCommand('status')).toBe(0);
     expect(capturedStdout).toMatch(/^✓ MariaDB\/mariadb +Ready/m);
     expectOutputSnapshot();
   });
 
-  it('says what nobody has looked at, with no operator at all', async () => {
+  it('reports unknown health if no operator has ever run', async () => {
     await cliTestCluster.apply('Keystone', 'keystone');
     expect(await runCliCommand('status')).toBe(1);
     expect(capturedStdout).not.toMatch(/^\?/m);
@@ -55,7 +55,7 @@ describe('kubectl openstack', () => {
     expect(await runJson('why', 'keystone/keystone')).toMatchObject({ health: 'unknown' });
   });
 
-  it('says of an operator that speaks no more since when, and vouches for nothing', async () => {
+  it('reports the last heartbeat of a stopped operator and marks every status as unknown', async () => {
     const stop = await startCliFixtureWithKeystone();
     expect(await runCliCommand('status')).toBe(0);
     await stop();
@@ -74,7 +74,7 @@ describe('kubectl openstack', () => {
     expect(capturedStderr).toMatch(/^Warning: .*1h0m/);
   });
 
-  it('is not misled by a clock that is wrong', async () => {
+  it('detects a running operator despite local clock skew', async () => {
     await startCliFixtureWithKeystone();
     await cliTestCluster.clock.advance(60_000);
     const { clock } = cliTestCluster;
@@ -91,7 +91,7 @@ describe('kubectl openstack', () => {
     expect(capturedStdout).toContain('✓ Keystone/keystone');
   });
 
-  it('tells who may not read the Lease that it does not know, and the rest', async () => {
+  it('warns if the user may not read the Lease and still prints the status', async () => {
     await startCliFixtureWithKeystone();
     await cliTestCluster.clock.advance(60_000);
     const { admin } = cliTestCluster;
@@ -103,7 +103,7 @@ describe('kubectl openstack', () => {
     expectOutputSnapshot();
   });
 
-  it('why alone tells each cause once, with all that it holds up', async () => {
+  it('why without arguments lists each root cause once, with the resources that it blocks', async () => {
     await startLeadingOperator();
     cliTestCluster.world.faults.inject('image-missing:mariadb-server');
     for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await cliTestCluster.apply(kind, kind.toLowerCase());
@@ -132,7 +132,7 @@ describe('kubectl openstack', () => {
     expect(await runJson('why')).toEqual({ items: [] });
   });
 
-  it('tells an outage from a change, and afterwards from when to when it was', async () => {
+  it('distinguishes an outage from a change, and history shows its start and end', async () => {
     await startCliFixtureWithKeystone();
     await cliTestCluster.clock.advance(3_600_000);
     cliTestCluster.world.faults.inject('pod-crash:mariadb-server');
@@ -163,7 +163,7 @@ describe('kubectl openstack', () => {
     expect(await runJson('history', '--since', '1h')).toEqual({ items: [] });
   });
 
-  it('knows the change that broke it', async () => {
+  it('attributes a failure to the spec change that caused it', async () => {
     await startCliFixtureWithKeystone();
     await cliTestCluster.clock.advance(3_600_000);
     cliTestCluster.world.faults.inject('image-missing:keystone-api');
@@ -179,14 +179,14 @@ describe('kubectl openstack', () => {
   });
 
   it.each([
-    ['MariaDB', 'its spec was changed', 'spec', { spec: { galeraEnabled: true } }],
+    ['MariaDB', 'a spec change', 'spec', { spec: { galeraEnabled: true } }],
     [
       'Keystone',
-      'a rotation was asked for',
+      'a rotation request',
       'rotation',
       { metadata: { annotations: { [Annotation.rotate]: 'db-password=1' } } },
     ],
-  ])('is no outage while %s starts anew, for %s', async (kind, _, what, patch) => {
+  ])('does not report an outage while %s restarts after %s', async (kind, _, what, patch) => {
     await startCliFixtureWithKeystone();
     await cliTestCluster.clock.advance(3_600_000);
     const ref = { namespace: 'default', name: kind.toLowerCase() };
@@ -202,7 +202,7 @@ describe('kubectl openstack', () => {
     }
   });
 
-  it('why is the sentence of the status, the steps, who is held by whom, and what to do', async () => {
+  it('why prints the status message, the steps, the blocking object and a suggested action', async () => {
     await startLeadingOperator();
     cliTestCluster.world.faults.inject('job-fail:db-sync');
     for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await cliTestCluster.apply(kind, kind.toLowerCase());
@@ -227,7 +227,7 @@ describe('kubectl openstack', () => {
     });
   });
 
-  it('trace tells what a resource is built on, and what of it is not there', async () => {
+  it('trace lists the dependencies of a resource and marks the missing ones', async () => {
     await startLeadingOperator();
     await cliTestCluster.apply('Keystone', 'keystone');
     await cliTestCluster.apply('Memcached', 'memcached');
@@ -248,7 +248,7 @@ describe('kubectl openstack', () => {
     });
   });
 
-  it('history tells every arrow with its cause', async () => {
+  it('history lists every transition with its cause', async () => {
     await startCliFixtureWithKeystone();
     expect(await runCliCommand('history', 'keystone/keystone')).toBe(0);
     expect(capturedStdout).toMatch(/Keystone\/keystone +DBCreated +DBSynced .*Job\/keystone-db-sync/);
@@ -256,7 +256,7 @@ describe('kubectl openstack', () => {
     expect(capturedStdout).not.toContain('MariaDB/mariadb');
   });
 
-  it('history without a name is that of all, the newest last, and --since leaves out what is older', async () => {
+  it('history without a name covers all resources, oldest first, and --since omits older entries', async () => {
     await startCliFixtureWithKeystone();
     await cliTestCluster.clock.advance(3_600_000);
     await cliTestCluster.apply('Memcached', 'another');
@@ -274,7 +274,7 @@ describe('kubectl openstack', () => {
     expect(capturedStdout).not.toContain('MariaDB/mariadb');
   });
 
-  it('status -w tells what changes, and ends as soon as all is Ready', async () => {
+  it('status -w prints changes and exits when all resources are Ready', async () => {
     await startLeadingOperator();
     for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await cliTestCluster.apply(kind, kind.toLowerCase());
     cliTestCluster.world.faults.inject('image-missing:mariadb-server');
@@ -292,7 +292,7 @@ describe('kubectl openstack', () => {
     expect(lines.filter((line, index) => line !== '' && line === lines[index - 1])).toEqual([]);
   });
 
-  it('status -w tells what is gone', async () => {
+  it('status -w reports deleted resources', async () => {
     await cliTestCluster.apply('Keystone', 'keystone');
     await cliTestCluster.apply('Memcached', 'memcached');
     await startLeadingOperator();
@@ -307,7 +307,7 @@ describe('kubectl openstack', () => {
     expect(capturedStdout.match(/(?<=^\d\S+ {3})\S.*/gm)).toMatchSnapshot();
   });
 
-  it('graph draws the machine with where it is', async () => {
+  it('graph renders the state machine and highlights the current state', async () => {
     await startCliFixtureWithKeystone();
     await runCliCommand('graph', 'keystone/keystone', '-o', 'svg');
     expect(capturedStdout).toContain('data-state="Ready"');
@@ -318,7 +318,7 @@ describe('kubectl openstack', () => {
     expectOutputSnapshot();
   });
 
-  it('pause, resume and retry are annotations, and act', async () => {
+  it('pause, resume and retry set annotations that the operator acts on', async () => {
     await startCliFixtureWithKeystone();
     expect(await runCliCommand('pause', 'memcached/memcached')).toBe(0);
     await cliTestCluster.clock.advanceUntil(() => getState('Memcached') === 'Paused', 60_000);
@@ -348,7 +348,7 @@ describe('kubectl openstack', () => {
     );
   });
 
-  it('rotate takes the resource and what of it, and the resource alone for what there is', async () => {
+  it('rotate requests the given credential, and lists the credentials if none is given', async () => {
     await startCliFixtureWithKeystone();
     const annotations = () => cliTestCluster.cr('Keystone', 'keystone')?.metadata.annotations;
     expect(await runCliCommand('rotate', 'keystone/keystone', 'db-password')).toBe(0);
@@ -358,7 +358,7 @@ describe('kubectl openstack', () => {
     expectOutputSnapshot();
   });
 
-  it('lets nothing in a message steer the terminal', async () => {
+  it('removes terminal control characters from messages', async () => {
     await cliTestCluster.apply('Keystone', 'keystone');
     const escapeSequences = '\u001b[2Jgone\u0007\u009b31m';
     await cliTestCluster.admin.mergePatch(

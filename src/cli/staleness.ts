@@ -5,7 +5,12 @@ import { listCustomResources, type ResourceEntry } from './cloud.ts';
 import { getOperatorNamespace, checkOperatorHealth, adviceForMissingLeader } from './operator.ts';
 import { formatOperatorDownWarning, formatLeaseForbiddenWarning } from './text.ts';
 
-/** All resources; those that no operator looks after are as nobody knows, and why is said. */
+/**
+ * Lists the custom resources and checks that their operators are running. A resource whose operator is down gets the
+ * health `unknown`.
+ *
+ * @returns The resources, the warning text to print, and the oldest Lease renewal time among the running operators.
+ */
 export async function listWithStaleness(
   client: KubeClient,
   { kinds, clock }: CliEnvironment,
@@ -16,7 +21,7 @@ export async function listWithStaleness(
   readonly lastHeartbeat: string | undefined;
 }> {
   const all = await listCustomResources(client, kinds, namespace, clock.now());
-  // One that was just made bears no name of an operator yet.
+  // A new resource does not have the operator annotation yet.
   const isNew = ({ cr: { metadata } }: ResourceEntry): boolean =>
     clock.now() - Date.parse(metadata.creationTimestamp ?? '') < reconcileGracePeriodMs;
   const operatorNamespaces = new Set(all.filter((entry) => !isNew(entry)).map(({ cr }) => getOperatorNamespace(cr)));

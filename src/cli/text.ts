@@ -31,6 +31,7 @@ export function pluralize(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
+/** Formats the output of `kubectl openstack status`: a summary line and one row for each resource. */
 export function formatStatusTable(
   entries: readonly ResourceEntry[],
   now: number,
@@ -51,7 +52,7 @@ export function formatStatusTable(
 
 const availabilityLabels = { True: 'yes', False: 'no', Unknown: '?' } as const;
 
-/** What nobody has looked at counts neither way. */
+/** Summarizes how many resources are Ready. Resources with unknown health are counted separately. */
 function formatHeadline(entries: readonly ResourceEntry[]): string {
   const summaries = entries.map(({ summary }) => summary);
   const known = summaries.filter(({ health }) => health !== 'unknown');
@@ -74,12 +75,12 @@ function formatHeadline(entries: readonly ResourceEntry[]): string {
   ].join(' ');
 }
 
-/** Told also where all is Ready. */
+/** Formats each missing capability as a note. The notes are printed even if all resources are Ready. */
 export function formatMissingCapabilities(messages: readonly string[]): string {
   return messages.length === 0 ? '' : `\n${messages.map((line) => `Note: ${sanitizeForTerminal(line)}\n`).join('')}`;
 }
 
-/** Of one resource, with its steps. */
+/** Formats the diagnosis of one resource, including its steps. */
 export function formatDiagnosis(diagnosis: ResourceDiagnosis, now: number): string {
   const steps = formatTable(
     diagnosis.steps.map(({ name, done, message }) => [
@@ -96,7 +97,7 @@ export function formatDiagnosis(diagnosis: ResourceDiagnosis, now: number): stri
   );
 }
 
-/** Of a whole cloud: a block for each cause, with all that it holds up. */
+/** Formats one block for each root cause, including the resources that it blocks. */
 export function formatRootCauses(
   roots: readonly ResourceDiagnosis[],
   entries: readonly ResourceEntry[],
@@ -132,7 +133,7 @@ const recoveryMessages = {
   UserAction: 'Manual action is required.',
 } as const;
 
-/** What is behind it, whom it holds up, and what to do. */
+/** Formats the root cause, the blocked resources and the suggested action. */
 function formatDiagnosisDetails(
   { cause, root, pod, blocks, similar, advice, ...diagnosis }: ResourceDiagnosis,
   now: number,
@@ -188,7 +189,7 @@ function formatGracePeriod(at: string, now: number): string {
     : `The termination grace period of the Pod ends at ${at.slice(11)}.`;
 }
 
-/** Whether it is an outage or the work of somebody who changed something. */
+/** Describes whether a recent change preceded the failure, which distinguishes a faulty change from an outage. */
 function formatRecentChange(
   { wasReadyUntil, changed }: Pick<ResourceDiagnosis, 'wasReadyUntil' | 'changed'>,
   now: number,
@@ -204,10 +205,10 @@ function formatRecentChange(
   return `${changed.what === 'spec' ? 'The spec was changed' : 'A rotation was requested'} by ${changed.by} ${timing}.`;
 }
 
-/** A change may take so long to show. */
+/** A change counts as a possible cause if it occurred at most this long before the resource became not Ready. */
 const recentChangeWindowMs = 10 * 60_000;
 
-/** A moment, and how long ago that is. */
+/** Formats a timestamp as `12:34:56Z (5m0s ago)`. Includes the date if the timestamp is at least 20 hours old. */
 export function formatTimeWithAge(at: string, now: number): string {
   const ms = Date.parse(at);
   if (Number.isNaN(ms)) return 'an unknown time';
@@ -216,6 +217,7 @@ export function formatTimeWithAge(at: string, now: number): string {
   return `${isToday ? text.slice(11, 19) : text.slice(0, 19).replace('T', ' ')}Z (${formatDuration(now - ms)} ago)`;
 }
 
+/** Formats the age of the operator's last Lease renewal. Returns an empty string if the time is unknown. */
 export function formatOperatorHeartbeat(at: string | undefined, now: number): string {
   return at === undefined
     ? ''
@@ -226,7 +228,7 @@ export function formatLeaseForbiddenWarning(operatorNamespace: string): string {
   return `Warning: Could not check whether the operator is running, because you do not have permission to get its Lease in namespace ${sanitizeForTerminal(operatorNamespace)}.\n\n`;
 }
 
-/** Nobody keeps these statuses up to date. */
+/** Formats the warning that the operator is not running and the statuses may be stale. */
 export function formatOperatorDownWarning(
   operatorHealth: OperatorHealth,
   advice: SuggestedAction,
@@ -247,6 +249,7 @@ export function formatOperatorDownWarning(
   );
 }
 
+/** Formats the output of `kubectl openstack trace` as an indented tree. */
 export function formatDependencyTree(tree: DependencyTree, indent = ''): string {
   const { kind, name, health, state, waitingFor, uses, blockedBy } = tree;
   const childIndent = `${indent}   `;
@@ -266,7 +269,7 @@ export function formatDependencyTree(tree: DependencyTree, indent = ''): string 
   return `${indent}${sanitizeForTerminal(header)}\n${lines.join('')}${blockerLine}`;
 }
 
-/** Arrows, and outages among them with how long they took. */
+/** Formats state transitions and outages as a table. Outages include their end time and duration. */
 export function formatHistoryTable(
   history: readonly TimelineEntry[],
   now: number,
@@ -309,7 +312,7 @@ function formatOutageEnd({ startTime, endTime }: NonNullable<TimelineEntry['outa
   return `${endTime ?? 'ongoing'} (${startTime === undefined ? 'start time unknown' : formatDuration(ms)})`;
 }
 
-/** A line for each resource that does not stand as it stood before. */
+/** Formats one timestamped line for each resource that changed or was deleted between two listings. */
 export function formatStatusChanges(
   before: readonly ResourceEntry[],
   after: readonly ResourceEntry[],
@@ -335,7 +338,7 @@ export function formatStatusChanges(
   return lines.map((line) => `${at} ${sanitizeForTerminal(line).replaceAll('\n', ' ')}\n`).join('');
 }
 
-/** Columns as wide as they have to be; the last as long as it is. */
+/** Aligns rows in columns and removes control characters. The last column is not padded. */
 export function formatTable(rows: readonly (readonly string[])[]): string {
   const sanitized = rows.map((row) => row.map((cell) => sanitizeForTerminal(cell).replaceAll('\n', ' ')));
   const widths = (sanitized[0] ?? []).map((_, column) =>
@@ -354,6 +357,7 @@ export function formatTable(rows: readonly (readonly string[])[]): string {
     .join('');
 }
 
+/** Formats milliseconds with at most two units, such as `45s`, `3m20s` or `2d4h`. */
 export function formatDuration(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1000));
   if (seconds < 60) return `${seconds}s`;

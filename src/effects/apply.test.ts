@@ -18,8 +18,8 @@ async function setUpService() {
   return { ctx, applyService, uid };
 }
 
-describe('apply', () => {
-  it('brings back what somebody changed, and leaves what others added', async () => {
+describe('applyObject', () => {
+  it('reverts changed fields and keeps fields that other managers added', async () => {
     const { ctx, applyService } = await setUpService();
     const patch = { metadata: { annotations: { theirs: 'x' } }, spec: { selector: { app: 'y' } } };
     await ctx.admin.mergePatch(Builtin.Service, defaultNamespaceRef('x'), patch);
@@ -30,21 +30,21 @@ describe('apply', () => {
     });
   });
 
-  it('changes nothing where nothing differs', async () => {
+  it('does not modify an object that already matches', async () => {
     const { ctx, applyService } = await setUpService();
     const { resourceVersion } = ctx.api.get(Builtin.Service, defaultNamespaceRef('x')).metadata;
     await applyService(desiredService(80));
     expect(ctx.api.get(Builtin.Service, defaultNamespaceRef('x')).metadata.resourceVersion).toBe(resourceVersion);
   });
 
-  it('is a Conflict where the object is gone: it makes none', async () => {
+  it('throws Conflict and creates nothing if the object was deleted', async () => {
     const { ctx, applyService } = await setUpService();
     await ctx.admin.delete(Builtin.Service, defaultNamespaceRef('x'));
     await expect(applyService(desiredService(80))).rejects.toMatchObject({ name: 'ApiError', reason: 'Conflict' });
     expect(ctx.api.find(Builtin.Service, defaultNamespaceRef('x'))).toBeUndefined();
   });
 
-  it('is a Conflict where the name is another object now', async () => {
+  it('throws Conflict if the object was replaced by another with the same name', async () => {
     const { ctx, applyService, uid } = await setUpService();
     await ctx.admin.delete(Builtin.Service, defaultNamespaceRef('x'));
     await ctx.admin.create(Builtin.Service, desiredService(99));
@@ -52,7 +52,7 @@ describe('apply', () => {
     expect(ctx.api.get(Builtin.Service, defaultNamespaceRef('x'))).toMatchObject({ spec: { ports: [{ port: 99 }] } });
   });
 
-  it('passes other refusals on as they are', async () => {
+  it('rethrows other API errors unchanged', async () => {
     const { applyService } = await setUpService();
     const invalid = ownedObject(Builtin.Service, 'x', { spec: { ports: [{ port: 1 }], clusterIP: 'None' } });
     await expect(applyService(invalid)).rejects.toMatchObject({ name: 'ApiError', reason: 'Invalid' });

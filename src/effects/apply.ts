@@ -3,7 +3,10 @@ import type { Action } from '../machines/engine/child.ts';
 import type { EffectContext } from './ports.ts';
 import { renderObjectFiles } from './render.ts';
 
-/** Applies what we want to the object with this uid: Conflict when it is gone or another one by now. */
+/**
+ * Updates the object with the action's UID by server-side apply.
+ * @throws ApiError `Conflict` if that object was deleted or replaced by another object with the same name.
+ */
 export async function applyObject(action: Extract<Action, { verb: 'apply' }>, ctx: EffectContext): Promise<void> {
   const { client, updateCache, signal } = ctx;
   const object = await renderObjectFiles(action, ctx);
@@ -11,7 +14,7 @@ export async function applyObject(action: Extract<Action, { verb: 'apply' }>, ct
     const metadata = { ...object.metadata, uid: action.uid };
     updateCache(action.type, await client.apply(action.type, { ...object, metadata }, { signal }));
   } catch (error) {
-    // Another object of the same name makes the uid "invalid: field is immutable".
+    // If the object was replaced, the API server rejects the UID as `Invalid` ("field is immutable").
     if (isApiError(error, 'Invalid') && error.causes.some((cause) => cause.field === 'metadata.uid')) {
       throw new ApiError(
         'Conflict',

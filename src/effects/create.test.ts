@@ -14,8 +14,8 @@ const service = (port: number, rest: object = {}): KubeObject =>
 const createAction = (type: ResourceType, desired: KubeObject, overrides: object = {}) =>
   ({ verb: 'create', type, object: desired, ...overrides }) as const;
 
-describe('create', () => {
-  it('makes the object with one request, and remembers the answer', async () => {
+describe('createObject', () => {
+  it('creates the object with one request and stores the response in the cache', async () => {
     const ctx = createTestEffectContext();
     await createObject(createAction(Builtin.Service, service(80)), ctx);
     expect(ctx.api.get(Builtin.Service, defaultNamespaceRef('x'))).toMatchObject({ spec: { ports: [{ port: 80 }] } });
@@ -25,7 +25,7 @@ describe('create', () => {
     );
   });
 
-  it('owns what it made, so that a later apply takes away what is wanted no more', async () => {
+  it('owns the fields it sets, so a later apply removes fields that are no longer desired', async () => {
     const ctx = createTestEffectContext();
     const extra = ownedObject(Builtin.Service, 'x', {
       spec: { selector: { app: 'x', tier: 'y' }, ports: [{ name: 'p', port: 80 }] },
@@ -38,7 +38,7 @@ describe('create', () => {
     ).not.toHaveProperty('tier');
   });
 
-  it('leaves a stranger of that name alone, and says whose it is', async () => {
+  it('does not modify an unowned object with the same name and explains how to adopt it', async () => {
     const ctx = createTestEffectContext();
     await ctx.admin.create(Builtin.Service, buildObject(Builtin.Service, 'x', { spec: { ports: [{ port: 1 }] } }));
     const before = ctx.api.get(Builtin.Service, defaultNamespaceRef('x'));
@@ -49,7 +49,7 @@ describe('create', () => {
     expect(ctx.api.get(Builtin.Service, defaultNamespaceRef('x'))).toEqual(before);
   });
 
-  it('takes its own back, whose labels were taken away', async () => {
+  it('re-adopts an owned object whose labels were removed', async () => {
     const ctx = createTestEffectContext();
     const { metadata } = service(80);
     const spec = { selector: { app: 'y' }, ports: [{ name: 'p', port: 80, protocol: 'TCP', targetPort: 80 }] };
@@ -61,11 +61,11 @@ describe('create', () => {
     });
   });
 
-  it('sends of a Job that is there only the metadata', async () => {
+  it('patches only the metadata of an existing Job', async () => {
     const ctx = createTestEffectContext();
     const spec = { template: buildPodTemplate('j', { restartPolicy: 'Never' }) };
     const { metadata, ...rest } = ownedObject(Builtin.Job, 'j', { spec });
-    // By an apply of our own, whose answer got lost: to leave the spec out of the next one would remove it.
+    // Simulates an operator apply whose response was lost. A second apply that omitted the spec would remove it.
     await ctx.client.apply(Builtin.Job, { ...rest, metadata: { ...metadata, labels: {} } });
     const other = { ...spec, backoffLimit: 0, activeDeadlineSeconds: 5 };
     await createObject(createAction(Builtin.Job, ownedObject(Builtin.Job, 'j', { spec: other })), ctx);
@@ -74,7 +74,7 @@ describe('create', () => {
     expect(found['spec']).not.toHaveProperty('activeDeadlineSeconds');
   });
 
-  it('leaves a Job that is there the key that it runs for, which is not the one that is wanted now', async () => {
+  it('keeps the inputs annotation of an existing Job when the desired inputs differ', async () => {
     const ctx = createTestEffectContext();
     const spec = { template: buildPodTemplate('j', { restartPolicy: 'Never' }) };
     const jobFor = (key: string) => {
@@ -89,7 +89,7 @@ describe('create', () => {
     expect(found.metadata.annotations).toMatchObject({ [Annotation.key]: 'first' });
   });
 
-  it('waits for one of its own that is being deleted', async () => {
+  it('throws Conflict while an owned object with the same name is terminating', async () => {
     const ctx = createTestEffectContext();
     const { metadata, ...rest } = service(1);
     await ctx.admin.create(Builtin.Service, { ...rest, metadata: { ...metadata, finalizers: ['x/y'] } });
@@ -99,7 +99,7 @@ describe('create', () => {
     });
   });
 
-  it('writes files with the passwords of their Secrets in them, and a digest of what it wrote', async () => {
+  it('renders passwords from Secrets into files and annotates the content digest', async () => {
     const ctx = createTestEffectContext();
     await ctx.admin.create(Builtin.Secret, buildSecret('s', { password: Buffer.from("p'@").toString('base64') }));
     const reference = { secret: 's', key: 'password', as: 'url' } as const;
@@ -116,7 +116,7 @@ describe('create', () => {
   it.each([
     { what: 'the Secret', data: undefined, expectedTerms: ['Secret/s'] },
     { what: 'its key', data: { other: 'eA==' }, expectedTerms: ['Secret/s', 'password'] },
-  ])('writes nothing where $what is missing', async ({ data, expectedTerms }) => {
+  ])('writes nothing if $missing is missing', async ({ data, expectedTerms }) => {
     const ctx = createTestEffectContext();
     if (data !== undefined) await ctx.admin.create(Builtin.Secret, buildSecret('s', data));
     const files = { f: [{ secret: 's', key: 'password', as: 'ini' } as const] };

@@ -7,12 +7,17 @@ import type { EffectResult, EffectContext } from './ports.ts';
 import { patchOwnershipMetadata } from './reclaim.ts';
 import { renderObjectFiles } from './render.ts';
 
-/** A version that no object has: an apply with it creates, and conflicts where the name is taken. */
+/**
+ * No real object has this resourceVersion. A server-side apply that carries it creates a missing object and fails with
+ * Conflict if the object exists.
+ */
 const unusedResourceVersion = '1';
 
 /**
- * Creates the object, unless the name is taken. An object of ours that the cache could not see, because its labels were
- * taken away, is brought back; a stranger's is left alone: TerminalError.
+ * Creates an object by server-side apply. If an owned object with that name exists, for example because its labels were
+ * removed and the cache missed it, the object is re-adopted and the result is `'skipped'`.
+ * @throws NameConflictError if the name belongs to an object that the operator does not own. That object is not
+ * modified.
  */
 export async function createObject(
   action: Extract<Action, { verb: 'create' }>,
@@ -29,12 +34,14 @@ export async function createObject(
     const live = await client.get(action.type, refOf(object), { signal });
     if (!isOwned(live, object)) throw new NameConflictError(unownedObjectMessage(live, object), live, { cause: error });
     if (live.metadata.deletionTimestamp !== undefined) throw error;
-    // What a Job that is there already does cannot be changed, nor what it does it for.
+    // The spec of an existing Job is immutable, and its inputs annotation must keep describing that spec. Only the
+    // ownership metadata is restored.
     if (action.type.kind === 'Job') {
       await patchOwnershipMetadata(action.type, live, withOnlyOwnershipAnnotations(object), ctx);
       return 'skipped';
     }
-    // Without its owner it may have been orphaned, by a deletion that is not seen yet: it would go with that.
+    // The owner reference may be missing because the custom resource was deleted with orphan propagation and the cache
+    // is stale. Restoring the reference would then let the garbage collector delete the object.
     const isOrphaned = getControllerRef(live) === undefined && object.metadata.ownerReferences !== undefined;
     if (isOrphaned && (await ctx.isOwnerUpToDate?.()) === false) throw error;
     const uid = live.metadata.uid ?? '';
@@ -46,7 +53,7 @@ export async function createObject(
   }
 }
 
-/** The metadata by which an object is ours, without what else is said there. */
+/** Returns a copy of the object without any annotations except the owner and the ownership signature. */
 function withOnlyOwnershipAnnotations({ metadata, ...object }: KubeObject): KubeObject {
   const annotations = Object.fromEntries(
     Object.entries(metadata.annotations ?? {}).filter(

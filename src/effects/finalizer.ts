@@ -3,8 +3,10 @@ import { Annotation, FINALIZER, OMITTED_FINALIZERS_MARKER } from '../machines/en
 import type { EffectContext } from './ports.ts';
 
 /**
- * Asks to be told before the resource goes, and says which operator manages it: another one keeps off. Conflict when it
- * changed meanwhile, so that of two operators one is first; never on one that is being deleted.
+ * Adds the operator's finalizer to a custom resource, together with the annotation that makes other operator instances
+ * ignore it. Does nothing if the resource is terminating.
+ * @throws ApiError `Conflict` if the resource changed after it was read, so only one of two competing operators
+ * succeeds.
  */
 export async function addFinalizer(
   type: ResourceType,
@@ -22,7 +24,7 @@ export async function addFinalizer(
   updateCache(type, await client.mergePatch(type, refOf(cr), patch, { signal }));
 }
 
-/** Nothing is to be done for that: it is held by this operator, or is being deleted. */
+/** Returns true if the resource is terminating, or already has the finalizer and this operator's annotation. */
 export function canSkipAddingFinalizer({ metadata }: KubeObject, operatorNamespace: string): boolean {
   const isManagedByThisOperator = metadata.annotations?.[Annotation.operator] === operatorNamespace;
   return (
@@ -31,7 +33,7 @@ export function canSkipAddingFinalizer({ metadata }: KubeObject, operatorNamespa
   );
 }
 
-/** Lets the resource go. */
+/** Removes the operator's finalizer, which allows the deletion of the custom resource to complete. */
 export async function removeFinalizer(
   type: ResourceType,
   cr: KubeObject,
@@ -44,7 +46,10 @@ export async function removeFinalizer(
   await client.mergePatch(type, refOf(cr), patch, { signal });
 }
 
-/** All of them: the cache leaves some out where there are many, and who writes the rest would take them away. */
+/**
+ * Returns the complete list of finalizers. The cache truncates long lists, and patching with a truncated list would
+ * remove the finalizers of other controllers, so such a list is read from the API server.
+ */
 async function getAllFinalizers(
   type: ResourceType,
   cr: KubeObject,

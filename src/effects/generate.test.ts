@@ -14,8 +14,8 @@ const generateAction = (again = false) =>
     isRecreation: again,
   }) as const;
 
-describe('generate', () => {
-  it('makes a Secret with random data by one POST', async () => {
+describe('createGeneratedSecret', () => {
+  it('creates a Secret with random data in one POST request', async () => {
     const ctx = createTestEffectContext();
     await createGeneratedSecret(generateAction(), ctx);
     const created = ctx.api.get(Builtin.Secret, defaultNamespaceRef('p'));
@@ -25,7 +25,7 @@ describe('generate', () => {
     expect(ctx.calls).toEqual(['create Secret']);
   });
 
-  it('never replaces what is there, however often it is asked', async () => {
+  it('never replaces an existing Secret', async () => {
     const ctx = createTestEffectContext();
     await createGeneratedSecret(generateAction(), ctx);
     const before = ctx.api.get(Builtin.Secret, defaultNamespaceRef('p'))['data'];
@@ -34,7 +34,7 @@ describe('generate', () => {
     expect(ctx.api.get(Builtin.Secret, defaultNamespaceRef('p'))['data']).toEqual(before);
   });
 
-  it('gives one of its own its labels back, and keeps its data in every later apply', async () => {
+  it('restores the labels of an owned Secret, whose data survives later applies', async () => {
     const ctx = createTestEffectContext();
     await createGeneratedSecret(generateAction(), ctx);
     const before = ctx.api.get(Builtin.Secret, defaultNamespaceRef('p'))['data'];
@@ -47,21 +47,21 @@ describe('generate', () => {
     expect(ctx.api.get(Builtin.Secret, defaultNamespaceRef('p'))['data']).toEqual(before);
   });
 
-  it.each([false, true])('leaves a stranger alone (made before: %s)', async (again) => {
+  it.each([false, true])('does not modify an unowned Secret (generated before: %s)', async (again) => {
     const ctx = createTestEffectContext();
     await ctx.admin.create(Builtin.Secret, buildSecret('p', { theirs: 'eA==' }));
     await expect(createGeneratedSecret(generateAction(again), ctx)).rejects.toMatchObject({ name: 'TerminalError' });
     expect(ctx.api.get(Builtin.Secret, defaultNamespaceRef('p'))['data']).toEqual({ theirs: 'eA==' });
   });
 
-  it('asks the API itself before it makes anew what was there once', async () => {
+  it('checks with the API server before regenerating a Secret that existed earlier', async () => {
     const ctx = createTestEffectContext();
     await createGeneratedSecret(generateAction(true), ctx);
     expect(ctx.calls).toEqual(['get Secret', 'create Secret']);
     expect(ctx.api.find(Builtin.Secret, defaultNamespaceRef('p'))).toBeDefined();
   });
 
-  it('waits for one that is being deleted', async () => {
+  it('throws AlreadyExists while the previous Secret is terminating', async () => {
     const ctx = createTestEffectContext();
     const { metadata, ...rest } = ownedObject(Builtin.Secret, 'p');
     await ctx.admin.create(Builtin.Secret, { ...rest, metadata: { ...metadata, finalizers: ['x/y'] } });

@@ -6,8 +6,10 @@ import type { EffectResult, EffectContext } from './ports.ts';
 import { readoptObject } from './reclaim.ts';
 
 /**
- * Creates a Secret with fresh random data. Never replaces: where the name is taken, the one that is there stays, and is
- * ours or a stranger's. Before something that was there once is made anew, the API itself is asked whether it is gone.
+ * Creates a Secret with newly generated data. An existing Secret is never replaced: it is re-adopted if the operator
+ * owns it. Before regenerating a Secret that existed earlier, the function confirms with the API server that it was
+ * deleted.
+ * @throws NameConflictError if the name belongs to a Secret that the operator does not own.
  */
 export async function createGeneratedSecret(
   action: Extract<Action, { verb: 'generate' }>,
@@ -27,7 +29,10 @@ export async function createGeneratedSecret(
   }
 }
 
-/** The Secrets by which something is made, read now and kept nowhere. */
+/**
+ * Reads the Secrets that the generators copy from or sign with. Their data is never cached.
+ * @throws ApiError `Conflict` if one of them changed after the action was planned.
+ */
 export async function readSourceSecrets(
   keys: SecretGenerators,
   namespace = '',

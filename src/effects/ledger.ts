@@ -3,8 +3,9 @@ import { Annotation } from '../machines/engine/annotations.ts';
 import type { EffectContext } from './ports.ts';
 
 /**
- * Writes the record, with its proof, to its durable place, an annotation of a Secret of ours. NotFound when that is gone;
- * Conflict when it is another by now, or has changed since it was seen: a record that arrives late undoes no later one.
+ * Stores the serialized, signed checkpoint in an annotation of an operator-managed Secret.
+ * @throws ApiError `NotFound` if the Secret was deleted, or `Conflict` if it was replaced or modified after it was
+ * read. A delayed write therefore cannot overwrite a newer checkpoint.
  */
 export async function writeCheckpointToSecret(
   checkpointSecret: KubeObject,

@@ -9,14 +9,14 @@ const decodeBase64 = (base64: string | null | undefined): string => Buffer.from(
 const password = (length: number) => ({ password: { make: 'password', length } as const });
 const fernet = (keep: number) => ({ '0': { make: 'fernet', keep } as const });
 
-/** A merge patch on a Secret's data. */
+/** Applies a merge patch to the data of a Secret. */
 function applyDataPatch(data: Record<string, string>, change: Record<string, string | null>): Record<string, string> {
   const entries = Object.entries({ ...data, ...change });
   return Object.fromEntries(entries.filter((entry): entry is [string, string] => entry[1] !== null));
 }
 
-describe('a password', () => {
-  it('has the length asked for, of letters and digits only, and is never the same twice', async () => {
+describe('generated passwords', () => {
+  it('have the requested length, are alphanumeric and do not repeat', async () => {
     const generated = await Promise.all(
       Array.from({ length: 500 }, async () =>
         decodeBase64((await generateSecretData(password(32), createRandom))['password']),
@@ -26,12 +26,12 @@ describe('a password', () => {
     expect(new Set(generated).size).toBe(500);
   });
 
-  it('has at least 128 bits with 32 characters', () => {
+  it('have at least 128 bits of entropy at 32 characters', () => {
     expect(32 * Math.log2(62)).toBeGreaterThan(128);
   });
 
-  it('takes each of the 62 characters equally often, and throws away the bytes that would favour some', async () => {
-    // Every byte once: 248 of them give each character four times, the other eight nothing.
+  it('use all 62 characters with equal probability', async () => {
+    // Each byte value occurs once. 248 of them produce each character four times, and the other eight are discarded.
     const bytes = Uint8Array.from({ length: 256 }, (_, byte) => byte);
     const [generated] = Object.values(
       await generateSecretData(password(248), { fraction: () => 0, bytes: () => bytes }),
@@ -41,7 +41,7 @@ describe('a password', () => {
     expect([counts.size, ...new Set(counts.values())]).toEqual([62, 4]);
   });
 
-  it('asks for more where too many bytes were thrown away', async () => {
+  it('draw more random bytes if too many were discarded', async () => {
     let callCount = 0;
     const random = {
       fraction: () => 0,
@@ -51,8 +51,8 @@ describe('a password', () => {
   });
 });
 
-describe('a key', () => {
-  it('is as many bytes as asked for, in URL-safe base64 with padding', async () => {
+describe('generated keys', () => {
+  it('have the requested number of bytes, in URL-safe base64 with padding', async () => {
     for (const bytes of [16, 31, 32, 64]) {
       const [generated] = Object.values(await generateSecretData({ kek: { make: 'key', bytes } }, createRandom));
       expect(decodeBase64(generated)).toMatch(/^[A-Za-z0-9_-]+={0,2}$/);
@@ -62,7 +62,7 @@ describe('a key', () => {
   });
 });
 
-describe('fernet keys', () => {
+describe('Fernet keys', () => {
   it('are 32 bytes each in URL-safe base64, 0 staged and 1 primary', async () => {
     const data = await generateSecretData(fernet(3), createRandom);
     expect(Object.keys(data).sort()).toEqual(['0', '1']);
@@ -73,14 +73,14 @@ describe('fernet keys', () => {
     expect(data['0']).not.toBe(data['1']);
   });
 
-  it('rotate as keystone-manage does it: the staged one becomes primary, a new one is staged, the oldest go', async () => {
+  it('rotate like keystone-manage: promote the staged key, stage a new key and delete the oldest', async () => {
     const before = { '0': 'staged', '1': 'old', '2': 'older', '3': 'primary' };
     const change = await buildSecretRotationPatch(fernet(4), before, seededRandom(1));
     expect(change).toEqual({ '0': expect.any(String), '4': 'staged', '1': null });
     expect(change['0']).not.toBe('staged');
   });
 
-  it('stay as many as asked for, keep the newest, and open what the last rotation sealed', async () => {
+  it('stay within the configured count, keep the newest keys and keep the previous primary key', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.integer({ min: 2, max: 8 }),
@@ -99,7 +99,7 @@ describe('fernet keys', () => {
             expect(numbers).toHaveLength(Math.min(keep, round + 2));
             expect(numbers.at(-1)).toBe(round + 1);
             expect(data[primary]).toBe(before['0']);
-            // A server that has not seen the rotation yet seals with the primary before it.
+            // A Keystone Pod that has not received the rotation yet still encrypts with the previous primary key.
             if (keep > 2) expect(Object.values(data)).toContain(before[String(round)]);
             expect(new Set(Object.values(data)).size).toBe(numbers.length);
           }
@@ -108,7 +108,7 @@ describe('fernet keys', () => {
     );
   });
 
-  it('shrink when fewer are to be kept, and leave alone what is no key', async () => {
+  it('are pruned when the configured count shrinks, without affecting other entries', async () => {
     const before = { '0': 's', '1': 'a', '2': 'b', '10': 'c', README: 'x' };
     expect(await buildSecretRotationPatch(fernet(3), before, seededRandom(1))).toEqual({
       '0': expect.any(String),
@@ -123,11 +123,14 @@ describe('fernet keys', () => {
   });
 });
 
-describe('rotated', () => {
-  it.each([password(32), { key: { make: 'key', bytes: 32 } as const }])('makes another of %j', async (keys) => {
-    const data = await generateSecretData(keys, createRandom);
-    const next = await buildSecretRotationPatch(keys, data, createRandom);
-    expect(Object.keys(next)).toEqual(Object.keys(data));
-    expect(Object.values(next)).not.toEqual(Object.values(data));
-  });
+describe('buildSecretRotationPatch', () => {
+  it.each([password(32), { key: { make: 'key', bytes: 32 } as const }])(
+    'generates a new value for %j',
+    async (keys) => {
+      const data = await generateSecretData(keys, createRandom);
+      const next = await buildSecretRotationPatch(keys, data, createRandom);
+      expect(Object.keys(next)).toEqual(Object.keys(data));
+      expect(Object.values(next)).not.toEqual(Object.values(data));
+    },
+  );
 });

@@ -6,10 +6,10 @@ const fernetKeyBytes = 32;
 
 const passwordAlphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 
-/** Other Secrets that something is made by: name → `data`. */
+/** The base64 `data` of the Secrets that generators copy from or sign with, by Secret name. */
 export type SourceSecretData = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
-/** Which they are. */
+/** Returns the Secrets that the generators copy from or sign with. */
 export function listSourceSecrets(keys: SecretGenerators): readonly SecretVersionRef[] {
   const sources = Object.values(keys).map((generator) =>
     generator.make === 'copy' ? generator.privateKey : generator.make === 'certificate' ? generator.issuer : undefined,
@@ -17,7 +17,7 @@ export function listSourceSecrets(keys: SecretGenerators): readonly SecretVersio
   return [...new Set(sources)].filter((source) => source !== undefined);
 }
 
-/** Fresh values for every key, base64 as a Secret's `data` has them. */
+/** Generates a value for every key. The values are base64-encoded, as in the `data` of a Secret. */
 export async function generateSecretData(
   keys: SecretGenerators,
   random: Random,
@@ -26,7 +26,7 @@ export async function generateSecretData(
   const data: Record<string, string> = {};
   for (const [name, generator] of Object.entries(keys)) {
     if (generator.make === 'fernet') {
-      // As `keystone-manage fernet_setup` leaves it: 0 is staged, 1 is the primary.
+      // This matches the result of `keystone-manage fernet_setup`: key 0 is staged and key 1 is primary.
       data['0'] = encodeBase64(generateKey(fernetKeyBytes, random));
       data['1'] = encodeBase64(generateKey(fernetKeyBytes, random));
     } else data[name] = encodeBase64(await generateValue(generator, data, random, sourceData));
@@ -35,8 +35,10 @@ export async function generateSecretData(
 }
 
 /**
- * The data after one rotation. A password or a key is another one; of fernet keys the staged one becomes the primary, a new one
- * is staged, and the oldest go, as `keystone-manage fernet_rotate` does it. Null takes a key away.
+ * Returns the merge patch for a Secret's `data` that performs one rotation. A null value deletes a key.
+ *
+ * Fernet keys rotate as in `keystone-manage fernet_rotate`: the staged key becomes primary, a new key is staged, and
+ * the oldest keys are deleted. All other values are regenerated.
  */
 export async function buildSecretRotationPatch(
   keys: SecretGenerators,
@@ -61,7 +63,9 @@ export async function buildSecretRotationPatch(
   return patch;
 }
 
-/** `made`: what was made before it, in the order of the keys. */
+/**
+ * Generates one value. `generated` holds the base64 values of the preceding keys, such as a certificate's private key.
+ */
 function generateValue(
   generator: Exclude<SecretGenerator, { make: 'fernet' }>,
   generated: Readonly<Record<string, string | null>>,
@@ -88,7 +92,7 @@ function generateValue(
   }
 }
 
-/** Each character uniform over 62: bytes that would favour some are thrown away. */
+/** Generates an alphanumeric password. Bytes of 248 (4 × 62) and above are discarded to avoid modulo bias. */
 function generatePassword(length: number, random: Random): string {
   let text = '';
   while (text.length < length) {
@@ -99,7 +103,7 @@ function generatePassword(length: number, random: Random): string {
   return text;
 }
 
-/** Random bytes in URL-safe base64 with padding. */
+/** Returns random bytes in URL-safe base64 with padding. */
 function generateKey(bytes: number, random: Random): string {
   return Buffer.from(random.bytes(bytes)).toString('base64').replaceAll('+', '-').replaceAll('/', '_');
 }

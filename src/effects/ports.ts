@@ -3,18 +3,21 @@ import type { KubeObject, ResourceType } from '../kube/object.ts';
 import type { Random } from '../kube/ports.ts';
 import type { KeyedDigestFn } from '../machines/engine/digest.ts';
 
-/** What the verbs act through. */
+/** Dependencies passed to every effect: API client, cache and random source. */
 export interface EffectContext {
   readonly client: KubeClient;
   readonly random: Random;
-  /** Keyed, and the same in every namespace. */
+  /** A keyed digest function that is not yet scoped to a namespace. */
   readonly digest: KeyedDigestFn;
-  /** Puts the answer to our own write into the cache, so that we never act on an older view of it. */
+  /** Stores an API response in the cache, so that later reconciles never act on an older version of the object. */
   readonly updateCache: (type: ResourceType, object: KubeObject) => void;
   readonly signal: AbortSignal;
-  /** Whether the resource that is worked for is still as it was seen. Reads it. */
+  /** Reads the custom resource from the API server and returns true if it has not changed since it was observed. */
   readonly isOwnerUpToDate?: () => Promise<boolean>;
 }
 
-/** `skipped`: the object was already created, deleted or rotated, so no Event may report that action. */
+/**
+ * The result of an effect. `skipped` means that the object was already created, deleted or rotated, so no Event may
+ * report the action.
+ */
 export type EffectResult = 'done' | 'skipped';

@@ -6,8 +6,8 @@ import { relabelObject } from './reclaim.ts';
 
 const action = { type: Builtin.Secret, object: ownedObject(Builtin.Secret, 'p') };
 
-describe('reclaim', () => {
-  it('gives an object of ours its labels back, and touches nothing else', async () => {
+describe('relabelObject', () => {
+  it('restores the labels of an owned object and changes nothing else', async () => {
     const ctx = createTestEffectContext();
     const { metadata, ...rest } = ownedObject(Builtin.Secret, 'p', { data: { a: 'eA==' } });
     await ctx.admin.create(Builtin.Secret, { ...rest, metadata: { ...metadata, labels: { theirs: 'x' } } });
@@ -18,14 +18,14 @@ describe('reclaim', () => {
     expect(ctx.cachedObjects).toHaveLength(1);
   });
 
-  it('makes nothing where there is nothing', async () => {
+  it('does not create a missing object', async () => {
     const ctx = createTestEffectContext();
     await relabelObject(action, ctx);
     expect(ctx.api.find(Builtin.Secret, defaultNamespaceRef('p'))).toBeUndefined();
     expect(ctx.calls).toEqual(['get Secret']);
   });
 
-  it('leaves a stranger alone', async () => {
+  it('does not modify an unowned object', async () => {
     const ctx = createTestEffectContext();
     await ctx.admin.create(Builtin.Secret, buildSecret('p'));
     const before = ctx.api.get(Builtin.Secret, defaultNamespaceRef('p'));
@@ -33,7 +33,7 @@ describe('reclaim', () => {
     expect(ctx.api.get(Builtin.Secret, defaultNamespaceRef('p'))).toEqual(before);
   });
 
-  it('passes on what is neither an answer nor a stranger', async () => {
+  it('rethrows unexpected errors', async () => {
     const ctx = createTestEffectContext();
     const get = () => Promise.reject(Object.assign(new Error('no'), { name: 'ApiError', reason: 'Forbidden' }));
     await expect(relabelObject(action, { ...ctx, client: { ...ctx.client, get } })).rejects.toThrow('no');

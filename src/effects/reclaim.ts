@@ -4,8 +4,9 @@ import { isOwned, metadataPatch, unownedObjectMessage } from '../machines/engine
 import type { EffectContext } from './ports.ts';
 
 /**
- * Looks for an object of ours that the cache cannot see, because its labels were taken away, and gives them back; its
- * content is not touched. That it is really gone is an answer too. A stranger's is left alone: TerminalError.
+ * Restores the labels of an owned object that the cache missed because they were removed. The object's content is not
+ * changed, and a missing object is not an error.
+ * @throws NameConflictError if the object is not owned by the operator.
  */
 export async function relabelObject(
   action: { type: ResourceType; object: KubeObject },
@@ -14,7 +15,11 @@ export async function relabelObject(
   await readoptObject(action.type, action.object, ctx);
 }
 
-/** True when the object is there and ours. */
+/**
+ * Reads an object from the API server and restores its ownership metadata. Returns false if the object does not exist
+ * or is terminating.
+ * @throws NameConflictError if the object is not owned by the operator.
+ */
 export async function readoptObject(type: ResourceType, desired: KubeObject, ctx: EffectContext): Promise<boolean> {
   const { client, signal } = ctx;
   try {
@@ -29,7 +34,7 @@ export async function readoptObject(type: ResourceType, desired: KubeObject, ctx
   }
 }
 
-/** Gives an object that is there the metadata by which it is ours. */
+/** Patches a live object with the labels, annotations and owner references that mark it as operator-managed. */
 export async function patchOwnershipMetadata(
   type: ResourceType,
   live: KubeObject,

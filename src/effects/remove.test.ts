@@ -17,22 +17,22 @@ const deleteAction = (uid: string) =>
     why: 'test',
   }) as const;
 
-describe('remove', () => {
-  it('deletes the object with this uid', async () => {
+describe('deleteObject', () => {
+  it('deletes the object with the given UID', async () => {
     const ctx = createTestEffectContext();
     const { metadata } = await ctx.admin.create(Builtin.Secret, buildSecret('a'));
     await deleteObject({ ...deleteAction(metadata.uid ?? ''), propagation: 'Background' }, ctx);
     expect(ctx.api.find(Builtin.Secret, defaultNamespaceRef('a'))).toBeUndefined();
   });
 
-  it('leaves another of that name alone', async () => {
+  it('does not delete another object with the same name', async () => {
     const ctx = createTestEffectContext();
     await ctx.admin.create(Builtin.Secret, buildSecret('a'));
     await expect(deleteObject(deleteAction('older'), ctx)).rejects.toMatchObject({ reason: 'Conflict' });
     expect(ctx.api.find(Builtin.Secret, defaultNamespaceRef('a'))).toBeDefined();
   });
 
-  it('leaves one alone that has changed since it was seen, where that counts', async () => {
+  it('does not delete a modified object if the action has a resourceVersion', async () => {
     const ctx = createTestEffectContext();
     const { metadata } = await ctx.admin.create(Builtin.Secret, buildSecret('a'));
     await ctx.admin.mergePatch(Builtin.Secret, defaultNamespaceRef('a'), { metadata: { labels: { x: 'y' } } });
@@ -41,11 +41,11 @@ describe('remove', () => {
     expect(ctx.api.find(Builtin.Secret, defaultNamespaceRef('a'))).toBeDefined();
   });
 
-  it('is content where it is gone already', async () => {
+  it('skips an object that is already deleted', async () => {
     await expect(deleteObject(deleteAction('any'), createTestEffectContext())).resolves.toBe('skipped');
   });
 
-  it('waits for dependents where that is asked for', async () => {
+  it('uses foreground deletion if requested', async () => {
     const ctx = createTestEffectContext();
     const { metadata } = await ctx.admin.create(Builtin.Secret, buildSecret('a'));
     await deleteObject(deleteAction(metadata.uid ?? ''), ctx);
@@ -53,8 +53,8 @@ describe('remove', () => {
   });
 });
 
-describe('act', () => {
-  it('patches what is there and nothing of another uid', async () => {
+describe('executeEffect', () => {
+  it('patches an object only if its UID matches', async () => {
     const ctx = createTestEffectContext();
     const { metadata } = await ctx.admin.create(Builtin.Secret, buildSecret('a'));
     const patch = (uid: string | undefined) =>
@@ -75,8 +75,8 @@ describe('act', () => {
   });
 });
 
-describe('the finalizer', () => {
-  it('is put beside those of others, and taken away without them', async () => {
+describe('finalizer', () => {
+  it('is added and removed without affecting other finalizers', async () => {
     const ctx = createTestEffectContext();
     const { metadata, ...rest } = buildSecret('a');
     const created = await ctx.admin.create(Builtin.Secret, { ...rest, metadata: { ...metadata, finalizers: ['x/y'] } });
@@ -90,7 +90,7 @@ describe('the finalizer', () => {
     expect(ctx.api.get(Builtin.Secret, defaultNamespaceRef('a')).metadata.finalizers).toEqual(['x/y']);
   });
 
-  it('is a Conflict where the object has changed, so that nobody else’s finalizer is lost', async () => {
+  it('throws Conflict if the object changed, so that no other finalizer is lost', async () => {
     const ctx = createTestEffectContext();
     const stale = await ctx.admin.create(Builtin.Secret, buildSecret('a'));
     await ctx.admin.mergePatch(Builtin.Secret, defaultNamespaceRef('a'), { metadata: { finalizers: ['x/y'] } });
@@ -98,7 +98,7 @@ describe('the finalizer', () => {
     expect(ctx.api.get(Builtin.Secret, defaultNamespaceRef('a')).metadata.finalizers).toEqual(['x/y']);
   });
 
-  it('is not put on what is being deleted', async () => {
+  it('is not added to a terminating object', async () => {
     const ctx = createTestEffectContext();
     const created = await ctx.admin.create(Builtin.Secret, buildSecret('a'));
     await addFinalizer(
@@ -111,8 +111,8 @@ describe('the finalizer', () => {
   });
 });
 
-describe('the ledger', () => {
-  it('is kept in an annotation, and touches nothing else', async () => {
+describe('writeCheckpointToSecret', () => {
+  it('stores the checkpoint in an annotation and changes nothing else', async () => {
     const ctx = createTestEffectContext();
     const checkpointSecret = await ctx.admin.create(
       Builtin.Secret,
@@ -128,14 +128,14 @@ describe('the ledger', () => {
     expect(found['data']).toEqual({ k: 'eA==' });
   });
 
-  it('is not made where its place is gone, nor written to another', async () => {
+  it('fails if the Secret was deleted, replaced or modified', async () => {
     const ctx = createTestEffectContext();
     const checkpointSecret = ownedObject(Builtin.Secret, 'a');
     await expect(writeCheckpointToSecret(checkpointSecret, '{}', ctx)).rejects.toMatchObject({ reason: 'NotFound' });
     const { metadata } = await ctx.admin.create(Builtin.Secret, checkpointSecret);
     const replaced = { ...checkpointSecret, metadata: { ...metadata, uid: 'older' } };
     await expect(writeCheckpointToSecret(replaced, '{}', ctx)).rejects.toMatchObject({ name: 'ApiError' });
-    // One that was on its way for long undoes no later one.
+    // A delayed write must not overwrite a newer checkpoint.
     const older = { ...checkpointSecret, metadata: { ...metadata, resourceVersion: '1' } };
     await expect(writeCheckpointToSecret(older, '{}', ctx)).rejects.toMatchObject({ reason: 'Conflict' });
     expect(ctx.api.get(Builtin.Secret, defaultNamespaceRef('a')).metadata.annotations).not.toHaveProperty([

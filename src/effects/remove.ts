@@ -2,7 +2,7 @@ import { isApiError } from '../kube/errors.ts';
 import type { Action } from '../machines/engine/child.ts';
 import type { EffectResult, EffectContext } from './ports.ts';
 
-/** Deletes the object with this uid and no other. That it is gone already is as good. */
+/** Deletes an object with a UID precondition. Resolves to `'skipped'` if the object no longer exists. */
 export async function deleteObject(
   action: Extract<Action, { verb: 'delete' }>,
   { client, signal }: EffectContext,

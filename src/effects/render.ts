@@ -8,9 +8,10 @@ import { secretContentDigest } from '../machines/parts/data/config.ts';
 import type { EffectContext } from './ports.ts';
 
 /**
- * The object with its files rendered: passwords are read from their Secrets now, stand in the data, and are forgotten.
- * The annotation keeps a keyed digest of the data, by which the cache sees later whether somebody changed it.
- * A value that is another than the one it was decided with is a Conflict: what depends on it is decided anew.
+ * Returns the object with its file templates rendered into `data`. Passwords are read from their Secrets on every call
+ * and are not cached. An annotation stores a keyed digest of the data for drift detection.
+ * @throws ApiError `Conflict` if a password changed after the action was planned, so that the action is planned again.
+ * @throws TerminalError if a Secret or key is missing, or a value is not UTF-8.
  */
 export async function renderObjectFiles(
   action: { object: KubeObject; files?: FileTemplates; secretDigests?: SecretValueDigests },
@@ -70,7 +71,7 @@ function decodeUtf8(base64: string, secret: string, key: string): string {
   }
 }
 
-/** A Secret with its data; read from the API each time and never kept. */
+/** Reads a Secret from the API server, because the cache does not store Secret data. */
 async function readSecret(
   name: string,
   namespace: string,

@@ -34,8 +34,8 @@ async function setUpKeys() {
   return { ctx, read, runRotation };
 }
 
-describe('rotate', () => {
-  it('promotes the staged key, stages a new one, and writes when, in one request', async () => {
+describe('rotateSecret', () => {
+  it('promotes the staged key, stages a new key and stores the time in one patch', async () => {
     const { ctx, read, runRotation } = await setUpKeys();
     const before = read()['data'] as Record<string, string>;
     ctx.calls.length = 0;
@@ -47,14 +47,14 @@ describe('rotate', () => {
     expect(ctx.calls).toEqual(['get Secret', 'mergePatch Secret']);
   });
 
-  it('takes the oldest away', async () => {
+  it('deletes the oldest key', async () => {
     const { read, runRotation } = await setUpKeys();
     await runRotation();
     await runRotation({ at: '2026-01-03T00:00:00.000Z', previous: at });
     expect(Object.keys(read()['data'] as object).sort()).toEqual(['0', '2', '3']);
   });
 
-  it('does one rotation once, however often it is asked', async () => {
+  it('skips a rotation that was already performed', async () => {
     const { read, runRotation } = await setUpKeys();
     await runRotation();
     const afterFirstRotation = read();
@@ -63,13 +63,13 @@ describe('rotate', () => {
     expect(read()).toEqual(afterFirstRotation);
   });
 
-  it('writes the nonce that asked for it beside the keys', async () => {
+  it('stores the nonce of the rotation request in an annotation', async () => {
     const { read, runRotation } = await setUpKeys();
     await runRotation({ nonce: 'fernet-keys=7' });
     expect(Object.values(read().metadata.annotations ?? {})).toContain('fernet-keys=7');
   });
 
-  it('is a Conflict for one of two that rotate at once', async () => {
+  it('throws Conflict for the second of two concurrent rotations', async () => {
     const { ctx, read, runRotation } = await setUpKeys();
     const stale = read();
     await runRotation();
@@ -93,7 +93,7 @@ describe('rotate', () => {
     expect(read()).toEqual(before);
   });
 
-  it('leaves another Secret of that name alone', async () => {
+  it('does not modify another Secret with the same name', async () => {
     const { read, runRotation } = await setUpKeys();
     const before = read();
     await expect(runRotation({ uid: 'older' })).rejects.toMatchObject({ reason: 'Conflict' });

@@ -7,8 +7,8 @@ import { buildSecretRotationPatch } from './material.ts';
 import type { EffectResult, EffectContext } from './ports.ts';
 
 /**
- * Replaces generated data by an update that names the version it read: of two that rotate at once, one fails with
- * Conflict. The time is written with it, so one rotation is never done twice.
+ * Rotates the generated data of a Secret. The patch has a resourceVersion precondition, so one of two concurrent
+ * rotations fails with Conflict. The same patch stores the rotation time, so a retried action is skipped.
  */
 export async function rotateSecret(
   action: Extract<Action, { verb: 'rotate' }>,

@@ -19,7 +19,7 @@ const policy: FieldPolicy = {
   },
 };
 
-describe('what others add', () => {
+describe('findForeignFields', () => {
   it.each([
     { desired: {}, live: {} },
     { desired: {}, live: { type: 'ClusterIP', addresses: [], anybodys: 1 } },
@@ -29,9 +29,9 @@ describe('what others add', () => {
       desired: { strategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 0 } } },
       live: { strategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 0, maxSurge: '25%' } } },
     },
-    // Changed and not added: that is mended by an apply.
+    // A changed value is not a foreign field. Server-side apply reverts it.
     { desired: { selector: { a: 'b' } }, live: { selector: { a: 'c' } } },
-  ])('is nothing where $desired became $live', ({ desired, live }) => {
+  ])('finds nothing if $desired became $live', ({ desired, live }) => {
     expect(findForeignFields(desired, live, policy)).toBeUndefined();
   });
 
@@ -73,14 +73,14 @@ describe('what others add', () => {
       expectedTerms: ['strategy', 'RollingUpdate'],
       patch: { strategy: { type: 'Recreate', rollingUpdate: null } },
     },
-    // What is wanted in its place comes back by the same patch: there may be one source only.
+    // The same patch restores the desired source, because a volume must have exactly one.
     {
       desired: { volumes: [{ name: 'a', emptyDir: {} }] },
       live: { volumes: [{ name: 'a', hostPath: { path: '/x' } }] },
       expectedTerms: ['volumes[a].hostPath', '{"path":"/x"}'],
       patch: { volumes: [{ name: 'a', emptyDir: {} }] },
     },
-  ])('is taken away where $desired became $live', ({ desired, live, expectedTerms, patch }) => {
+  ])('removes the foreign field if $desired became $live', ({ desired, live, expectedTerms, patch }) => {
     expect(findForeignFields(desired, live, policy)).toEqual({
       descriptions: [mentioning(...expectedTerms)],
       fields: [expectedTerms[0]],
@@ -89,7 +89,7 @@ describe('what others add', () => {
     });
   });
 
-  it('is gone after one patch, with all that is wanted there', () => {
+  it('removes all foreign fields and restores all desired fields with one patch', () => {
     const leaf = fc.constantFrom('x', 'y', 1, true);
     const tree = (depth: number): fc.Arbitrary<object> =>
       fc.dictionary(fc.constantFrom('a', 'b', 'c', 'd'), depth === 0 ? leaf : fc.oneof(leaf, tree(depth - 1)), {
@@ -107,7 +107,7 @@ describe('what others add', () => {
   });
 });
 
-/** RFC 7386. */
+/** Applies a JSON merge patch (RFC 7386). */
 function applyMergePatch(target: unknown, patch: unknown): unknown {
   if (typeof patch !== 'object' || patch === null || Array.isArray(patch)) return patch;
   const result: Record<string, unknown> =

@@ -7,40 +7,46 @@ import {
   mergeKeyOf,
 } from './difference.ts';
 
-/** Whose word counts for a field that we leave out. What no rule speaks of is anybody's. */
+/**
+ * Defines whether other managers may set a field that the desired object omits. A field without a policy may be set by
+ * any manager.
+ */
 export interface FieldPolicy {
-  /** Nobody's but ours: what somebody puts there goes. */
+  /** Only the operator may set the field. Values from other managers are removed. */
   readonly isExclusive?: true;
-  /** Nobody's but ours, and by default this. */
+  /** Like `isExclusive`, but this value is tolerated because the API server sets it by default. */
   readonly defaultValue?: unknown;
-  /** Where we set it, nothing besides: what somebody adds inside goes. */
+  /** If the operator sets the field, it owns the entire value. Nested fields that others add are removed. */
   readonly isAtomic?: true;
   /**
    * The field that selects the variant of a union, such as the `type` of a rollout strategy. An object of another variant
    * is replaced, because the API server rejects a mix of variants. Within the desired variant, `fields` applies.
    */
   readonly discriminator?: string;
-  /** Of an object its fields, of a list those of its items. */
+  /** The policies for the fields of an object, or for the fields of each item of a list. */
   readonly fields?: Readonly<Record<string, FieldPolicy>>;
 }
 
-/** What others have added to an object where they may not, and the merge patch that takes it away. */
+/** Fields that other managers added in violation of a field policy, and the merge patch that removes them. */
 export interface ForeignFields {
-  /** `spec.externalIPs is ["192.0.2.1"]`, of each. */
+  /** A description of each foreign field, such as `spec.externalIPs is ["192.0.2.1"]`. */
   readonly descriptions: readonly string[];
-  /** The path of each addition, such as `spec.externalIPs`. */
+  /** The path of each foreign field, such as `spec.externalIPs`. */
   readonly fields: readonly string[];
   readonly patch: object;
   /** The live object with the patch applied. */
   readonly patched: object;
 }
 
-/** Maps the path of each addition to its description. */
+/** Maps the path of each foreign field to its description. */
 type DescriptionsByPath = Map<string, string>;
 
 /**
- * What a server-side apply would leave, because another manager owns it. The patch also brings back what is missing beside
- * it: of a volume or a variable only one kind of source may be there at a time.
+ * Finds the fields that violate `policy`. A server-side apply would keep them, because another manager owns them.
+ * Returns undefined if there are none.
+ *
+ * The patch also restores missing desired fields, because a volume or environment variable must have exactly one source
+ * at all times.
  */
 export function findForeignFields(desired: unknown, live: object, policy: FieldPolicy): ForeignFields | undefined {
   const found: DescriptionsByPath = new Map();
@@ -80,7 +86,10 @@ function restoreValue(
   return resolveChangedValue(desired, live, policy, path);
 }
 
-/** What is there and has another value is mended by an apply, so that it stays ours, but where all belongs together. */
+/**
+ * Keeps a changed value unless the field is atomic. Server-side apply reverts it later, which also returns ownership of
+ * the field to the operator.
+ */
 function resolveChangedValue(desired: unknown, live: unknown, { isAtomic }: FieldPolicy, path: string): unknown {
   return isAtomic !== true || findFirstDifference(desired, live, path) === undefined ? live : desired;
 }
@@ -134,17 +143,20 @@ function restoreItems(
 
 const exclusivePolicy: FieldPolicy = { isExclusive: true };
 
-/** A value that is wanted as a whole is so at every depth. */
+/** Returns the policy that nested fields inherit. An atomic value is atomic at every depth. */
 function inheritedPolicy({ isAtomic }: FieldPolicy): FieldPolicy {
   return isAtomic === true ? { isAtomic } : {};
 }
 
-/** As good as left out. */
+/** Returns true if the value is equivalent to an omitted field. */
 function isEffectivelyUnset(live: unknown): boolean {
   return live === false || isEmptyValue(live);
 }
 
-/** RFC 7386: a list is one value, and what is to go is null. */
+/**
+ * Returns the JSON merge patch (RFC 7386) that turns `from` into `to`. Lists are replaced entirely, and null deletes a
+ * field.
+ */
 export function createMergePatch(from: unknown, to: unknown): unknown {
   if (!isObject(from) || !isObject(to)) return to;
   const names = new Set([...Object.keys(from), ...Object.keys(to)]);

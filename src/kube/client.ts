@@ -1,29 +1,31 @@
 import type { KubeObject, ObjectRef, ResourceType } from './object.ts';
 
 /**
- * The only way this program speaks to Kubernetes. Two things implement it: the HTTP client of `src/runtime`
- * and the in-process API of `src/sandbox`. Every call can fail with an `ApiError` and nothing else.
- * Objects handed out may be shared: never change one, copy it.
+ * The operator's only interface to the Kubernetes API. It is implemented by the HTTP client in `src/runtime` and by the
+ * in-process API server in `src/sandbox`. Methods fail only with `ApiError`. Returned objects may be shared, so copy an
+ * object before modifying it.
  */
 export interface KubeClient {
   get<T extends KubeObject>(type: ResourceType, ref: ObjectRef, options?: GetOptions): Promise<T>;
-  /** One page. Follow `metadata.continue` for the rest. */
+  /** Returns one page. Pass `metadata.continue` to get the next page. */
   list<T extends KubeObject>(type: ResourceType, options?: ListOptions): Promise<KubeList<T>>;
   /**
-   * Events after `resourceVersion`, in order, until the server closes (the iteration ends), the signal aborts
-   * (it ends too) or something fails (it throws; `Expired` means: list again).
+   * Yields the events after `resourceVersion` in order. The iteration ends when the server closes the stream or the
+   * signal aborts, and throws on any failure. After an `Expired` error the caller must list again.
    */
   watch<T extends KubeObject>(type: ResourceType, options: WatchOptions): AsyncIterable<WatchEvent<T>>;
-  /** `AlreadyExists` when the name is taken. */
+  /** Creates an object. Fails with `AlreadyExists` if the name is in use. */
   create<T extends KubeObject>(type: ResourceType, object: T, options?: WriteOptions): Promise<T>;
   /**
-   * Server-side apply with force: creates, or takes over exactly the fields that `object` sets and gives up the ones it
-   * set before. `metadata.resourceVersion` and `metadata.uid` are preconditions: an object that exists with another
-   * version is a `Conflict` (so `resourceVersion: '1'`, which no object has, means *create only*), and an object with
-   * another uid, or none where a uid is given, is a `Conflict` too. Measured on a real kube-apiserver 1.36.
+   * Performs a forced server-side apply. It creates the object, or takes ownership of exactly the fields that `object`
+   * sets and releases the fields that it set earlier.
+   *
+   * `metadata.resourceVersion` and `metadata.uid` are preconditions. An existing object with a different
+   * resourceVersion causes a `Conflict`, so `resourceVersion: '1'`, which no object has, means "create only". If a UID
+   * is given, a missing object or a different UID also causes a `Conflict`. Verified against kube-apiserver 1.36.
    */
   apply<T extends KubeObject>(type: ResourceType, object: T, options?: WriteOptions): Promise<T>;
-  /** PUT. `Conflict` unless `metadata.resourceVersion` is the current one. */
+  /** Replaces an object (PUT). Fails with `Conflict` unless `metadata.resourceVersion` is current. */
   replace<T extends KubeObject>(type: ResourceType, object: T, options?: WriteOptions): Promise<T>;
   /** JSON merge patch (RFC 7386). Put `metadata.resourceVersion` in the patch to make it conditional. */
   mergePatch<T extends KubeObject>(
@@ -32,16 +34,20 @@ export interface KubeClient {
     patch: object,
     options?: WriteOptions,
   ): Promise<T>;
-  /** Returns when the server has accepted; the object may live on for its finalizers. `NotFound` when it is gone already. */
+  /**
+   * Resolves when the server has accepted the deletion. Finalizers may keep the object for longer. Fails with
+   * `NotFound` if the object does not exist.
+   */
   delete(type: ResourceType, ref: ObjectRef, options?: DeleteOptions): Promise<void>;
 }
 
+/** Options that every `KubeClient` method accepts. */
 export interface CallOptions {
   signal?: AbortSignal;
 }
 
 export interface GetOptions extends CallOptions {
-  /** As the API server has it in its cache, out of which it lists: as a rule a little old. */
+  /** Reads from the API server's watch cache, which also serves lists. The result may be slightly stale. */
   allowStale?: boolean;
 }
 
@@ -51,7 +57,10 @@ export interface ListOptions extends CallOptions {
   fieldSelector?: string;
   limit?: number;
   continue?: string;
-  /** What is kept of each item, if anything, asked as it is read: no more than one whole item is held. */
+  /**
+   * Transforms each item while the response is parsed, so that only one full item is in memory at a time. Return
+   * undefined to drop the item.
+   */
   transformItem?: (item: KubeObject) => KubeObject | undefined;
 }
 
@@ -59,14 +68,14 @@ export interface WatchOptions extends CallOptions {
   namespace?: string;
   labelSelector?: string;
   fieldSelector?: string;
-  /** Where to begin; from a list, a bookmark or the last event. */
+  /** The version to start after, taken from a list, a bookmark or the last event. */
   resourceVersion: string;
-  /** The server closes the stream after this long. */
+  /** The server closes the stream after this many seconds. */
   timeoutSeconds?: number;
 }
 
 export interface WriteOptions extends CallOptions {
-  /** `status` writes only the status; anything else of the object is ignored. */
+  /** With `status`, only the status is written and all other fields are ignored. */
   subresource?: 'status';
   dryRun?: boolean;
 }
@@ -79,14 +88,14 @@ export interface DeleteOptions extends CallOptions {
 export interface KubeList<T extends KubeObject = KubeObject> {
   metadata: { resourceVersion: string; continue?: string; remainingItemCount?: number };
   items: T[];
-  /** How much was read, where that is known. */
+  /** The size of the response, if known. */
   bytes?: number;
 }
 
 export type WatchEvent<T extends KubeObject = KubeObject> =
   | { type: 'ADDED' | 'MODIFIED' | 'DELETED'; object: T }
-  /** Nothing happened up to `resourceVersion`. */
+  /** A bookmark reports that there are no further events up to `resourceVersion`. */
   | { type: 'BOOKMARK'; resourceVersion: string };
 
-/** Who writes, in managedFields and in the audit log. */
+/** The name that identifies the operator's writes in `managedFields` and in the audit log. */
 export const FIELD_MANAGER = 'openstack-operator';

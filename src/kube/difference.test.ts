@@ -14,25 +14,25 @@ const json = fc.letrec<{ value: unknown }>((tie) => ({
 })).value;
 const record = fc.dictionary(fc.constantFrom('a', 'b', 'spec', 'name', 'ports', 'env'), json, { maxKeys: 4 });
 
-describe('firstDifference', () => {
+describe('findFirstDifference', () => {
   it.each([
     { desired: { a: 1 }, live: { a: 1 } },
     { desired: { a: 1 }, live: { a: 1, b: 2, c: { d: [] } } },
     { desired: { a: undefined }, live: { a: 5 } },
-    // What the server leaves out because it is empty.
+    // The API server omits empty values.
     { desired: { a: '' }, live: {} },
     { desired: { a: {} }, live: {} },
     { desired: { tolerations: [] }, live: {} },
     { desired: { resources: { requests: {}, limits: {} } }, live: {} },
     { desired: { spec: { resources: { requests: {} } } }, live: { spec: { resources: {} } } },
-    // Quantities by value, where there are quantities.
+    // Fields that hold quantities are compared by value.
     { desired: { limits: { cpu: '0.7' } }, live: { limits: { cpu: '700m' } } },
     { desired: { requests: { memory: '1024Mi' } }, live: { requests: { memory: '1Gi' } } },
     { desired: { emptyDir: { sizeLimit: '1024Mi' } }, live: { emptyDir: { sizeLimit: '1Gi' } } },
     { desired: { limits: { cpu: 2 } }, live: { limits: { cpu: '2' } } },
-    // The server rounds up what is finer than a thousandth.
+    // The API server rounds quantities up to a multiple of 1m.
     { desired: { limits: { cpu: '0.0685' } }, live: { limits: { cpu: '69m' } } },
-    // What a policy appends, and the digest that it writes beside a tag.
+    // Admission policies may append list items, or append a digest to an image tag.
     {
       desired: { tolerations: [{ key: 'a' }, { key: 'b' }] },
       live: { tolerations: [{ key: 'c' }, { key: 'b' }, { key: 'a' }] },
@@ -42,7 +42,7 @@ describe('firstDifference', () => {
       desired: { containers: [{ name: 'a', image: 'r:1/x:2' }] },
       live: { containers: [{ name: 'a', image: 'r:1/x:2@sha256:0' }] },
     },
-    // Lists of named things, with what others added, in another order.
+    // Lists with a merge key may have additional items and a different order.
     {
       desired: { containers: [{ name: 'a', image: 'x' }] },
       live: { containers: [{ name: 'side' }, { name: 'a', image: 'x', tty: true }] },
@@ -53,7 +53,7 @@ describe('firstDifference', () => {
     },
     { desired: { ports: [{ port: 1 }] }, live: { ports: [{ port: 1, targetPort: 1 }] } },
     { desired: { ownerReferences: [{ uid: 'u' }] }, live: { ownerReferences: [{ uid: 'v' }, { uid: 'u' }] } },
-  ])('finds none between wanted $desired and live $live', ({ desired, live }) => {
+  ])('finds no difference between desired $desired and live $live', ({ desired, live }) => {
     expect(findFirstDifference(desired, live)).toBeUndefined();
   });
 
@@ -94,13 +94,13 @@ describe('firstDifference', () => {
       path: 'containers[a].image',
       actual: 'x:2@sha256:0',
     },
-    // Not a quantity: a label that looks like one.
+    // A label is not a quantity, even if its value has the same syntax.
     { desired: { labels: { size: '1000m' } }, live: { labels: { size: '1' } }, path: 'labels.size', actual: '1' },
-  ])('finds $path between wanted $desired and live $live', ({ desired, live, path, actual }) => {
+  ])('finds $path between desired $desired and live $live', ({ desired, live, path, actual }) => {
     expect(findFirstDifference(desired, live)).toMatchObject({ path, actual });
   });
 
-  it('never finds one between a thing and itself, nor after something was added', () => {
+  it('finds no difference between equal values, even if the live value has extra fields', () => {
     fc.assert(
       fc.property(json, json, (desired, extra) => {
         expect(findFirstDifference(desired, desired)).toBeUndefined();
@@ -109,7 +109,7 @@ describe('firstDifference', () => {
     );
   });
 
-  it('finds one wherever a value was changed', () => {
+  it('finds any changed value', () => {
     fc.assert(
       fc.property(record, fc.constantFrom('a', 'b', 'spec'), (desired, key) => {
         const difference = findFirstDifference({ ...desired, [key]: 'wanted' }, { ...desired, [key]: 'other' });
@@ -118,7 +118,7 @@ describe('firstDifference', () => {
     );
   });
 
-  it('shows long values from where they part', () => {
+  it('shows long values from shortly before their first difference', () => {
     const [desired, live] = ['a', 'b'].map((tag) => ({ image: `registry.example/${'x'.repeat(80)}:${tag}` }));
     expect(findFirstDifference(desired, live)).toEqual({
       path: 'image',
@@ -127,7 +127,7 @@ describe('firstDifference', () => {
     });
   });
 
-  it('changes neither argument, and tells long values in short', () => {
+  it('truncates long values and does not modify its arguments', () => {
     const [desired, live] = [{ a: { b: 'x'.repeat(200) } }, { a: { b: 'y'.repeat(200) } }];
     const before = structuredClone([desired, live]);
     expect(findFirstDifference(desired, live)?.actual).toHaveLength(78);

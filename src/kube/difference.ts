@@ -1,6 +1,9 @@
 import { toStoredMilliValue } from './quantity.ts';
 
-/** Where an object is not what we want: `spec.replicas`, and both values in short. */
+/**
+ * A field whose live value differs from the desired value. It holds the path, such as `spec.replicas`, and both values
+ * truncated for display.
+ */
 export interface FieldDifference {
   readonly path: string;
   readonly desired: string;
@@ -8,9 +11,9 @@ export interface FieldDifference {
 }
 
 /**
- * The first field of `wanted` that `live` does not have, or has otherwise. What the server or others added besides is
- * no difference. Lists of named things are matched by their merge key, as server-side apply does; quantities are
- * compared by value. Neither argument is changed.
+ * Returns the first field of `desired` that is missing from `live` or has a different value. Fields that only `live`
+ * has are ignored. List items are matched by their merge key, as in server-side apply, and quantities are compared by
+ * value. Neither argument is modified.
  */
 export function findFirstDifference(
   desired: unknown,
@@ -36,7 +39,7 @@ export function findFirstDifference(
   return isSameScalar(desired, live, path) ? undefined : describeDifference(desired, live, path);
 }
 
-/** Returns the paths of all fields that differ, by the rules of `firstDifference`. */
+/** Returns the paths of all fields that differ, by the rules of `findFirstDifference`. */
 export function findDifferentPaths(desired: unknown, live: unknown): string[] {
   const paths = new Set<string>();
   for (;;) {
@@ -46,7 +49,7 @@ export function findDifferentPaths(desired: unknown, live: unknown): string[] {
   }
 }
 
-/** The keys by which the API merges lists of objects. Tried in order; the first that every wanted item has counts. */
+/** The merge keys of Kubernetes lists, by field name. The first key that every desired item has is used. */
 const mergeKeys: Readonly<Record<string, readonly string[]>> = {
   containers: ['name'],
   initContainers: ['name'],
@@ -58,7 +61,7 @@ const mergeKeys: Readonly<Record<string, readonly string[]>> = {
   ownerReferences: ['uid'],
 };
 
-/** Lists to which servers and policies append, and of which the order says nothing. */
+/** Lists whose order is irrelevant and to which the API server or admission policies append items. */
 const unorderedListFields: ReadonlySet<string> = new Set(['tolerations', 'drop']);
 
 function findListDifference(
@@ -91,17 +94,17 @@ function findListDifference(
   return undefined;
 }
 
-/** By which field the items of a list are told apart; undefined: the list is one value. */
+/** Returns the merge key that identifies the items of a list field, or undefined if the list is atomic. */
 export function mergeKeyOf(field: string, items: readonly unknown[]): string | undefined {
   return mergeKeys[field]?.find((name) => items.every((item) => isObject(item) && name in item));
 }
 
-/** Neither has anything that the other lacks. */
+/** Returns true if `findFirstDifference` finds no difference in either direction. */
 export function isSemanticallyEqual(a: unknown, b: unknown): boolean {
   return findFirstDifference(a, b) === undefined && findFirstDifference(b, a) === undefined;
 }
 
-/** Also where a policy has written beside the tag which digest it stands for. */
+/** Compares two image references. A digest that an admission policy appended to the desired tag is ignored. */
 export function isSameImage(desired: unknown, live: unknown): boolean {
   return (
     desired === live || (typeof live === 'string' && !String(desired).includes('@') && live.split('@')[0] === desired)
@@ -115,7 +118,10 @@ function isSameScalar(desired: unknown, live: unknown, path: string): boolean {
   return millis !== undefined && millis === toStoredMilliValue(live);
 }
 
-/** What the server leaves out: nothing, an empty text or list, and an object of only such. */
+/**
+ * Returns true for values that the API server omits: null, undefined, an empty string or list, and an object that
+ * contains only such values.
+ */
 export function isEmptyValue(value: unknown): boolean {
   if (Array.isArray(value)) return value.length === 0;
   if (isObject(value)) return Object.values(value).every(isEmptyValue);
@@ -127,13 +133,14 @@ function describeDifference(desired: unknown, live: unknown, path: string): Fiel
   const [a, b] = texts;
   let commonPrefixLength = 0;
   while (commonPrefixLength < a.length && a[commonPrefixLength] === b[commonPrefixLength]) commonPrefixLength += 1;
-  // From a little before where they part; whole as long as they are short.
+  // Long values are shown from 20 characters before their first difference. Short values are shown in full.
   const startIndex = Math.max(a.length, b.length) > maxValueLength ? Math.max(0, commonPrefixLength - 20) : 0;
   return { path, desired: truncate(a, startIndex), actual: truncate(b, startIndex) };
 }
 
 const maxValueLength = 80;
 
+/** Formats a value for a message and truncates it to 80 characters. */
 export function formatTruncated(value: unknown): string {
   return truncate(formatValue(value), 0);
 }

@@ -1,9 +1,6 @@
 import type { KubeObject } from './object.ts';
 
-/**
- * What an API request can fail with, as one class with a closed set of reasons.
- * The message never holds a request or response body: bodies can hold Secrets.
- */
+/** The reasons for which a Kubernetes API request can fail. */
 export type ApiErrorReason =
   | 'NotFound'
   | 'AlreadyExists'
@@ -19,22 +16,26 @@ export type ApiErrorReason =
   | 'Network'
   | 'Unsupported';
 
-/** One of `details.causes` of a Status. */
+/** An entry of `details.causes` in a Kubernetes Status response. */
 export interface ApiErrorCause {
   readonly field: string;
   readonly message: string;
-  /** `FieldValueInvalid`, `NamespaceTerminating`… */
+  /** For example, `FieldValueInvalid` or `NamespaceTerminating`. */
   readonly reason?: string;
 }
 
+/**
+ * A failed Kubernetes API request. The message never includes a request or response body, because bodies can contain
+ * Secrets.
+ */
 export class ApiError extends Error {
   override readonly name = 'ApiError';
   readonly reason: ApiErrorReason;
-  /** HTTP status; 0 where no answer came. */
+  /** The HTTP status code, or 0 if no response was received. */
   readonly code: number;
-  /** From Retry-After, in milliseconds. */
+  /** The value of the Retry-After header, in milliseconds. */
   readonly retryAfterMs: number | undefined;
-  /** `details.causes` of the Status: which field is wrong and why. */
+  /** The `details.causes` of the Status response, which list the invalid fields. */
   readonly causes: readonly ApiErrorCause[];
 
   constructor(
@@ -55,21 +56,25 @@ export class ApiError extends Error {
   }
 }
 
+/** Returns true if `error` is an `ApiError` with one of the given reasons, or with any reason if none is given. */
 export function isApiError(error: unknown, ...reasons: ApiErrorReason[]): error is ApiError {
   return error instanceof ApiError && (reasons.length === 0 || reasons.includes(error.reason));
 }
 
-/** Refused because the namespace is being deleted: nothing new is let into it, whoever asks and however often. */
+/** Returns true if a request was rejected because its namespace is terminating. Retrying cannot succeed. */
 export function isNamespaceTerminatingError(error: unknown): boolean {
   return isApiError(error, 'Forbidden') && error.causes.some(({ reason }) => reason === 'NamespaceTerminating');
 }
 
-/** Trying again cannot help until somebody changes something; the message says what. */
+/** An error that retrying cannot fix. The message describes the change that the user must make. */
 export class TerminalError extends Error {
   override readonly name = 'TerminalError';
 }
 
-/** An object of somebody else's has the name; the message says whose, and what to do. */
+/**
+ * An object that the operator does not own has the required name. The message identifies its owner and how to resolve
+ * the conflict.
+ */
 export class NameConflictError extends TerminalError {
   readonly object: KubeObject;
 
@@ -80,12 +85,13 @@ export class NameConflictError extends TerminalError {
 }
 
 /**
- * How the reconcile loop treats a failure:
- * transient: back off and try again; conflict: look again at once, our view was old;
- * terminal: say so in the status and wait for a change; dependency: wait for the watch.
+ * Determines how the reconcile loop handles a failure. A `transient` error is retried with backoff. A `conflict` means
+ * that the cache was stale, and is retried immediately. A `terminal` error is reported in the status and is not retried
+ * until something changes.
  */
 export type ErrorClass = 'transient' | 'conflict' | 'terminal';
 
+/** Classifies an error for the reconcile loop. Unknown errors are transient. */
 export function classifyError(error: unknown): ErrorClass {
   if (error instanceof TerminalError) return 'terminal';
   if (!(error instanceof ApiError)) return 'transient';

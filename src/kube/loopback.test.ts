@@ -7,7 +7,7 @@ it.each([
   { host: '[::1]:8080' },
   { host: 'LOCALHOST' },
   { host: '127.0.0.1:8080', origin: 'http://127.0.0.1:8080' },
-])('a server on loopback answers %j', (headers) => {
+])('a loopback server accepts %j', (headers) => {
   expect(validateLoopbackHeaders(headers)).toBeUndefined();
 });
 
@@ -18,6 +18,6 @@ it.each([
   [{ host: '127.0.0.1:8080', origin: 'http://127.0.0.1:3000' }, 'http://127.0.0.1:3000'],
   [{ host: '127.0.0.1:8080', origin: 'null' }, 'null'],
   [{}, 'localhost'],
-])('a server on loopback refuses %j, and says why', (headers, expectedText) => {
+])('a loopback server rejects %j and gives the reason', (headers, expectedText) => {
   expect(validateLoopbackHeaders(headers)).toContain(expectedText);
 });

@@ -1,6 +1,9 @@
 /**
- * Why a request to a server that asks nobody who he is, for only this machine can reach it, is refused all the same. A
- * browser on this machine can be sent here by a page of any site: that names its own host, or tells where it comes from.
+ * Checks the Host and Origin headers of a request to an unauthenticated loopback server. Returns the reason for
+ * rejecting the request, or undefined if it is allowed.
+ *
+ * Any website can make a local browser send requests to a loopback address. Such requests have a foreign Host header
+ * (DNS rebinding) or a foreign Origin header.
  */
 export function validateLoopbackHeaders(headers: {
   readonly host?: string | undefined;

@@ -1,4 +1,4 @@
-/** The shapes of Kubernetes objects as they travel in JSON; nothing here does I/O. */
+/** The JSON shapes of Kubernetes objects. This module performs no I/O. */
 
 export interface OwnerReference {
   apiVersion: string;
@@ -25,7 +25,7 @@ export interface ObjectMeta {
   managedFields?: unknown[];
 }
 
-/** Any object of the API. Kind-specific parts are read through the narrower types below. */
+/** Any Kubernetes API object. Kind-specific fields are untyped. */
 export interface KubeObject {
   apiVersion: string;
   kind: string;
@@ -33,7 +33,7 @@ export interface KubeObject {
   [field: string]: unknown;
 }
 
-/** metav1.Condition. */
+/** A status condition, as defined by `metav1.Condition`. */
 export interface Condition {
   type: string;
   status: 'True' | 'False' | 'Unknown';
@@ -43,19 +43,19 @@ export interface Condition {
   observedGeneration?: number;
 }
 
-/** Where a kind of object lives in the API. `group` is '' for core. */
+/** Identifies a Kubernetes resource type. `group` is empty for the core API group. */
 export interface ResourceType {
   readonly group: string;
   readonly version: string;
   readonly kind: string;
   readonly plural: string;
   readonly namespaced: boolean;
-  /** A cluster may go without it. */
+  /** True if the type is defined by a CRD that may not be installed. */
   readonly isOptional?: true;
 }
 
 export interface ObjectRef {
-  /** Absent for cluster-scoped objects. */
+  /** Undefined for cluster-scoped objects. */
   readonly namespace?: string;
   readonly name: string;
 }
@@ -64,7 +64,7 @@ export function apiVersionOf(type: ResourceType): string {
   return type.group === '' ? type.version : `${type.group}/${type.version}`;
 }
 
-/** `deployments.apps`, `secrets`: the name kubectl uses, unique in a cluster. */
+/** Returns the cluster-unique resource name that kubectl uses, such as `deployments.apps` or `secrets`. */
 export function qualifiedResourceName(type: ResourceType): string {
   let name = resourceNames.get(type);
   if (name === undefined)
@@ -72,9 +72,10 @@ export function qualifiedResourceName(type: ResourceType): string {
   return name;
 }
 
-/** Each read of a cache asks for one. */
+/** Memoizes `qualifiedResourceName`, which is called on every cache read. */
 const resourceNames = new WeakMap<ResourceType, string>();
 
+/** Returns the namespace and name of an object. */
 export function refOf(object: KubeObject): ObjectRef {
   const { name, namespace } = object.metadata;
   return namespace === undefined ? { name } : { namespace, name };
@@ -84,7 +85,7 @@ function builtin(group: string, version: string, kind: string, plural: string, n
   return { group, version, kind, plural, namespaced };
 }
 
-/** The built-in kinds this operator reads or writes. */
+/** The built-in Kubernetes resource types that the operator reads or writes. */
 export const Builtin = {
   Namespace: builtin('', 'v1', 'Namespace', 'namespaces', false),
   Secret: builtin('', 'v1', 'Secret', 'secrets'),
@@ -115,19 +116,19 @@ export const Builtin = {
   ),
 } as const satisfies Record<string, ResourceType>;
 
-/** Of Gateway API, which is installed by those who want it. */
+/** The HTTPRoute type of the Gateway API, which may not be installed. */
 export const HTTPRoute: ResourceType = {
   ...builtin('gateway.networking.k8s.io', 'v1', 'HTTPRoute', 'httproutes'),
   isOptional: true,
 };
 
-/** Since Gateway API 1.4. */
+/** The BackendTLSPolicy type, available since Gateway API 1.4. */
 export const BackendTLSPolicy: ResourceType = {
   ...builtin('gateway.networking.k8s.io', 'v1', 'BackendTLSPolicy', 'backendtlspolicies'),
   isOptional: true,
 };
 
-/** Of cert-manager. */
+/** The Certificate type of cert-manager. */
 export const Certificate: ResourceType = {
   ...builtin('cert-manager.io', 'v1', 'Certificate', 'certificates'),
   isOptional: true,

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { sanitizeForTerminal } from './plain.ts';
 
-it('shows what would steer a terminal or turn words around, and leaves lines, tabs and any script as they are', () => {
+it('replaces terminal and bidirectional control characters, but keeps newlines, tabs and non-Latin text', () => {
   expect(sanitizeForTerminal('a\u001b[31m b\u0007 \u202edaer\u2069 \ud800')).toBe(
     'a\ufffd[31m b\ufffd \ufffddaer\ufffd \ufffd',
   );

@@ -1,24 +1,27 @@
 /**
- * Time and randomness, handed in from outside, so that the simulation owns them.
- * No other file outside `src/runtime/system.ts` may use Date.now, setTimeout, performance or node:crypto's randomness.
+ * The source of time. It is injected, like `Random`, so that simulations are deterministic. Only
+ * `src/runtime/system.ts` may use `Date.now`, `setTimeout`, `performance` or the random functions of `node:crypto`.
  */
 export interface Clock {
-  /** Wall time, milliseconds since the epoch: only for what people and the API read. */
+  /**
+   * Returns the wall-clock time in milliseconds since the epoch. Use it only for timestamps that users or the API see.
+   */
   now(): number;
-  /** Milliseconds that never go backwards: for leases, back-off and durations. */
+  /** Returns monotonic time in milliseconds. Use it for leases, backoff and durations. */
   monotonic(): number;
-  /** Calls `run` once after `ms`; the returned function takes it back. */
+  /** Calls `callback` once after `ms` milliseconds. Returns a function that cancels the timer. */
   after(ms: number, callback: () => void): () => void;
 }
 
+/** The source of randomness. It is injected so that simulations are deterministic. */
 export interface Random {
-  /** Cryptographically strong. */
+  /** Returns cryptographically strong random bytes. */
   bytes(count: number): Uint8Array;
-  /** Uniform in [0, 1): for jitter only. */
+  /** Returns a uniformly distributed number in [0, 1). Use it only for jitter. */
   fraction(): number;
 }
 
-/** Resolves after `ms`, or at once when the signal aborts; never rejects. */
+/** Resolves after `ms` milliseconds, or immediately when the signal aborts. It never rejects. */
 export function sleep(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
   if (signal?.aborted === true) return Promise.resolve();
   return new Promise((resolve) => {

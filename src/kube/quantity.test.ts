@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseQuantity } from './quantity.ts';
 
-describe('quantityValue', () => {
+describe('parseQuantity', () => {
   it.each([
     { text: '0', value: 0 },
     { text: '10', value: 10 },
@@ -22,7 +22,7 @@ describe('quantityValue', () => {
     { text: '1e3', value: 1000 },
     { text: '1E-3', value: 0.001 },
     { text: 7, value: 7 },
-  ])('of $text is $value', ({ text, value }) => {
+  ])('parses $text as $value', ({ text, value }) => {
     expect(parseQuantity(text)).toBe(value);
   });
 
@@ -44,11 +44,11 @@ describe('quantityValue', () => {
     undefined,
     {},
     true,
-  ])('of %j is none', (text) => {
+  ])('returns undefined for %j', (text) => {
     expect(parseQuantity(text)).toBeUndefined();
   });
 
-  it('is the same for each way to write it, whatever the API server makes of it', () => {
+  it('returns the same number for all equivalent notations', () => {
     fc.assert(
       fc.property(fc.nat(100_000), (thousandths) => {
         const plain = (thousandths / 1000).toFixed(3);
@@ -62,7 +62,7 @@ describe('quantityValue', () => {
     );
   });
 
-  it('grows with the number', () => {
+  it('is strictly increasing', () => {
     fc.assert(
       fc.property(fc.nat(1_000_000), fc.constantFrom('', 'm', 'k', 'Mi', 'Gi', 'Ti'), (number, suffix) => {
         const [smaller, larger] = [parseQuantity(`${number}${suffix}`), parseQuantity(`${number + 1}${suffix}`)];

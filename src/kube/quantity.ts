@@ -14,8 +14,9 @@ const binaryExponents: Readonly<Record<string, number>> = { Ki: 10, Mi: 20, Gi: 
 const quantityPattern = /^([+-]?[0-9.]+)(?:[eE]([+-]?[0-9]+)|([numkMGTPE]|[KMGTPE]i)?)$/;
 
 /**
- * The value of a Kubernetes quantity (`10Gi`, `500m`, `1e3`) in its base unit; undefined when it is none. Exactly the same
- * for each way to write it (`0.7` and `700m`): the exponent is read as part of the number, not multiplied in.
+ * Parses a Kubernetes quantity (`10Gi`, `500m`, `1e3`) into its base unit. Returns undefined if the input is invalid.
+ * Equivalent notations such as `0.7` and `700m` give exactly the same number, because the exponent is parsed with the
+ * digits instead of being multiplied in.
  */
 export function parseQuantity(text: unknown): number | undefined {
   if (typeof text === 'number') return text;

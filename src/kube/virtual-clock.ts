@@ -7,8 +7,8 @@ interface Timer {
 }
 
 /**
- * Time that passes only when told to: the clock of the simulation and of the tests.
- * Between two timers every pending promise is run to its end, so a run is the same each time.
+ * A manually advanced clock for simulations and tests. All pending promise callbacks run between two timers, which
+ * makes every run deterministic.
  */
 export class VirtualClock implements Clock {
   readonly #epoch: number;
@@ -34,7 +34,7 @@ export class VirtualClock implements Clock {
     return () => this.#timers.delete(timer);
   }
 
-  /** Lets `ms` pass, running what falls due on the way, in order. */
+  /** Advances the clock by `ms` milliseconds and fires the expired timers in order. */
   async advance(ms: number): Promise<void> {
     const endMs = this.#elapsed + ms;
     await flushMicrotasks();
@@ -44,7 +44,7 @@ export class VirtualClock implements Clock {
     this.#elapsed = endMs;
   }
 
-  /** Lets time pass, timer by timer, until `holds` is true. False when `limitMs` passed or no timer was left. */
+  /** Fires timers in order until `condition` returns true. Returns false if no timer remains within `limitMs`. */
   async advanceUntil(condition: () => boolean, limitMs = 3_600_000): Promise<boolean> {
     const endMs = this.#elapsed + limitMs;
     await flushMicrotasks();
@@ -78,7 +78,7 @@ export class VirtualClock implements Clock {
   }
 }
 
-/** Resolves when every promise that can make progress by itself has. */
+/** Resolves after all pending promise callbacks have run. */
 function flushMicrotasks(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

@@ -7,7 +7,9 @@ function configFiles(cloud: TestCluster, service: string): Record<string, string
   return Object.fromEntries(Object.entries(data).map(([name, content]) => [name, atob(content)]));
 }
 
-/** Returns the threads of each process and the minimum number of processes. Arguments override the file. */
+/**
+ * Returns the threads per process and the minimum number of processes. Command-line arguments override the uWSGI file.
+ */
 function concurrencyOf(cloud: TestCluster, service: string, component: string): { threads: number; processes: number } {
   const spec = cloud.get(Builtin.Deployment, `cloud-${service}-${component}`)?.['spec'] as {
     template: { spec: { containers: { command: string[] }[] } };

@@ -10,8 +10,8 @@ async function startBarbican() {
   return { cloud, operator, isBarbicanReady };
 }
 
-describe('the key that seals what is stored', () => {
-  it('is 32 bytes of its own in URL-safe base64, and stands in barbican.conf as the only one', async () => {
+describe('the Barbican key encryption key', () => {
+  it('has 32 bytes in URL-safe base64 and is the only KEK in barbican.conf', async () => {
     const { cloud, operator } = await startBarbican();
     const readSecretKey = (name: string, key: string) =>
       Buffer.from(String(recordAt(cloud.get(Builtin.Secret, name), 'data')[key]), 'base64').toString();
@@ -25,7 +25,7 @@ describe('the key that seals what is stored', () => {
     cloud.world.stop();
   });
 
-  it('is not made anew when it was lost: a person is told to restore it, and the API goes on', async () => {
+  it('is not regenerated when lost: the resource reports SecretLost and the API keeps running', async () => {
     const { cloud, operator } = await startBarbican();
     await cloud.admin.delete(Builtin.Secret, { namespace: 'default', name: 'barbican-kek' });
     const isStalled = () => conditionOf(cloud.cr('Barbican', 'barbican'), 'Stalled')?.status === 'True';
@@ -40,7 +40,7 @@ describe('the key that seals what is stored', () => {
     cloud.world.stop();
   });
 
-  it('is not replaced by another that somebody writes: that reaches no configuration before a person says it is right', async () => {
+  it('is not rolled out after a replacement until an administrator allows its adoption', async () => {
     const { cloud, operator, isBarbicanReady } = await startBarbican();
     const kekRef = { namespace: 'default', name: 'barbican-kek' };
     const kekData = () => cloud.get(Builtin.Secret, 'barbican-kek')?.['data'];

@@ -53,7 +53,10 @@ const catalogEntry: CatalogEntry<Spec> = {
   url: internalEndpoint,
 };
 
-/** Barbican: keeps the secrets of the cloud's users, sealed in its database. */
+/**
+ * The Barbican kind. Barbican is the OpenStack Key Manager service, which stores users' secrets encrypted in its
+ * database.
+ */
 export const barbican = defineKind(
   {
     kind: 'Barbican',
@@ -143,7 +146,7 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
       database: databaseConfigSection(database),
       keystone_authtoken: keystoneAuthtokenSection(scope, catalogEntry.name, catalogEntry.type),
       queue: { enable: false },
-      // Without it, Barbican takes one that everybody can read in its source.
+      // Without an explicit key encryption key (KEK), Barbican uses a default key that is published in its source code.
       simple_crypto_plugin: { kek: [{ secret: managedResourceName(scope, 'kek'), key: 'kek', encoding: 'ini' }] },
       ...commonOsloSections,
     }),

@@ -22,15 +22,15 @@ beforeEach(async () => {
   } = await startClusteredResourceFixture('RabbitMQ', 'q', /^q-\d$/));
 });
 
-describe('A cluster of brokers', () => {
-  it('is made at once, and each member is called by its own name', async () => {
+describe('A RabbitMQ cluster', () => {
+  it('starts all members in parallel and creates a Service for each', async () => {
     await cloud.apply('RabbitMQ', 'q', { clusterEnabled: true, replicas: 3 });
     await waitUntilSettled();
     expect(podEvents).toEqual(['ADDED q-0', 'ADDED q-1', 'ADDED q-2']);
     expect(serviceNames()).toEqual(['q', 'q-0', 'q-1', 'q-2']);
   });
 
-  it('takes a Pod away only when its broker has left by itself', async () => {
+  it('deletes a Pod only after its broker has left the cluster', async () => {
     await cloud.apply('RabbitMQ', 'q', {});
     await waitUntilSettled();
     await cloud.apply('RabbitMQ', 'q', { clusterEnabled: true, replicas: 3 });

@@ -9,7 +9,7 @@ describe.each([
   { kind: 'MariaDB', statefulSet: 'c', checkpoint: 'c-root-password' },
   { kind: 'RabbitMQ', statefulSet: 'c', checkpoint: 'c-credentials' },
   { kind: 'OVNNetwork', statefulSet: 'c-nb-db', checkpoint: undefined },
-])('A cluster of $kind', ({ kind, statefulSet, checkpoint }) => {
+])('A $kind cluster', ({ kind, statefulSet, checkpoint }) => {
   let { cluster, log, cr, waitUntilSettled } = {} as ClusteredResourceFixture;
   beforeEach(async () => {
     ({ cluster, log, cr, waitUntilSettled } = await startClusteredResourceFixture(

@@ -15,7 +15,7 @@ describe.each([
   { kind: 'RabbitMQ', statefulSet: 'c', repository: 'rabbitmq', versions: ['3.13', '4.0', '4.1'] },
   // OVN can be downgraded, because its members never convert a database to an older schema.
   { kind: 'OVNNetwork', statefulSet: 'c-nb-db', repository: 'ovn-nb-db-server', versions: ['2026.1'] },
-])('A cluster of $kind', ({ kind, statefulSet, repository, versions }) => {
+])('A $kind cluster', ({ kind, statefulSet, repository, versions }) => {
   it.each(seeds)('keeps its newest data through random sizes, images and lost volumes, seed %i', async (seed) => {
     const cloud = await createTestCluster({ seed, delays: 'real-looking' });
     const random = seededRandom(seed);

@@ -17,7 +17,7 @@ const waitFor = async (condition: () => boolean): Promise<void> => {
 };
 const specJson = (object: KubeObject | undefined): string => JSON.stringify(object?.['spec'] ?? {});
 const jobOf = (id: string) => cloud.get(Builtin.Job, `keystone-${id}`);
-/** Releases of the Pods of the API that are there. */
+/** Returns the release of each existing API Pod. */
 const runningReleases = (): string[] =>
   cloud.world.api.store
     .list(Builtin.Pod, 'default')
@@ -45,10 +45,10 @@ afterEach(() => {
   unregisterRelease();
 });
 
-describe('A release that takes something away from the schema', () => {
+describe('A release with a contract migration', () => {
   // detects-mutation: contract-ignores-terminating-pods
   // detects-mutation: rollback-after-contract
-  it('does so once no Pod of the one before is left, and has no way back then', async () => {
+  it('migrates only after the last Pod of the previous release is gone, and then rejects a rollback', async () => {
     const releasesAtContractStart: string[][] = [];
     await applyRelease(fakeReleaseName);
     await waitFor(() => {
@@ -83,7 +83,7 @@ describe('A release that takes something away from the schema', () => {
     expect(jobOf('db-contract')?.metadata.uid).toBe(uid);
   });
 
-  it('goes back until then, and takes nothing away while its Pods do not come up', async () => {
+  it('allows a rollback and postpones the migration while the new Pods are not ready', async () => {
     const undo = cloud.world.overridePodBehavior(
       (pod) => specJson(pod).includes(`:${fakeReleaseName}-`) && !pod.metadata.name.includes('db-'),
       {

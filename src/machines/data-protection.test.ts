@@ -14,7 +14,7 @@ async function start(resources: readonly ResourceManifest[]): Promise<TestCluste
   return cloud;
 }
 
-/** Patches the spec of the resource that is named after its kind, and lets the operator finish. */
+/** Patches the spec of the resource whose name is its lowercase kind, and waits for the operator to finish. */
 async function patchSpec(cloud: TestCluster, kind: string, spec: object): Promise<void> {
   await cloud.admin.mergePatch(cloud.typeOf(kind), { namespace, name: kind.toLowerCase() }, { spec });
   await cloud.clock.advance(600_000);
@@ -84,7 +84,7 @@ it('warns that writes may be lost if Galera loses volumes while no member is rea
 });
 
 describe('a restore of older Secrets', () => {
-  /** Returns a function that writes the current data and annotations of the Secrets back. */
+  /** Returns a function that restores the current data and annotations of the Secrets. */
   function saveSecrets(cloud: TestCluster): () => Promise<void> {
     const secrets = cloud.world.api.store.list(Builtin.Secret, namespace);
     const saved = structuredClone(secrets.filter(({ metadata }) => metadata.ownerReferences === undefined));

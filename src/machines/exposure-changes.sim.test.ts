@@ -22,7 +22,7 @@ interface ExposureSpec {
 
 const specOf = (object: KubeObject) => object['spec'] as ExposureSpec;
 
-/** A Ready control plane, with stand-ins for the controllers of Gateways, Ingresses and load balancers. */
+/** Starts a Ready control plane, with fake controllers for Gateways, Ingresses and load balancers. */
 async function setUp(overrides: object = {}) {
   const cloud: TestCluster = await createReadyCluster([[controlPlane, 'c', { ...base, ...overrides }]]);
   await installStubCrd(cloud, HTTPRoute);
@@ -72,7 +72,7 @@ async function setUp(overrides: object = {}) {
     condition: () => conditionOf(getControlPlane(), 'PublicEndpointsReady'),
     /** The URL with which the catalog Job of Glance last succeeded. */
     catalogUrl: () => readStatusCheckpoint(cloud.cr('Glance', 'c-glance')!)?.jobs['endpoint-create']?.['public'],
-    /** Changes the spec, and runs the operator until it is idle. The controllers do not react. */
+    /** Changes the spec and runs the operator until it is idle. The fake controllers do not run. */
     async change(desired: object | undefined): Promise<void> {
       await cloud.apply(controlPlane, 'c', {
         ...base,

@@ -5,7 +5,7 @@ import { mentioning, numbersIn } from '../../test/support/messages.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
 
 let cloud: TestCluster;
-/** Pods of members as they go and come. */
+/** The ADDED and DELETED events of the member Pods, in order. */
 let podEvents: string[];
 let cr: ClusteredResourceFixture['cr'];
 let waitUntilSettled: ClusteredResourceFixture['waitUntilSettled'];
@@ -33,7 +33,7 @@ beforeEach(async () => {
 });
 
 describe('A Galera cluster', () => {
-  it('is made at once, each member on a node of its own, and reached by proxies', async () => {
+  it('starts all members in parallel on separate nodes, behind proxies', async () => {
     await applySpec(cluster);
     await waitUntilSettled();
     expect(podEvents).toEqual(['ADDED m-0', 'ADDED m-1', 'ADDED m-2']);
@@ -42,20 +42,20 @@ describe('A Galera cluster', () => {
     expect(cloud.get(Builtin.Service, 'm')?.['spec']).not.toHaveProperty('publishNotReadyAddresses');
   });
 
-  it('gives members and proxies the priority that it is told', async () => {
+  it('applies priorityClassName to members and proxies', async () => {
     await applySpec({ ...cluster, priorityClassName: 'data' });
     await waitUntilSettled();
     const pods = cloud.world.api.store.list(Builtin.Pod, 'default');
     expect(pods).toMatchObject(Array.from({ length: 6 }, () => ({ spec: { priorityClassName: 'data' } })));
   });
 
-  it('has proxies of Kolla where its image has a version of its own, which haproxy has not', async () => {
+  it('uses the default Kolla HAProxy image if the MariaDB tag is not an OpenStack release', async () => {
     await applySpec({ ...cluster, image: 'quay.io/openstack.kolla/mariadb-server:10.11' });
     await waitUntilSettled();
     expect(JSON.stringify(cloud.get(Builtin.Deployment, 'm-proxy')?.['spec'])).toContain('/haproxy:2026.1-');
   });
 
-  it('says that there are too few nodes, or shares them where it may', async () => {
+  it('reports too few nodes, and shares nodes if spread is Preferred', async () => {
     await applySpec({ galeraEnabled: true, replicas: 5 });
     const readyMessage = (): string => conditionOf(cr(), 'Ready')?.message ?? '';
     expect(await cloud.clock.advanceUntil(() => readyMessage().includes('anti-affinity'), 900_000)).toBe(true);
@@ -67,7 +67,7 @@ describe('A Galera cluster', () => {
     expect(members()).toHaveLength(5);
   });
 
-  it('has no two members in one zone, and says so while there are too few', async () => {
+  it('places each member in a different zone, and reports too few zones', async () => {
     const labelNode = (name: string, rack: string) =>
       cloud.admin.mergePatch(Builtin.Node, { name }, { metadata: { labels: { rack } } });
     await Promise.all([labelNode('a', '1'), labelNode('b', '1'), labelNode('c', '2')]);
@@ -82,7 +82,7 @@ describe('A Galera cluster', () => {
   });
 
   // detects-mutation: rollout-ignores-unavailable-member
-  it('replaces one member at a time, and none while another is away', async () => {
+  it('replaces one member at a time, and none while another is unavailable', async () => {
     await applySpec(cluster);
     await waitUntilSettled();
     podEvents.length = 0;
@@ -99,7 +99,7 @@ describe('A Galera cluster', () => {
     expect(new Set(members().map(imageOf))).toEqual(new Set([image]));
   });
 
-  it('grows out of a single server, which becomes a cluster before there are others, and shrinks one by one', async () => {
+  it('converts a single server to a cluster before adding members, and scales down one member at a time', async () => {
     await applySpec({});
     await waitUntilSettled();
     const [claim, { dataID }] = [
@@ -123,7 +123,7 @@ describe('A Galera cluster', () => {
   });
 
   // detects-mutation: loss-of-all-volumes-ignored
-  it('loses one volume after the other without a question, and asks when all are gone', async () => {
+  it('tolerates losing volumes one at a time, but requires confirmation after losing all of them', async () => {
     await applySpec(cluster);
     await waitUntilSettled();
     const { dataID } = cr()!['status'] as { dataID: string };
@@ -148,18 +148,18 @@ describe('A Galera cluster', () => {
     expect(cr()?.['status']).toMatchObject({ dataID: uid });
   });
 
-  it('is given up again where there are no nodes for it', async () => {
+  it('can scale back down if the new members are unschedulable', async () => {
     await applySpec({ ...cluster, replicas: 5 });
     expect(await cloud.clock.advanceUntil(() => members().length === 5, 600_000)).toBe(true);
     await cloud.clock.advance(60_000);
     podEvents.length = 0;
     await applySpec({ ...cluster, replicas: 3 });
     await waitUntilSettled();
-    // Who has no node is no member, and need not wait for the one that leaves.
+    // An unscheduled Pod never joined the cluster, so its deletion does not wait for the departing member.
     expect(podEvents.toSorted()).toEqual(['DELETED m-3', 'DELETED m-4']);
   });
 
-  it('is Available while most of it answers', async () => {
+  it('is Available while a majority of members is ready', async () => {
     await applySpec(cluster);
     await waitUntilSettled();
     const availableStatus = () => conditionOf(cr(), 'Available')?.status;
@@ -173,7 +173,7 @@ describe('A Galera cluster', () => {
     undo[1]?.();
   });
 
-  it('is Available while those by which it grows get their copies', async () => {
+  it('stays Available while new members receive their state transfer', async () => {
     await applySpec({ ...cluster, replicas: 1 });
     await waitUntilSettled();
     cloud.world.overridePodBehavior(({ metadata }) => /^m-[12]$/.test(metadata.name), { neverReady: true });
@@ -185,7 +185,7 @@ describe('A Galera cluster', () => {
   });
 
   it.each([{ image: 'quay.io/openstack.kolla/mariadb-server:2026.1-mine' }, { replicas: 1 }])(
-    'takes no member away for %o while one is on a lost node, whose containers still count as ready',
+    'deletes no member for %o while a member on an unreachable node still has ready containers',
     async (change) => {
       await applySpec(cluster);
       await waitUntilSettled();
@@ -200,11 +200,11 @@ describe('A Galera cluster', () => {
     },
   );
 
-  it('names the members without which there is no majority, and what it means to give them up', async () => {
+  it('reports the missing members and their nodes when quorum is lost', async () => {
     await applySpec(cluster);
     await waitUntilSettled();
     for (const name of ['m-1', 'm-2']) loseNodeOf(name);
-    // Before they are evicted, and after.
+    // Check both before and after the Pods are evicted.
     for (const ms of [10_000, 600_000]) {
       await cloud.clock.advance(ms);
       expect(cr()?.['status']).toMatchObject({ cause: { reason: 'MemberMissing', name: 'm-1', needs: 'UserAction' } });
@@ -212,7 +212,7 @@ describe('A Galera cluster', () => {
     }
   });
 
-  it('comes back as what it was, and never as a single server', async () => {
+  it('can be recreated only as a cluster, never as a single server', async () => {
     await applySpec(cluster);
     await waitUntilSettled();
     const { dataID } = cr()!['status'] as { dataID: string };

@@ -73,8 +73,10 @@ const image = (scope: RenderContext<Spec>): string => imageFor(scope, 'glance-ap
 const catalogEntry: CatalogEntry<Spec> = { type: 'image', name: 'glance', roles: ['service'], url: internalEndpoint };
 
 /**
- * In Glance 33.0.0 (2026.2), `glance-status` always exits with 255: it reads the option `enabled_backends` without
- * importing the module that registers it. With that module imported, all checks run.
+ * Returns the command that runs `glance-status`.
+ *
+ * In Glance 33.0.0 (2026.2), `glance-status` always exits with code 255, because it reads the option `enabled_backends`
+ * without importing the module that registers it. All checks run if that module is imported first.
  */
 function glanceStatusCommand(release: string): readonly string[] {
   if (release !== '2026.2') return [kollaVenvBinary('glance-status')];
@@ -100,7 +102,7 @@ const schemaMigration: SchemaMigrationOptions<Spec> = {
   }),
 };
 
-/** Glance: the images that servers are made of. */
+/** The Glance kind. Glance is the OpenStack Image service, which stores the disk images that instances boot from. */
 export const glance = defineKind(
   {
     kind: 'Glance',
@@ -120,7 +122,9 @@ export const glance = defineKind(
         message: 'cephPoolName must not be set, because Ceph storage is not supported yet',
       },
       {
-        // Of storageType pvc alone, which is all there is: a control plane keeps rules that speak of no field it decides.
+        // This limit applies only to `storageType: pvc`, the only supported type. The rule does not mention
+        // `storageType`, because the control plane drops every rule that refers to a field that the control plane sets
+        // itself.
         rule: '!has(self.replicas) || self.replicas <= 1',
         message: 'replicas must be 0 or 1, because only one Glance Pod can write to the image volume',
       },
@@ -169,7 +173,7 @@ export const glance = defineKind(
               id: 'api',
               replicas: (cr) => cr.replicas,
               image,
-              // Two Pods cannot have the volume at once.
+              // Two Pods cannot mount the image volume at the same time.
               strategy: 'Recreate',
               config: (scope) => configSourceDigest(scope, renderConfigFiles, 'glance-api.conf', 'uwsgi.ini'),
               pod: (scope) => {
@@ -221,7 +225,8 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
       DEFAULT: {
         use_stderr: true,
         enabled_backends: 'file:file',
-        // By its default users have Glance fetch any URL, from where it stands: inside the cluster.
+        // The default import methods let users make Glance fetch any URL from inside the cluster (server-side request
+        // forgery).
         enabled_import_methods: '[glance-direct]',
       },
       glance_store: { default_backend: 'file' },
@@ -229,7 +234,7 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
       os_glance_tasks_store: { filesystem_store_datadir: '/var/lib/glance/tasks_work_dir' },
       os_glance_staging_store: { filesystem_store_datadir: '/var/lib/glance/staging' },
       paste_deploy: { flavor: 'keystone' },
-      // Under uwsgi it does not find out by itself, and its tasks begin programs of Python.
+      // Glance tasks start Python subprocesses, and Glance cannot detect the interpreter path when it runs under uWSGI.
       wsgi: { python_interpreter: kollaVenvBinary('python3') },
       database: databaseConfigSection(database),
       cache: cacheConfigSection(scope),

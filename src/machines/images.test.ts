@@ -8,7 +8,7 @@ import { defaultOperatorConfig } from './engine/settings.ts';
 const unlistedImage = 'registry.example/keystone:2026.1';
 const permissiveConfig = { ...defaultOperatorConfig, allowedImages: ['registry.example'] };
 
-/** Every image of every Pod that was made. */
+/** Returns the specs of all Pods and workloads as JSON, for checking which images they use. */
 function workloadSpecsJson({ world }: { world: Awaited<ReturnType<typeof createTestCluster>>['world'] }): string {
   const workloadTypes = [Builtin.Pod, Builtin.Job, Builtin.Deployment, Builtin.StatefulSet, Builtin.DaemonSet];
   return JSON.stringify(
@@ -22,7 +22,7 @@ const stalledCause = (cr: KubeObject | undefined) => {
 };
 
 describe('an image that is not allowed', () => {
-  it('runs in nothing: the resource is Stalled and says what is allowed, and comes up with another image', async () => {
+  it('never runs: the resource is Stalled, lists the allowed images, and recovers with an allowed image', async () => {
     const cloud = await createTestCluster();
     const operator = await cloud.start();
     for (const kind of ['MariaDB', 'Memcached']) await cloud.apply(kind, kind.toLowerCase());
@@ -49,7 +49,7 @@ describe('an image that is not allowed', () => {
     cloud.world.stop();
   });
 
-  it('changes nothing where another one runs: its Pods stay, and when it is taken back no Job runs', async () => {
+  it('does not affect running Pods, and reverting the change runs no Job', async () => {
     const { cluster, pods, createdJobs, isStackReady, end } = await startKeystoneStack();
     const before = pods();
     for (const kind of ['MariaDB', 'Keystone']) await cluster.apply(kind, kind.toLowerCase(), { image: unlistedImage });
@@ -67,7 +67,7 @@ describe('an image that is not allowed', () => {
     end();
   });
 
-  it('runs by no word of a status that somebody has forged', async () => {
+  it('is not allowed by a forged checkpoint in the status', async () => {
     const cloud = await createTestCluster();
     const operator = await cloud.start();
     await cloud.apply('RabbitMQ', 'rabbitmq', { image: unlistedImage });
@@ -84,7 +84,7 @@ describe('an image that is not allowed', () => {
     cloud.world.stop();
   });
 
-  it('runs by no word of the record on a Secret that a person has adopted', async () => {
+  it('is not allowed by the checkpoint on a manually adopted Secret', async () => {
     const cloud = await createTestCluster();
     const checkpoint = JSON.stringify({ completed: { server: unlistedImage, zzz: unlistedImage } });
     const secret: KubeObject = {
@@ -113,7 +113,7 @@ describe('an image that is not allowed', () => {
     cloud.world.stop();
   });
 
-  it('gets the root password of no MariaDB by the deletion of a service', async () => {
+  it('does not receive the MariaDB root password through the cleanup Job of a deleted service', async () => {
     const { cluster, remove, waitForDeletion, end } = await startKeystoneStack({
       Keystone: { deletionPolicy: 'Delete' },
     });
@@ -129,8 +129,8 @@ describe('an image that is not allowed', () => {
   });
 });
 
-describe('an image that ran before it was not allowed', () => {
-  it('goes on, with new passwords too, the condition says so, and once it was changed there is no way back', async () => {
+describe('a running image that is no longer allowed', () => {
+  it('keeps running, also through a password rotation, is reported in a condition, and cannot be restored once replaced', async () => {
     const images = { MariaDB: { image: 'registry.example/mariadb:1' }, Keystone: { image: unlistedImage } };
     const { cluster, pods, kill, start, isStackReady, end } = await startKeystoneStack(
       images,
@@ -160,7 +160,7 @@ describe('an image that ran before it was not allowed', () => {
     end();
   });
 
-  it('gets root on no node again: what runs is left alone, and nothing of it is changed or made anew', async () => {
+  it('keeps running in a privileged DaemonSet, which is neither updated nor recreated', async () => {
     const node = { name: 'one', labels: { 'openstack.k8s.io/network': `${namespace}.ovn` } };
     const cloud = await createTestCluster({ nodes: [node] });
     const labels = { 'pod-security.kubernetes.io/enforce': 'privileged' };

@@ -11,7 +11,10 @@ import { ovnNetwork } from './ovnnetwork.ts';
 import { placement } from './placement.ts';
 import { rabbitmq } from './rabbitmq.ts';
 
-/** Every kind there is. A new one is one file and one line here. */
+/**
+ * The registry of all kinds that the operator reconciles. To add a kind, define it in `src/machines/kinds` and list it
+ * here.
+ */
 export const kinds: readonly KindDefinition[] = [
   mariadb,
   rabbitmq,

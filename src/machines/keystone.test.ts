@@ -8,7 +8,7 @@ import { keystone, requiredFernetKeyCount } from './keystone.ts';
 
 const managedResource = (id: string): ManagedResource<unknown> => {
   const found = keystone.managedResources.find((item) => item.id === id);
-  if (found === undefined) throw new Error(`no child ${id}`);
+  if (found === undefined) throw new Error(`no managed resource ${id}`);
   return found;
 };
 
@@ -24,10 +24,10 @@ const scope = (spec: object = {}, overrides: Parameters<typeof createRenderConte
     ...overrides,
   });
 
-/** keystone.conf as section → option → value; the password is `pw`. */
+/** Renders keystone.conf and parses it into options by section. All passwords are rendered as `pw`. */
 function renderConfig(spec: object): Record<string, Record<string, string>> {
   const { action } = managedResource('config').observe(scope(spec));
-  if (action?.verb !== 'create') throw new Error('the configuration is not written');
+  if (action?.verb !== 'create') throw new Error('expected an action that creates the configuration');
   const text = renderTemplate(action.files?.['keystone.conf'] as SecretTemplate, () => 'pw');
   const sections: Record<string, Record<string, string>> = {};
   let section = '';
@@ -41,15 +41,15 @@ function renderConfig(spec: object): Record<string, Record<string, string>> {
 const file = 'keystone.conf' as const;
 const configOption = (section: string, key: string, value: string) => ({ file, section, key, value });
 
-describe('the configuration of Keystone', () => {
+describe('Keystone configuration', () => {
   // detects-mutation: keystone-without-database
-  it('speaks to its own database with its own user', () => {
+  it('connects to a dedicated database with a dedicated user', () => {
     expect(renderConfig({})['database']?.['connection']).toBe(
       'mysql+pymysql://a__keystone:pw@mariadb.ns.svc:3306/a__keystone?ssl_ca=/etc/openstack/database.crt',
     );
   });
 
-  it('has what the user set over what is rendered, in old and in new sections', () => {
+  it('applies extraConfig over the defaults, in existing and new sections', () => {
     const config = renderConfig({
       extraConfig: [
         configOption('DEFAULT', 'debug', 'true'),
@@ -63,7 +63,7 @@ describe('the configuration of Keystone', () => {
   });
 
   it.each(['constructor', 'toString', 'hasOwnProperty', 'valueOf'])(
-    'takes a section called %s for a section, and changes nothing of the program',
+    'treats %s as an ordinary section name, without prototype pollution',
     (section) => {
       const keys = Object.keys;
       try {
@@ -83,16 +83,16 @@ describe('the configuration of Keystone', () => {
   );
 });
 
-describe('the keys of Keystone', () => {
+describe('Keystone key repositories', () => {
   // detects-mutation: fernet-keys-not-mounted
   it.each([
     { section: 'fernet_tokens', secret: 'a-fernet-keys' },
     { section: 'credential', secret: 'a-credential-keys' },
-  ])('of $section lie where keystone.conf says, the same for each Pod that opens one', ({ section, secret }) => {
+  ])('mounts the $section keys at the configured path in every Pod that uses them', ({ section, secret }) => {
     const keyRepository = renderConfig({})[section]?.['key_repository'];
     for (const id of ['api', 'bootstrap']) {
       const { action } = managedResource(id).observe(scope());
-      if (action?.verb !== 'create') throw new Error(`${id} is not made`);
+      if (action?.verb !== 'create') throw new Error(`${id} is not created`);
       const { containers, volumes } = (action.object['spec'] as { template: V1PodTemplateSpec }).template.spec ?? {};
       const mount = containers?.[0]?.volumeMounts?.find(({ mountPath }) => mountPath === keyRepository);
       const volume = volumes?.find(({ name }) => name === mount?.name);
@@ -101,47 +101,51 @@ describe('the keys of Keystone', () => {
   });
 });
 
-describe('keysToKeep', () => {
+describe('Fernet key retention', () => {
   it.each([
     { hours: 1, keys: 74 },
     { hours: 24, keys: 5 },
     { hours: 72, keys: 3 },
     { hours: 8760, keys: 3 },
   ])(
-    'keeps $keys where they rotate every $hours h, so that no token of three days outlives its key',
+    'keeps $keys keys at a rotation interval of $hours h, which covers a token lifetime of three days',
     ({ hours, keys }) => {
       expect(requiredFernetKeyCount({ fernetKeyRotationInterval: hours, extraConfig: [] })).toBe(keys);
-      // The staged key, the primary, and every one that was primary in the life of a token.
+      // Apart from the staged and the primary key, every key that was primary during a token's lifetime is kept.
       expect((keys - 2) * hours).toBeGreaterThanOrEqual(72);
     },
   );
 
   it.each([
     { what: 'tokens live for a week', options: [configOption('token', 'expiration', '604800')], keys: 11 },
-    { what: 'they do, in other capitals', options: [configOption('Token', 'expiration', '604800')], keys: 11 },
     {
-      what: 'services may fetch them for a week',
+      what: 'the section name has different capitalization',
+      options: [configOption('Token', 'expiration', '604800')],
+      keys: 11,
+    },
+    {
+      what: 'services may validate expired tokens for a week',
       options: [configOption('token', 'allow_expired_window', '604800')],
       keys: 10,
     },
     {
-      what: 'tokens live for an hour, for older ones are about',
+      what: 'the lifetime is shortened, because older tokens remain valid',
       options: [configOption('token', 'expiration', '3600')],
       keys: 5,
     },
-    { what: 'something else expires', options: [configOption('receipt', 'expiration', '604800')], keys: 5 },
-  ])('keeps $keys for a day each where $what', ({ options, keys }) => {
+    { what: 'an unrelated expiration is set', options: [configOption('receipt', 'expiration', '604800')], keys: 5 },
+  ])('keeps $keys daily keys if $scenario', ({ options, keys }) => {
     const spec = { fernetKeyRotationInterval: 24, extraConfig: options };
     expect(requiredFernetKeyCount(spec)).toBe(keys);
     expect(renderConfig({ extraConfig: options })['fernet_tokens']?.['max_active_keys']).toBe(String(keys));
   });
 });
 
-describe('what a Job of Keystone stands for', () => {
+describe('Keystone Job inputs', () => {
   const jobInputs = (id: string, spec: object = {}, overrides: Parameters<typeof createRenderContext>[0] = {}) =>
     JSON.parse(managedResource(id).observe(scope(spec, overrides)).jobInputs ?? '{}') as object;
 
-  it('is image and data for db-sync, and no image for bootstrap', () => {
+  it('include the image and data ID for db-sync, but no image for bootstrap', () => {
     const image = 'quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble';
     expect(jobInputs('db-sync')).toEqual({ image, database: 'd1' });
     expect(jobInputs('bootstrap')).toEqual({
@@ -152,7 +156,7 @@ describe('what a Job of Keystone stands for', () => {
     });
   });
 
-  it('does not change with what only Pods care for', () => {
+  it('do not depend on replicas, resources, scheduling or extraConfig', () => {
     const podOnlySettings = {
       replicas: 3,
       resources: { requests: { cpu: '1' } },
@@ -163,7 +167,7 @@ describe('what a Job of Keystone stands for', () => {
       expect(jobInputs(id, podOnlySettings)).toEqual(jobInputs(id));
   });
 
-  it('refuses another release before any Job of it runs', () => {
+  it('block db-sync for an unsupported release', () => {
     expect(managedResource('db-sync').observe(scope({ image: 'keystone:2024.1' }))).toMatchObject({
       health: 'blocked',
       stalled: true,

@@ -64,9 +64,13 @@ import {
   apiTlsField,
 } from './parts/spec.ts';
 
-/** `[token]`: seconds that a token is good for, and how much longer services may still fetch it. */
+/**
+ * Defaults for the `[token]` section: how long a token is valid, and how long services can still fetch it after it
+ * expires.
+ */
 const defaultTokenLifetimeSeconds = { expiration: 86_400, allow_expired_window: 172_800 };
 
+/** CEL validation rule that rejects a change of `spec.region`. */
 export const immutableRegionRule = {
   rule: 'self.region == oldSelf.region',
   message:
@@ -132,12 +136,15 @@ const schemaMigration: SchemaMigrationOptions<Spec> = {
       'db_sync',
       ...(phase === undefined ? [] : [`--${phase}`]),
     ],
-    // `keystone-status` loads the token provider, which exits without its keys.
+    // `keystone-status` loads the token provider, which exits if the Fernet keys are missing.
     mounts: [...serviceMounts(scope), ...keyMounts(scope)],
   }),
 };
 
-/** Keystone: identity and the catalog. Every other service asks it who calls. */
+/**
+ * The Keystone kind. Keystone is the OpenStack Identity service, which authenticates the callers of all other services
+ * and hosts the service catalog.
+ */
 export const keystone = defineKind(
   {
     kind: 'Keystone',
@@ -220,7 +227,8 @@ export const keystone = defineKind(
       Bootstrapped: {
         description: 'The admin user, the service project and the catalog endpoints of Keystone exist.',
         dependsOn: ['database'],
-        // It loads for as long as the API does, and asks that at its end alone.
+        // The Job starts in parallel with the API. Both take about as long to load, and the Job calls the API only in
+        // its last stage.
         order: { after: 'DBSynced' },
         resources: [
           jobResource<Spec>({
@@ -318,12 +326,16 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
   };
 }
 
-/** Enough keys that no token outlives the key that opens it: one for each rotation of its life, and two besides. */
+/**
+ * Returns how many Fernet keys Keystone must keep so that every token can be decrypted for its whole lifetime: one key
+ * for each rotation within that lifetime, plus two.
+ */
 export function requiredFernetKeyCount(spec: Pick<Spec, 'extraConfig' | 'fernetKeyRotationInterval'>): number {
   const tokenOptions = spec.extraConfig.filter(({ section }) => section.toLowerCase() === 'token');
   const seconds = Object.entries(defaultTokenLifetimeSeconds).map(([name, defaultSeconds]) => {
     const overrides = tokenOptions.filter(({ key }) => key === name).map(({ value = 0 }) => Number(value));
-    // Never less than the standard: tokens of the time before it was set are still about.
+    // Never go below the default, because tokens that were issued before the lifetime was shortened can still be in
+    // use.
     return Math.max(defaultSeconds, ...overrides);
   });
   const totalSeconds = seconds.reduce((sum, value) => sum + value);

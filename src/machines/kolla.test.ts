@@ -9,14 +9,14 @@ import {
 } from '../../test/support/rendered.ts';
 import { kollaVenvPath } from './parts/pods/program.ts';
 
-/** What docs/reference/image-requirements.md says of an image. */
+/** The requirements that docs/reference/image-requirements.md lists for one image. */
 interface ImageRequirements {
   readonly uid: number;
   readonly programs: readonly string[];
   readonly ports: readonly number[];
 }
 
-/** The rows of its table: image → uid, programs, ports. */
+/** Parses the table in docs/reference/image-requirements.md into requirements by image name. */
 async function readDocumentedRequirements(): Promise<Map<string, ImageRequirements>> {
   const text = await readFile('docs/reference/image-requirements.md', 'utf8');
   const rows = text.matchAll(/^\| `([a-z-]+)` +\| (\d+) +\| (.+?) +\| (.*?) *\|$/gm);
@@ -42,7 +42,7 @@ const serviceUserOptions = {
   service_user: `${authOptions} send_service_user_token`,
 };
 
-/** Secret/key → section → options without which the service does not start, cannot be reached, or is not safe. */
+/** The options that a service needs to start, be reachable and be secure, by `Secret/key` and section. */
 const requiredOptions: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'keystone-config/keystone.conf': {
     database: 'connection',
@@ -105,7 +105,7 @@ const requiredOptions: Readonly<Record<string, Readonly<Record<string, string>>>
   },
 };
 
-/** `section.option` of each line of an ini file that sets one. */
+/** Returns `section.option` for each option that has a value in an INI file. */
 function parseOptionNames(text: string): Set<string> {
   let section = '';
   const lines = text.split('\n').flatMap((line) => {
@@ -120,7 +120,7 @@ describe('every Pod of every kind', () => {
   let manifests: RenderedSamples;
   beforeAll(async () => void (manifests = await renderSamples()));
 
-  it('has the uid, a program and the ports that docs/reference/image-requirements.md gives for its image, and no row there is for nothing', async () => {
+  it('uses exactly the UID, programs and ports that docs/reference/image-requirements.md lists for its image', async () => {
     const requirements = await readDocumentedRequirements();
     const { pods } = manifests;
     const used = new Map<string, { programs: Set<string>; ports: Set<number> }>();
@@ -129,7 +129,7 @@ describe('every Pod of every kind', () => {
         const [, imageName = ''] = /\/([a-z-]+):2026\.1-/.exec(image) ?? [];
         const { uid } = requirements.get(imageName) ?? {};
         const usage = used.get(imageName) ?? { programs: new Set(), ports: new Set() };
-        // One may run another.
+        // A command can wrap another program.
         const wrappedPrograms = command.slice(1).filter((word) => word.startsWith(`${kollaVenvPath}/bin/`));
         for (const program of [command[0] ?? '', ...wrappedPrograms]) usage.programs.add(program);
         for (const { containerPort } of ports) usage.ports.add(containerPort);
@@ -146,14 +146,14 @@ describe('every Pod of every kind', () => {
     expect(actual.toSorted()).toEqual(expected.toSorted());
   });
 
-  it('runs an image that the list for sites without the Internet has', async () => {
+  it('uses an image that the air-gapped installation guide lists', async () => {
     const [, list = ''] = /for name in ([^;]+);/.exec(await readFile('docs/installation/air-gapped.md', 'utf8')) ?? [];
     const rows = (await readFile('docs/reference/image-requirements.md', 'utf8')).matchAll(/^\| `([a-z-]+)` +\|/gm);
     expect(new Set(list.match(/[a-z-]+/g))).toEqual(new Set([...rows].map(([, image]) => image)));
   });
 
   // detects-mutation: db-sync-without-config
-  it('has every file below /etc that its commands, or the files they read, name: mounted, or in the image', async () => {
+  it('references only files under /etc that are mounted or part of the image', async () => {
     const requirementsDoc = await readFile('docs/reference/image-requirements.md', 'utf8');
     const fileExists = (path: string, files: Map<string, string>) =>
       files.has(path) || requirementsDoc.includes(`\`${path}\``);
@@ -168,20 +168,17 @@ describe('every Pod of every kind', () => {
     expect(missing).toEqual([]);
   });
 
-  it.each(Object.entries(requiredOptions))(
-    'finds in Secret %s what its service cannot do without',
-    (file, sections) => {
-      const [secret = '', key = ''] = file.split('/');
-      const presentOptions = parseOptionNames(manifests.secrets.get(secret)?.[key] ?? '');
-      const needed = Object.entries(sections).flatMap(([section, names]) =>
-        names.split(' ').map((name) => `${section}.${name}`),
-      );
-      expect(needed.filter((option) => !presentOptions.has(option))).toEqual([]);
-    },
-  );
+  it.each(Object.entries(requiredOptions))('has all required options in Secret %s', (file, sections) => {
+    const [secret = '', key = ''] = file.split('/');
+    const presentOptions = parseOptionNames(manifests.secrets.get(secret)?.[key] ?? '');
+    const needed = Object.entries(sections).flatMap(([section, names]) =>
+      names.split(' ').map((name) => `${section}.${name}`),
+    );
+    expect(needed.filter((option) => !presentOptions.has(option))).toEqual([]);
+  });
 
   // detects-mutation: nova-endpoint-without-version
-  it('stands in the catalog as clients look it up, with the roles that others ask of it', () => {
+  it('is registered in the catalog with the expected type, name, roles and URL', () => {
     const entries = [...manifests.secrets].flatMap(([, { 'catalog.json': text }]) =>
       text === undefined ? [] : [JSON.parse(text) as Record<string, unknown>],
     );
@@ -196,7 +193,7 @@ describe('every Pod of every kind', () => {
   });
 
   // detects-mutation: api-listens-on-loopback
-  it('logs in to the project of the services, seals what it caches, and listens for others', () => {
+  it('authenticates to the service project, encrypts cached tokens and listens on all interfaces', () => {
     const texts = [...manifests.secrets].flatMap(([, data]) => Object.values(data)).join('\n');
     const valuesOf = (option: string) => [...new Set(texts.match(new RegExp(`^${option} = .*$`, 'gm')))];
     expect(valuesOf('project_name')).toEqual(['project_name = service']);
@@ -209,29 +206,26 @@ describe('every Pod of every kind', () => {
   it.each([
     { password: 'keystone-admin-password', image: 'keystone' },
     { password: 'mariadb-root-password', image: 'mariadb-server' },
-  ])(
-    'reads what is in Secret/$password only by the image $image, whose resource it belongs to',
-    ({ password, image }) => {
-      const value = manifests.secrets.get(password)?.['password'] ?? '';
-      expect(value).toHaveLength(32);
-      const readers = manifests.pods.flatMap(([name, pod]) =>
-        pod.containers
-          .filter(({ env = [], ...container }) => {
-            const envSecrets = env.flatMap(({ valueFrom }) => valueFrom?.secretKeyRef?.name ?? []);
-            return (
-              envSecrets.includes(password) ||
-              [...mountedSecretFiles(container, pod, manifests).values()].join().includes(value)
-            );
-          })
-          .map((container) => [name, /\/([a-z-]+):/.exec(container.image ?? '')?.[1]]),
-      );
-      expect(readers.length).toBeGreaterThan(1);
-      expect(readers.filter(([, readerImage]) => readerImage !== image)).toEqual([]);
-    },
-  );
+  ])('can read Secret/$password only if it runs the image $image', ({ password, image }) => {
+    const value = manifests.secrets.get(password)?.['password'] ?? '';
+    expect(value).toHaveLength(32);
+    const readers = manifests.pods.flatMap(([name, pod]) =>
+      pod.containers
+        .filter(({ env = [], ...container }) => {
+          const envSecrets = env.flatMap(({ valueFrom }) => valueFrom?.secretKeyRef?.name ?? []);
+          return (
+            envSecrets.includes(password) ||
+            [...mountedSecretFiles(container, pod, manifests).values()].join().includes(value)
+          );
+        })
+        .map((container) => [name, /\/([a-z-]+):/.exec(container.image ?? '')?.[1]]),
+    );
+    expect(readers.length).toBeGreaterThan(1);
+    expect(readers.filter(([, readerImage]) => readerImage !== image)).toEqual([]);
+  });
 
   // detects-mutation: tmp-not-writable
-  it('may write wherever it is told to: its own root is read-only', () => {
+  it('has a writable volume for every path it writes to, because its root filesystem is read-only', () => {
     const unwritable = manifests.pods.flatMap(([name, pod]) =>
       pod.containers.flatMap((container) => {
         const writableMounts = (container.volumeMounts ?? []).filter(({ readOnly }) => readOnly !== true);
@@ -241,14 +235,14 @@ describe('every Pod of every kind', () => {
           .map((path) => `${name}: ${path}`);
       }),
     );
-    // Who makes tables stores no images.
+    // The db-sync Job shares the API configuration but stores no images.
     const imageStorePaths = ['images', 'tasks_work_dir', 'staging'].map(
       (name) => `Job/glance-db-sync: /var/lib/glance/${name}`,
     );
     expect(unwritable).toEqual(imageStorePaths);
   });
 
-  it('has every volume that it may write to for its own user, who is not root', () => {
+  it('runs as a non-root user that owns its volumes, and mounts no host path', () => {
     const violations = manifests.pods.flatMap(([name, { securityContext = {}, volumes = [] }]) => {
       const { runAsUser = 0, runAsGroup, fsGroup } = securityContext;
       const hostVolumes = volumes.filter(({ hostPath }) => hostPath !== undefined).map((volume) => volume.name);
@@ -259,7 +253,7 @@ describe('every Pod of every kind', () => {
     expect(violations).toEqual([]);
   });
 
-  it('listens on ports that who is not root may have, and names them', () => {
+  it('listens only on declared ports that it can bind without root', () => {
     const violations = manifests.pods.flatMap(([name, pod]) =>
       pod.containers.flatMap((container) => {
         const declared = (container.ports ?? []).map(({ containerPort }) => containerPort);
@@ -271,17 +265,19 @@ describe('every Pod of every kind', () => {
         return [
           ...[...new Set([...declared, ...configured])]
             .filter((port) => port < 1024 && !canBindPrivilegedPorts)
-            .map((port) => `${name}: port ${port} is for root; take one from 1024 on`),
+            .map((port) => `${name}: port ${port} is privileged; use port 1024 or higher`),
           ...configured
             .filter((port) => !name.startsWith('Job/') && !declared.includes(port))
-            .map((port) => `${name}: it listens on ${port}, which is none of its ports ${declared.join(', ')}`),
+            .map(
+              (port) => `${name}: it listens on ${port}, which is not among the declared ports ${declared.join(', ')}`,
+            ),
         ];
       }),
     );
     expect(violations).toEqual([]);
   });
 
-  it('loads only modules that docs/reference/image-requirements.md has', async () => {
+  it('loads only Python modules that docs/reference/image-requirements.md lists', async () => {
     const requirementsDoc = await readFile('docs/reference/image-requirements.md', 'utf8');
     const modules = listWsgiApplications(manifests).map((application) => application.split(':')[0]);
     expect(modules.length).toBeGreaterThan(5);
@@ -289,7 +285,7 @@ describe('every Pod of every kind', () => {
   });
 
   // detects-mutation: api-without-probes
-  it('is asked whether it is ready before anybody is sent to it, by a port or a program of its own', () => {
+  it('has a readiness probe, and probes only declared ports', () => {
     const servers = manifests.pods.filter(([name]) => !name.startsWith('Job/'));
     const withoutProbe = servers.filter(([, { containers }]) =>
       containers.some((item) => item.readinessProbe === undefined),
@@ -310,7 +306,7 @@ describe('every Pod of every kind', () => {
   });
 
   // detects-mutation: glance-rolling-update
-  it('leaves its volume before the next one takes it', () => {
+  it('releases its PVC before a replacement Pod starts', () => {
     const deploymentsWithPvc = manifests.workloads.filter(
       (workload) =>
         workload.kind === 'Deployment' && JSON.stringify(workload['spec']).includes('persistentVolumeClaim'),
@@ -324,12 +320,12 @@ describe('every Pod of every kind', () => {
   });
 });
 
-/** Paths that are neither the image's own nor of the kernel. */
+/** Matches absolute paths outside the read-only directories of the image and the kernel. */
 const WRITABLE_PATH =
   /(?<![\w/.])\/(?!(?:etc|usr|bin|sbin|lib|proc|sys|dev)\b|var\/lib\/kolla\/venv)[a-z]+\/[-\w./]*\w/g;
 const LISTEN_PORT = /^(?:http-socket|bind_port) = (?:[\d.]+:)?(\d+)$/gm;
 
-/** Its command, and the files that it reads. */
+/** Returns the command of a container and the content of its mounted files. */
 function commandAndFilesText(container: V1Container, pod: V1PodSpec, manifests: RenderedSamples): string {
   return [...(container.command ?? []), ...mountedSecretFiles(container, pod, manifests).values()].join('\n');
 }

@@ -16,7 +16,7 @@ function renderFile(name: string): string {
   const due = config?.observe(
     createRenderContext<unknown>({ kind: 'MariaDB', spec, objects: [secret, certificate] }),
   ).action;
-  if (due?.verb !== 'create') throw new Error('the configuration is not written');
+  if (due?.verb !== 'create') throw new Error('expected an action that creates the configuration');
   return renderTemplate(due.files?.[name] ?? [], () => 'pw');
 }
 
@@ -26,9 +26,9 @@ beforeEach(() => void (shell = new ShellScriptRunner({ 'mariadb-install-db': fak
 afterEach(() => shell.dispose());
 const start = () => shell.run(renderFile('start.sh'), { '/var/lib/mysql/': '', '/etc/mariadb/': '' }).status;
 
-describe('the start of MariaDB', () => {
+describe('MariaDB startup', () => {
   // detects-mutation: mariadb-root-password-not-set
-  it('sets the password of root each time: the image takes none from the environment', () => {
+  it('sets the root password on every start, because the image does not read it from the environment', () => {
     for (const _ of ['first', 'again']) {
       expect(start()).toBe(0);
       expect(shell.calls().at(-1)).toBe('mariadbd --defaults-file=my.cnf --init-file=init.sql');
@@ -47,7 +47,7 @@ describe('the start of MariaDB', () => {
     expect(results).toEqual(started);
   });
 
-  it('installs once, and again only where that was interrupted', () => {
+  it('initializes the data directory once, and again only after an interruption', () => {
     shell.addStub('mariadb-install-db', `${fakeInstallScript}; exit 1`);
     expect(start()).not.toBe(0);
     expect(shell.calls().map((call) => call.split(' ')[0])).toEqual(['mariadb-install-db']);

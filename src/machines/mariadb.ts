@@ -81,7 +81,10 @@ const dataVolumes = singleOrClusteredResource(
   isGaleraEnabled,
 );
 
-/** MariaDB: one server with one volume, or a Galera cluster of several. Everything that holds data in a cloud is in here. */
+/**
+ * The MariaDB kind: a standalone server with one volume, or a Galera cluster. It hosts the databases of all OpenStack
+ * services.
+ */
 export const mariadb = defineKind(
   {
     kind: 'MariaDB',
@@ -121,7 +124,8 @@ export const mariadb = defineKind(
             keys: { password: passwordGenerator(32) },
             rotate: { target: 'root-password' },
             findDependentData: (scope) => {
-              // One that is somebody else's holds nothing of ours, and is told as that.
+              // A PVC with another owner does not contain this resource's data. It is reported separately as an
+              // ownership conflict.
               const hasOwnedClaim = (ordinal: number): boolean =>
                 findMissingClaim(scope, scope.name, 'server', { from: ordinal, to: ordinal + 1 }) === undefined;
               const ownedOrdinal = [0, ...Array(scope.cr.spec.replicas).keys()].find(hasOwnedClaim);
@@ -145,7 +149,7 @@ export const mariadb = defineKind(
             workloadId: selectMariadbServiceTarget,
             ports: { mysql: 3306 },
             headless: true,
-            // A proxy on a lost node would be tried first for as long as its Pod is there.
+            // Otherwise, clients would try a proxy on a failed node first, until the Pod of that proxy is deleted.
             publishesOnlyReady: (scope) => selectMariadbServiceTarget(scope) === 'proxy',
           }),
           preventDowngrade(
@@ -221,7 +225,10 @@ export const mariadb = defineKind(
   },
 );
 
-/** What is there now, also while nobody has accepted it yet: those who use it compare it with what they remember. */
+/**
+ * Returns `status.dataID` for the current volumes, even if an administrator has not accepted the data yet. Dependent
+ * resources compare the value with the one in their checkpoint.
+ */
 function dataIDStatus(scope: RenderContext<Spec>): { dataIDStatus?: string } {
   const identity = isGaleraEnabled(scope.cr.spec) ? getReplicatedDataID(scope, dataVolumeOptions) : undefined;
   if (identity !== undefined) return { dataIDStatus: identity };
@@ -237,8 +244,9 @@ function dataIDStatus(scope: RenderContext<Spec>): { dataIDStatus?: string } {
 const testQueryCommand = ['mariadb', '--defaults-file=/etc/mariadb/local.cnf', '--batch', '--execute', 'SELECT 1'];
 
 /**
- * With room to write besides: a server with a full volume goes on answering. The query takes the place of the shell: a
- * probe that comes to no end is over only when nothing of it is left.
+ * Checks the free disk space and then runs a query, because a server with a full volume still responds to queries. The
+ * query replaces the shell through `exec`, because a probe that hangs finishes only after all of its processes have
+ * exited.
  */
 const readinessCommand = [
   'sh',
@@ -246,7 +254,10 @@ const readinessCommand = [
   `${diskSpaceProbeScript('/var/lib/mysql')}exec ${testQueryCommand.slice(0, -1).join(' ')} 'SELECT 1'`,
 ];
 
-/** Succeeds as long as the server answers at all; a bare connection would be logged as aborted each time. */
+/**
+ * Succeeds whenever the server responds. A plain TCP probe is not used, because MariaDB would log each probe as an
+ * aborted connection.
+ */
 const pingCommand = ['mariadb-admin', '--defaults-file=/etc/mariadb/local.cnf', 'ping'];
 
 function firstClaimName(scope: { readonly name: string }): string {
@@ -270,7 +281,8 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
         innodb_buffer_pool_size: '128M',
         'character-set-server': 'utf8mb3',
         log_bin_trust_function_creators: 1,
-        // From 11.6 on the server otherwise fails concurrent updates that OpenStack does not repeat.
+        // Since MariaDB 11.6, snapshot isolation is on by default. It fails concurrent updates, which OpenStack does
+        // not retry.
         'loose-innodb_snapshot_isolation': 'OFF',
         ssl_cert: '/etc/mariadb/tls.crt',
         ssl_key: '/etc/mariadb/tls.key',
@@ -287,14 +299,17 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
   };
 }
 
-/** Brings the server's own tables to its version, where they were written by another one. The databases of others need nothing. */
+/** Upgrades MariaDB's system tables if a different server version wrote them. The service databases need no upgrade. */
 const upgradeScript = `until mariadb --defaults-file=/etc/mariadb/local.cnf --execute 'SELECT 1' >/dev/null 2>&1; do sleep 2; done
 if mariadb-upgrade --defaults-file=/etc/mariadb/local.cnf --check-if-upgrade-is-needed; then
   exec mariadb-upgrade --defaults-file=/etc/mariadb/local.cnf
 fi
 `;
 
-/** A rename makes the data directory appear whole or not at all, so an installation that was interrupted costs no data. */
+/**
+ * Initializes the data directory under a temporary name and renames it atomically, so an interrupted installation never
+ * leaves a partial data directory.
+ */
 const startScript = `set -eu
 if [ ! -d /var/lib/mysql/data ]; then
   rm -rf /var/lib/mysql/data.new
@@ -306,7 +321,10 @@ fi
 
 const execServerScript = 'exec mariadbd --defaults-file=/etc/mariadb/my.cnf --init-file=/etc/mariadb/init.sql\n';
 
-/** The server, which takes the place of the shell, waits for no child: so the kernel takes away what has ended. */
+/**
+ * Starts the upgrade and root password scripts in the background. The server replaces the shell and never waits for
+ * child processes, so SIGCHLD is ignored to make the kernel reap them.
+ */
 const backgroundTasksScript = `trap '' CHLD
 env --default-signal=CHLD bash /etc/mariadb/upgrade.sh &
 env --default-signal=CHLD bash /etc/mariadb/root-password.sh &

@@ -7,17 +7,17 @@ import { rabbitmqClusterFiles } from './parts/data/broker-cluster.ts';
 import { raftMemberContainer } from './parts/data/raft.ts';
 
 /**
- * The scripts by which brokers and databases of OVN begin, as they are, among tools that only answer: in every situation of
- * three members. What the real tools then do is seen by `test/e2e/ha`.
+ * Runs the real startup scripts of RabbitMQ and OVN database members against stubbed tools, for every combination of
+ * states of three members. `test/e2e/ha` covers the behavior of the real tools.
  */
 
-/** `new`: it answers, and knows no cluster yet. `silent`: its Pod is there. */
+/** A `new` peer responds but has not joined a cluster. A `silent` peer has a Pod but does not respond. */
 const states = ['member', 'new', 'silent', 'gone'] as const;
 
 interface ClusterScenario {
   readonly ordinal: number;
   readonly hasData: boolean;
-  /** How many they are told to be. */
+  /** The configured number of members. */
   readonly count: number;
   readonly memberStates: readonly (typeof states)[number][];
 }
@@ -39,7 +39,7 @@ slept=0; sleep() { [ $((slept += 1)) -lt 2 ] || exit 0; }
 kill() { :; }
 `;
 
-/** What a script does that cannot be taken back. */
+/** Runs a script in a scenario and returns the irreversible actions that it performed, sorted. */
 function runScript(script: string, { ordinal, hasData, count, memberStates }: ClusterScenario): string[] {
   const root = mkdtempSync(join(tmpdir(), 'member-'));
   const files = {
@@ -108,7 +108,10 @@ rabbitmqctl() {
 }
 ${rabbitmqClusterFiles()['start.sh']?.[0] as string}`;
 
-/** Of two that are to stay: the third leaves while both answer, and is forgotten only once its Pod is gone. */
+/**
+ * Returns the expected actions of a scale-down from three members to two. The third member leaves only while both
+ * others respond, and they remove it only after its Pod is deleted.
+ */
 function expectedScaleDownActions({ ordinal, memberStates }: ClusterScenario): string[] {
   if (ordinal === 2) return memberStates.every((state) => state === 'member') ? ['leave'] : [];
   return memberStates[2] === 'gone' ? ['forget 2'] : [];
@@ -116,45 +119,45 @@ function expectedScaleDownActions({ ordinal, memberStates }: ClusterScenario): s
 
 describe.each([
   {
-    who: 'A database of OVN',
+    who: 'An OVN database member',
     script: raftScript,
     expectedWithoutData: (ordinal: number, others: ClusterScenario['memberStates']) => {
       if (ordinal > 0 || others.includes('member')) return [`forget ${ordinal}`, 'join-cluster'];
       return others.every((state) => state === 'new') ? ['create-cluster'] : [];
     },
     injectedBugs: [
-      ['creates a second cluster while others are silent', '"; return 1; }', '"; }'],
-      ['creates a cluster though it is not the first', '[ "$own" != 0 ] || is_known', 'is_known'],
-      ['forgets a member that is only away', '[ "$1" -lt "$(count)" ] || getent', 'getent'],
-      ['leaves while another is away', ' && [ -n "$(cluster_of "$other")" ]', ''],
+      ['creates a second cluster while others are unresponsive', '"; return 1; }', '"; }'],
+      ['creates a cluster although it is not the first member', '[ "$own" != 0 ] || is_known', 'is_known'],
+      ['removes a member that is only temporarily down', '[ "$1" -lt "$(count)" ] || getent', 'getent'],
+      ['leaves while another is down', ' && [ -n "$(cluster_of "$other")" ]', ''],
     ],
   },
   {
-    who: 'A broker',
+    who: 'A RabbitMQ member',
     script: brokerScript,
     expectedWithoutData: (ordinal: number, others: ClusterScenario['memberStates']) => [
       ...(others.includes('member') ? [`forget ${ordinal}`] : []),
       'take queues',
     ],
     injectedBugs: [
-      ['forgets the wrong broker', '[ "$i" -ge "$1" ]', '[ "$i" -lt "$1" ]'],
-      ['has itself forgotten though it has its data', '[ ! -d "$data" ] && [ $i', '[ $i'],
-      ['forgets one that still takes its leave', 'getent hosts "$name-$i"', 'false'],
-      ['leaves while another is away', ' && all_run;', ';'],
+      ['removes the wrong broker', '[ "$i" -ge "$1" ]', '[ "$i" -lt "$1" ]'],
+      ['removes its own membership although it has its data', '[ ! -d "$data" ] && [ $i', '[ $i'],
+      ['removes a member that is still leaving', 'getent hosts "$name-$i"', 'false'],
+      ['leaves while another is down', ' && all_run;', ';'],
     ],
   },
-])('$who', ({ script, expectedWithoutData, injectedBugs }) => {
+])('$subject', ({ script, expectedWithoutData, injectedBugs }) => {
   const expectedActions = (scenario: ClusterScenario) =>
     scenario.hasData
       ? expectedScaleDownActions(scenario)
       : expectedWithoutData(scenario.ordinal, scenario.memberStates.toSpliced(scenario.ordinal, 1));
 
-  it('begins, joins, forgets and leaves only where it may, and does so there', () => {
+  it('bootstraps, joins, removes members and leaves in exactly the expected scenarios', () => {
     for (const scenario of scenarios)
       expect(runScript(script, scenario), JSON.stringify(scenario)).toEqual(expectedActions(scenario));
   });
 
-  it.each(injectedBugs)('is found out if it %s', (_, original, replacement) => {
+  it.each(injectedBugs)('fails the scenarios if it %s', (_, original, replacement) => {
     const buggyScript = script.replace(original, () => replacement);
     expect(
       scenarios.some((scenario) => runScript(buggyScript, scenario).join() !== expectedActions(scenario).join()),

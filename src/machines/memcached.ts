@@ -31,7 +31,7 @@ const spec = z.strictObject({
 
 type Spec = z.output<typeof spec>;
 
-/** Memcached: the token cache of a cloud. It holds nothing that cannot be lost. */
+/** The Memcached kind, which provides the token cache of the OpenStack services. It stores no persistent data. */
 export const memcached = defineKind(
   {
     kind: 'Memcached',

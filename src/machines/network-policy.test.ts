@@ -5,7 +5,7 @@ import { Builtin } from '../kube/object.ts';
 import { kinds } from './index.ts';
 import { defaultOperatorConfig } from './engine/settings.ts';
 
-/** What Pods are made of, and where they run. */
+/** The Pod template of a workload. */
 interface PodTemplate {
   readonly workloadName: string;
   readonly labels: Readonly<Record<string, string>>;
@@ -22,12 +22,16 @@ interface Policy {
 
 const kindLabel = 'app.kubernetes.io/name';
 const nodeCIDRs = ['10.0.0.0/24'];
-const unrelatedPod: PodTemplate = { workloadName: 'a stranger', labels: { app: 'other' }, spec: { containers: [] } };
+const unrelatedPod: PodTemplate = {
+  workloadName: 'an unrelated Pod',
+  labels: { app: 'other' },
+  spec: { containers: [] },
+};
 
 let templates: readonly PodTemplate[];
 let services: readonly (V1ServiceSpec & { name: string })[];
 let policies: readonly Policy[];
-/** By name, and by key. */
+/** The data of each Secret, by Secret name. */
 let secrets: ReadonlyMap<string, Readonly<Record<string, string>>>;
 
 beforeAll(async () => {
@@ -62,7 +66,7 @@ beforeAll(async () => {
   });
   services = list(Builtin.Service).map(({ metadata: { name }, ...rest }) => {
     const spec = rest['spec'] as V1ServiceSpec;
-    // Of the members of a cluster each has a Service, and all are alike.
+    // Each cluster member has its own Service. They differ only in the Pod index, so it is ignored.
     const { 'apps.kubernetes.io/pod-index': _, ...selector } = spec.selector ?? {};
     return { ...spec, selector, name };
   });
@@ -74,12 +78,12 @@ beforeAll(async () => {
   cloud.world.stop();
 });
 
-it('lets every Pod reach what its configuration names, and no kind reach what none of its Pods needs', () => {
+it('allows every connection that a Pod is configured for, and no connection that is unused', () => {
   const used = new Set<string>();
   for (const from of templates) {
     for (const [service, port] of referencedServices(from)) {
       const targets = templates.filter(({ labels }) => matchesLabels(labels, service.selector ?? {}));
-      expect(targets, `${from.workloadName} names ${service.name}`).not.toEqual([]);
+      expect(targets, `${from.workloadName} references ${service.name}`).not.toEqual([]);
       const blocked = targets.filter((to) => !canReach(from, to, port)).map(({ workloadName }) => workloadName);
       expect(blocked, `${from.workloadName} → ${service.name}:${port}`).toEqual([]);
       for (const to of targets) used.add(edge(from, to, port));
@@ -98,14 +102,15 @@ it('lets every Pod reach what its configuration names, and no kind reach what no
         .map(({ to, port }) => edge(from, to, port)),
     ),
   );
-  // Metadata agents name no port, this cloud has no fake computes, and RabbitMQ also listens without TLS.
+  // These connections are allowed but not referenced: metadata agents do not configure a port, this control plane has
+  // no fake computes, and RabbitMQ also listens without TLS.
   const unreferenced = [...edges].filter((item) => !used.has(item)).toSorted();
   const plaintextEdges = ['a node', 'neutron', 'nova'].map((from) => `${from} → rabbitmq:5672`);
   expect(unreferenced).toEqual(['a node → nova:8775', ...plaintextEdges, 'nova → ovnnetwork:6642'].toSorted());
   expect(edges.size).toBeGreaterThan(10);
 });
 
-it('lets strangers reach the APIs and nothing else', () => {
+it('allows unrelated Pods to reach only the APIs', () => {
   const exposed = services.flatMap(({ name, selector = {}, ports = [] }) =>
     ports
       .filter(({ port }) =>
@@ -123,7 +128,7 @@ it('lets strangers reach the APIs and nothing else', () => {
   ]);
 });
 
-it('there is a policy for the Pods of every kind', () => {
+it('defines a NetworkPolicy for every kind that runs Pods', () => {
   const unprotected = kinds.filter(
     ({ plan, managedResources }) =>
       plan.scaleTarget !== undefined && !managedResources.some(({ id }) => id === 'network-policy'),
@@ -131,7 +136,7 @@ it('there is a policy for the Pods of every kind', () => {
   expect(unprotected.map(({ type }) => type.kind)).toEqual([]);
 });
 
-/** As an implementation of NetworkPolicy decides. */
+/** Evaluates the policies as a NetworkPolicy implementation would. */
 function canReach(from: PodTemplate, to: PodTemplate, port: number): boolean {
   const selectingPolicies = policies.filter(({ podSelector }) => matchesLabels(to.labels, podSelector.matchLabels));
   if (selectingPolicies.length === 0 || to.spec.hostNetwork === true) return true;
@@ -153,7 +158,7 @@ function canReach(from: PodTemplate, to: PodTemplate, port: number): boolean {
     );
 }
 
-/** The Services that a Pod's files, environment and commands name, by name or address, with the port. */
+/** Returns each Service and port that a Pod's files, environment or commands reference by DNS name or IP address. */
 function referencedServices({ spec }: PodTemplate): [V1ServiceSpec & { name: string }, number][] {
   const files = (spec.volumes ?? []).flatMap(({ secret }) => {
     const data = secrets.get(secret?.secretName ?? '') ?? {};

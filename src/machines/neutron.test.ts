@@ -19,7 +19,7 @@ const dependencies = [
   'Keystone/keystone',
 ];
 
-/** A cloud with Neutron, and the Jobs that were begun in it. */
+/** Starts Neutron and its dependencies, and records the names of the created Jobs. */
 async function startNeutron() {
   const cloud = await createTestCluster();
   const createdJobs: string[] = [];
@@ -38,7 +38,7 @@ async function startNeutron() {
 }
 
 describe('Neutron', () => {
-  it('puts its networks back into OVN where that lost its volume, and runs nothing for it before', async () => {
+  it('resynchronizes its networks to OVN only after OVN has lost its volume', async () => {
     const { cloud, waitForReady, createdJobs } = await startNeutron();
     await cloud.clock.advance(60_000);
     expect(createdJobs).not.toContain('neutron-ovn-sync');
@@ -53,7 +53,7 @@ describe('Neutron', () => {
     expect(createdJobs).toEqual(['neutron-ovn-sync']);
   });
 
-  it('puts its networks back into an OVN that was made anew while it was away', async () => {
+  it('resynchronizes its networks to an OVN that was recreated while Neutron was deleted', async () => {
     const { cloud, waitForReady, createdJobs } = await startNeutron();
     await cloud.apply('OVNNetwork', 'ovn', { deletionPolicy: 'Delete' });
     for (const [kind, name] of [
@@ -85,7 +85,7 @@ describe('Neutron', () => {
   });
 
   // detects-mutation: neutron-without-ovn-connections
-  it('finds the databases of OVN by ml2_conf.ini, where its driver looks', () => {
+  it('configures the OVN database connections in ml2_conf.ini, where the driver reads them', () => {
     const secret = (name: string, ...keys: string[]) =>
       buildLiveObject(Builtin.Secret, name, { digests: Object.fromEntries(keys.map((key) => [key, digest(key)])) });
     const scope = createRenderContext<unknown>({
@@ -113,7 +113,7 @@ describe('Neutron', () => {
       },
     });
     const due = neutron.managedResources.find(({ id }) => id === 'config')?.observe(scope).action;
-    if (due?.verb !== 'create') throw new Error('the configuration is not written');
+    if (due?.verb !== 'create') throw new Error('expected an action that creates the configuration');
     const [, ovn = ''] = /^\[ovn\]\n([^[]*)/m.exec(renderTemplate(due.files?.['ml2_conf.ini'] ?? [], () => '')) ?? [];
     expect(ovn.trim().split('\n')).toEqual(
       expect.arrayContaining(['ovn_nb_connection = ssl:10.0.0.6:6641', 'ovn_sb_connection = ssl:10.0.0.7:6642']),

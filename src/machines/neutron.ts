@@ -103,7 +103,9 @@ const spec = z.strictObject({
       celValidations(
         { rule: `self.matches(r'${bridgeNamePattern.source}')`, message: bridgeNameMessage },
         {
-          // Open vSwitch may make it before the node does, which then has no cni0 or docker0. Docker has some with br-, too.
+          // Open vSwitch could create the bridge before the node creates an interface of the same name, such as cni0 or
+          // docker0, and the node would then lack that interface. Docker also names some of its bridges with the prefix
+          // `br-`.
           rule: `!self.matches(r'${bridgeNamePattern.source}') || self.matches('^br-') && !self.matches('^br-(int|tun|[0-9a-f]{12})$')`,
           message:
             'externalBridge must start with br- and must not be br-int, br-tun or br- followed by 12 hexadecimal digits, because other names can conflict with interfaces on the node. Use a name such as br-ex',
@@ -159,12 +161,18 @@ const schemaMigration: SchemaMigrationOptions<Spec> = {
   }),
 };
 
-/** The agent follows the server, so it never runs a release that the schema migration rejects or has not reached. */
+/**
+ * The metadata agent is updated after the server, so it never runs a release that the schema migration has rejected or
+ * not reached yet.
+ */
 const inUpgradeOrder = orderWorkloadUpgrades<Spec>([{ ids: ['server'] }, { ids: ['metadata-agent'] }], 'same');
 
 const metadataAgentResource = metadataAgentDaemonSet<Spec>({ files: renderConfigFiles, unless: checkOvnAddresses });
 
-/** Neutron: networks, subnets, ports and routers, carried by OVN. */
+/**
+ * The Neutron kind. Neutron is the OpenStack Networking service, which implements networks, subnets, ports and routers
+ * with OVN.
+ */
 export const neutron = defineKind(
   {
     kind: 'Neutron',
@@ -276,7 +284,7 @@ export const neutron = defineKind(
                 });
               },
             }),
-            // Either would do its work twice if there were two of it.
+            // Each worker runs at most one replica, because a second replica would duplicate its work.
             workerDeployment('periodic-workers', 'neutron-periodic-workers', [3306]),
             workerDeployment('ovn-maintenance-worker', 'neutron-ovn-maintenance-worker', [6641, 6642], (scope) =>
               ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['nb', 'sb']),
@@ -364,7 +372,7 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
         core_plugin: 'ml2',
         service_plugins: 'ovn-router',
         state_path: '/tmp',
-        // No agent speaks RPC with OVN.
+        // With the OVN driver, no Neutron agent uses RPC.
         rpc_workers: 0,
         rpc_state_report_workers: 0,
         notify_nova_on_port_status_changes: true,
@@ -372,7 +380,8 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
         transport_url: messagingTransportUrl(scope),
       },
       database: databaseConfigSection(database),
-      // As itself everywhere, so that nothing waits for the users of others.
+      // Neutron calls Nova and Placement with its own service user, so it does not have to wait until their users
+      // exist.
       nova: clientOptions,
       placement: clientOptions,
       cache: cacheConfigSection(scope),
@@ -389,7 +398,7 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
       },
       ml2_type_flat: { flat_networks: 'physnet1' },
       ml2_type_vlan: { network_vlan_ranges: 'physnet1' },
-      // OVN's own header is larger than the default.
+      // OVN's Geneve header is larger than Neutron's default `max_header_size`.
       ml2_type_geneve: { vni_ranges: '1:65536', max_header_size: 38 },
       ovn: {
         ...ovnConfigSection(getOvnConnectionInfo(scope), 'nb', 'sb'),

@@ -28,7 +28,7 @@ async function runPlugin(...args: string[]): Promise<{ code: number; output: str
 }
 
 describe('a lost node', () => {
-  it('is counted and named on the control plane, by why and in the metrics, until it returns', async () => {
+  it('is reported in the control plane status, the why command and the metrics until it returns', async () => {
     cloud = await startComputeCluster();
     const restore = cloud.loseNode('n4');
     const types = ['ComputesAvailable', 'ChassisAvailable'];

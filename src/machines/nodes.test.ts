@@ -50,7 +50,7 @@ const labelNode = (cloud: TestCluster, name: string, labels: Record<string, stri
 const discoverHostsInputs = (cloud: TestCluster): string =>
   cloud.get(Builtin.Job, 'nova-discover-hosts')?.metadata.annotations?.['openstack.k8s.io/key'] ?? '';
 
-/** What the Pods of a DaemonSet see of Secrets. */
+/** Returns the content of the Secret files that the Pods of a DaemonSet mount. */
 function mountedSecretFiles(cloud: TestCluster, name: string): string[] {
   const daemonSet = cloud.get(Builtin.DaemonSet, name);
   return recordsAt(daemonSet, 'spec', 'template', 'spec', 'volumes').flatMap((volume) => {
@@ -60,8 +60,8 @@ function mountedSecretFiles(cloud: TestCluster, name: string): string[] {
   });
 }
 
-describe('the parts on nodes', () => {
-  it('run on labelled nodes of a namespace that admits them, know no database, and each compute is mapped', async () => {
+describe('node agents', () => {
+  it('run on labeled nodes in a privileged namespace, have no database credentials, and each compute is mapped', async () => {
     const cloud = await createCloud([{ name: 'one', labels: networkAndComputeLabels }, { name: 'two' }]);
     await setPodSecurityLevel(cloud, 'privileged');
     const operator = await cloud.start({ settings });
@@ -86,7 +86,7 @@ describe('the parts on nodes', () => {
     expect(await cloud.clock.advanceUntil(() => forgetHostsJob() !== undefined)).toBe(true);
     expect(forgetHostsJob()?.metadata.annotations?.['openstack.k8s.io/key']).toContain('"hosts":"two"');
     const { uid } = forgetHostsJob()?.metadata ?? {};
-    // An administrator takes the permission back: no compute is gone for good by that.
+    // Restarting the operator without `--allow-privileged` must not deregister any compute.
     operator.kill();
     const unprivilegedOperator = await cloud.start({ identity: 'other' });
     expect(await cloud.clock.advanceUntil(() => existingDaemonSets(cloud).length === 0 && allReady(cloud))).toBe(true);
@@ -96,7 +96,7 @@ describe('the parts on nodes', () => {
     cloud.world.stop();
   });
 
-  it('are off without the flag, and everything is Ready with a sentence that says so', async () => {
+  it('are disabled without --allow-privileged, and all resources are Ready and report why', async () => {
     const cloud = await createCloud([{ name: 'one', labels: networkAndComputeLabels }]);
     await setPodSecurityLevel(cloud, 'privileged');
     const operator = await cloud.start();
@@ -109,7 +109,7 @@ describe('the parts on nodes', () => {
     cloud.world.stop();
   });
 
-  it('come when the namespace is labelled, say what nodes they want, and go when it no longer is', async () => {
+  it('follow the Pod Security label of the namespace and report the required node labels', async () => {
     const cloud = await createCloud([{ name: 'one' }]);
     const operator = await cloud.start({ settings });
     expect(await cloud.clock.advanceUntil(() => allReady(cloud))).toBe(true);

@@ -80,7 +80,7 @@ type Spec = z.output<typeof spec>;
 
 const serviceUid = 42436;
 
-/** What runs of it besides computes, and by which image. */
+/** Maps each Nova control service (every service except nova-compute) to the name of its image. */
 const controlServiceImages = {
   conductor: 'nova-conductor',
   scheduler: 'nova-scheduler',
@@ -125,7 +125,7 @@ const fakeComputes: ManagedResource<Spec> = statefulSetResource<Spec>({
       name: 'compute',
       ...rpcServerContainer(scope, 'compute', [
         ...configFileMounts(scope, { [novaConfigPath]: 'nova-compute.conf' }),
-        // Its identity lies there, and must never be another.
+        // nova-compute stores its node UUID in this directory, and that UUID must never change.
         { path: '/var/lib/nova', volume: 'data' },
       ]),
       scheduling: scope.cr.spec,
@@ -139,7 +139,7 @@ const libvirtComputes: ManagedResource<Spec> = computeNodeDaemonSet<Spec>({
   ports: messagingProbePorts,
 });
 
-/** Those that are wanted of the two. */
+/** Observes whichever compute workload `spec.virtType` selects: the fake computes or the libvirt DaemonSet. */
 const activeComputes: ManagedResource<Spec> = {
   ...fakeComputes,
   observe: (scope) => (usesFakeDriver(scope) ? fakeComputes : libvirtComputes).observe(scope),
@@ -177,7 +177,7 @@ const credentials: readonly RotatableCredential<Spec>[] = [
   rabbitmqUserCredential('service', 'compute'),
 ];
 
-/** Nova: servers, and the computes that they run on. */
+/** The Nova kind. Nova is the OpenStack Compute service, which schedules instances and runs them on compute nodes. */
 export const nova = defineKind(
   {
     kind: 'Nova',
@@ -360,7 +360,7 @@ function skipForOtherDriver(scope: RenderContext<Spec>, requiresFakeDriver: bool
   };
 }
 
-/** Names of the computes, as Nova knows them. */
+/** Returns the Nova host names of the compute services that must be mapped to the cell. */
 function desiredComputeHosts(scope: RenderContext<Spec>): string[] {
   if (!usesFakeDriver(scope)) return listReadyComputeHosts(scope);
   return Array.from(
@@ -369,7 +369,7 @@ function desiredComputeHosts(scope: RenderContext<Spec>): string[] {
   );
 }
 
-/** Those that have a Pod, or are to have one. */
+/** Returns the compute hosts that have a Pod or are expected to get one. */
 function presentComputeHosts(scope: RenderContext<Spec>): string[] {
   if (!usesFakeDriver(scope)) return listNodesWithComputePod(scope);
   return [...desiredComputeHosts(scope), ...listComponentPods(scope, 'compute').map(({ metadata }) => metadata.name)];
@@ -384,7 +384,7 @@ function serviceMounts(scope: RenderContext<Spec>): ContainerMount[] {
   return [...configFileMounts(scope, { [novaConfigPath]: 'nova.conf' }), { path: '/var/lib/nova', empty: true }];
 }
 
-/** A script around `nova-manage`. */
+/** Returns the container of a Job that runs a `nova-manage` wrapper script from the config Secret. */
 function novaManageContainer(
   scope: RenderContext<Spec>,
   name: string,
@@ -430,7 +430,10 @@ function controlServiceDeployment(
   });
 }
 
-/** A program that is called by RPC. */
+/**
+ * Returns the container settings of a Nova service that receives RPC calls: the conductor, the scheduler or a compute
+ * service.
+ */
 function rpcServerContainer(
   scope: RenderContext<Spec>,
   id: string,
@@ -448,7 +451,8 @@ function rpcServerContainer(
 
 function rpcServerDeployment(id: 'conductor' | 'scheduler'): ManagedResource<Spec> {
   return controlServiceDeployment(id, (scope) => {
-    // By the name of its Pod, each rollout would leave one more in Nova's list of services that is down for ever.
+    // Use a fixed host name. With the Pod name, each rollout would leave another permanently down entry in Nova's
+    // service list.
     const env = { OS_DEFAULT__HOST: managedResourceName(scope, id) };
     return { ...rpcServerContainer(scope, id, serviceMounts(scope), env), requests: { memory: '256Mi' } };
   });

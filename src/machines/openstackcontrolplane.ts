@@ -34,7 +34,10 @@ import { deletionPolicyField, networkPolicyField, dependencyRefField, releaseFie
 import { placement } from './placement.ts';
 import { rabbitmq } from './rabbitmq.ts';
 
-/** What the control plane says of a service, so that its block does not. */
+/**
+ * Spec fields that the control plane sets on its components. They are omitted from the component sections of its own
+ * spec.
+ */
 const inheritedFields = [
   'mariadbRef',
   'rabbitmqRef',
@@ -58,11 +61,14 @@ const inheritedFieldsByKind: Readonly<Record<string, readonly string[]>> = {
   Nova: [...inheritedFields, 'ephemeralStorage'],
 };
 
-/** Those with an API, by their block. */
+/** The services that have an API, keyed by their section in the spec. The order is the upgrade order. */
 const apiServices = { keystone, glance, placement, neutron, nova };
 const apis = listPublicApis(apiServices);
 
-/** Fields that stored blocks have, and of which `availability` decides: no rule speaks of them here. */
+/**
+ * Clustering flags that stored sections contain but that `availability` overrides. Validation rules that mention them
+ * are dropped from the control plane's CRD.
+ */
 const clusterFlags = Object.values(clusterEnabledFields);
 
 function componentSection(kind: KindDefinition, extraFields: z.ZodRawShape = {}) {
@@ -135,7 +141,7 @@ function getComponent(scope: RenderContext<Spec>, { type }: KindDefinition, id: 
   return scope.lookup.get(type, { namespace: scope.namespace, name: managedResourceName(scope, id) });
 }
 
-/** Of what all services are to be in the end. */
+/** Returns the OpenStack release that all services must eventually run. */
 function targetRelease(scope: RenderContext<Spec>): string {
   const { spec } = scope.cr;
   return (
@@ -147,7 +153,7 @@ function targetRelease(scope: RenderContext<Spec>): string {
   );
 }
 
-/** Why a service is not of the release of all yet. */
+/** Returns the reason why a service must not move to the target release yet, or undefined if nothing blocks it. */
 function findUpgradeHold(scope: RenderContext<Spec>, kind: KindDefinition, id: string): UpgradeHold | undefined {
   const component = getComponent(scope, kind, id);
   const order = Object.entries(apiServices);
@@ -163,17 +169,20 @@ function findUpgradeHold(scope: RenderContext<Spec>, kind: KindDefinition, id: s
   }));
 }
 
-/** Its block names a release or an image. */
+/** Returns true if the component's section of the spec sets its own `release` or `image`. */
 function hasReleaseOverride({ cr }: RenderContext<Spec>, id: string): boolean {
   const { release, image } = cr.spec[id as ComponentField] as ImageSpec;
   return release !== undefined || image !== undefined;
 }
 
-/** What holds data below the services stays at the release it was made of: no release of theirs moves it. */
+/**
+ * Returns the `release` field for a component's spec. Infrastructure components (MariaDB, RabbitMQ, Memcached and OVN)
+ * stay at the release that they were created with, even when the services are upgraded.
+ */
 function componentReleaseFields(scope: RenderContext<Spec>, kind: KindDefinition, id: string): ImageSpec {
   const release = currentComponentRelease(scope, { kind, id });
   const exists = getComponent(scope, kind, id) !== undefined;
-  // A recreated child starts at the release of its data.
+  // A recreated component starts at the release that its existing data belongs to.
   if (!exists) return { release: release ?? targetRelease(scope) };
   if (!infrastructureKinds.includes(kind))
     return { release: findUpgradeHold(scope, kind, id)?.currentRelease ?? targetRelease(scope) };
@@ -191,7 +200,10 @@ function componentAvailabilityFields(scope: RenderContext<Spec>, kind: KindDefin
   });
 }
 
-/** One service of the control plane: its block in the spec, and what the control plane adds to it. */
+/**
+ * Defines one component of the control plane. The component's spec combines its section of the control plane spec with
+ * the fields that the control plane sets.
+ */
 function defineComponent(
   field: ComponentField,
   kind: KindDefinition,
@@ -240,7 +252,7 @@ const serviceRefs = (scope: RenderContext<Spec>) => ({
 
 const rabbitmqComponent = defineComponent('rabbitmq', rabbitmq);
 
-/** All that would use the RabbitMQ has a message queue of its own, so that none is made. */
+/** Returns true if both Neutron and Nova use an external message queue. The control plane then creates no RabbitMQ. */
 function usesOnlyExternalQueues({ neutron, nova }: Spec): boolean {
   return [neutron, nova].every(
     (section) => (section as unknown as MessagingSpec).messageQueue.secretName !== undefined,
@@ -280,7 +292,10 @@ const phases = {
   ],
 } satisfies Record<string, readonly ControlPlaneComponent<Spec>[]>;
 
-/** What is made in a phase stays as its block says in every later one, and while an earlier one is not done. */
+/**
+ * Returns the step for one deployment phase. After a component has been created, the step keeps reconciling it in all
+ * later phases, and also while an earlier phase is incomplete.
+ */
 function phaseStep(
   description: string,
   components: readonly ControlPlaneComponent<Spec>[],
@@ -293,7 +308,7 @@ function phaseStep(
   };
 }
 
-/** The condition of this type that a resource has. */
+/** Returns a component's condition of the given type, or an empty array if the component does not report it. */
 function copyCondition(live: KubeObject | undefined, conditionType: string): ConditionInput[] {
   const { conditions = [] } = (live === undefined ? undefined : readStoredStatus(live)) ?? {};
   return conditions.flatMap(({ type, status, reason, message }) =>
@@ -301,7 +316,10 @@ function copyCondition(live: KubeObject | undefined, conditionType: string): Con
   );
 }
 
-/** A whole cloud: every service as a resource of its own, brought up in order. */
+/**
+ * The OpenStackControlPlane kind, which deploys a complete cloud. It creates one custom resource per component, in
+ * dependency order.
+ */
 export const openStackControlPlane = defineKind(
   {
     kind: 'OpenStackControlPlane',

@@ -5,7 +5,10 @@ import { ShellScriptRunner } from '../../test/support/shell.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { ovnNetwork } from './ovnnetwork.ts';
 
-/** A Service of the OVNNetwork `a`, or of one that was called so before. */
+/**
+ * Returns a Service that is owned by the OVNNetwork `a`. A different `uid` stands for a deleted OVNNetwork with the
+ * same name.
+ */
 function serviceWithAddress(name: string, clusterIP: string, uid = 'uid-of-a'): KubeObject {
   const ownerReferences = [{ apiVersion: 'openstack.k8s.io/v1alpha1', kind: 'OVNNetwork', name: 'a', uid }];
   return buildLiveObject(Builtin.Service, name, { metadata: { ownerReferences }, spec: { clusterIP } });
@@ -31,7 +34,7 @@ function specOf(
   });
   const scopeOptions = { kind: 'OVNNetwork', spec, objects: [...objects, ...claims] };
   const due = resource?.observe(createRenderContext<unknown>(scopeOptions)).action;
-  if (due?.verb !== 'create') throw new Error(`${id} is not made`);
+  if (due?.verb !== 'create') throw new Error(`${id} is not created`);
   return due.object['spec'] as ReturnType<typeof specOf>;
 }
 
@@ -54,7 +57,7 @@ afterEach(() => shell.dispose());
 describe.each([
   { id: 'nb-db', file: 'ovnnb', port: 6641 },
   { id: 'sb-db', file: 'ovnsb', port: 6642 },
-])('the database server of $id', ({ id, file, port }) => {
+])('the $id database server', ({ id, file, port }) => {
   const start = (needsConversion: 'yes' | 'no' = 'no', databaseVersion = '7.3.0') => {
     shell.write('version', databaseVersion);
     shell.write('answer', needsConversion);
@@ -63,13 +66,13 @@ describe.each([
   };
 
   // detects-mutation: ovsdb-without-tcp-listener
-  it('listens where its Service leads: by itself it has a socket only', () => {
+  it('listens on the port of its Service, in addition to the default Unix socket', () => {
     expect(start().at(-1)?.split(' ')).toContain(`--remote=pssl:${port}:0.0.0.0`);
     expect(specOf(`${id}-member`).ports?.map((item) => item.port)).toEqual([port]);
     expect(containerOf(id).readinessProbe?.exec?.command?.at(-1)).toBe(`ssl:127.0.0.1:${port}`);
   });
 
-  it('makes its database once, and brings it to the schema of another image', () => {
+  it('creates its database once, and converts it to the schema of a newer image', () => {
     const schema = `/usr/share/ovn/${file.replace('ovn', 'ovn-')}.ovsschema`;
     expect(start()[0]).toBe(`ovsdb-tool create ${file}.db.new ${schema}`);
     expect(start('no').map((call) => call.split(' ')[1])).not.toContain('create');
@@ -84,15 +87,15 @@ describe.each([
 
 describe('northd', () => {
   // detects-mutation: northd-without-databases
-  it('is told by its arguments where both databases are: it reads no environment', () => {
+  it('receives both database addresses as arguments, because it ignores the environment', () => {
     expect(containerOf('northd', databaseServices).command).toEqual(
       expect.arrayContaining(['--ovnnb-db=ssl:10.96.0.6:6641', '--ovnsb-db=ssl:[fd00::7]:6642']),
     );
   });
 
-  it('is not sent to the address of a Service that was there before: the cache may show one for a while', () => {
+  it('does not use the address of a stale cached Service from a previous OVNNetwork', () => {
     const [northbound = serviceWithAddress('', '')] = databaseServices;
     const staleService = serviceWithAddress('a-sb-db-0', '10.96.0.99', 'uid-of-one-before');
-    expect(() => specOf('northd', [northbound, staleService])).toThrow('northd is not made');
+    expect(() => specOf('northd', [northbound, staleService])).toThrow('northd is not created');
   });
 });

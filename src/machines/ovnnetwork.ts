@@ -41,7 +41,7 @@ type Spec = z.output<typeof spec>;
 
 const serviceUid = 42476;
 
-/** One of the two databases of OVN. */
+/** Settings for the OVN northbound or southbound database. */
 interface OvnDatabaseServer extends OvnDatabase<Spec> {
   readonly id: 'nb-db' | 'sb-db';
   readonly image: string;
@@ -79,8 +79,9 @@ const nodeResources = ovnNodeAgentResources<Spec>({
 });
 
 /**
- * OVN's rolling upgrade: https://docs.ovn.org/en/latest/intro/install/ovn-upgrades.html. The reverse order of a rollback
- * also keeps ovn-controller at least as new as northd. ovn-controller is ready only with Open vSwitch and a database.
+ * Follows OVN's rolling upgrade order: https://docs.ovn.org/en/latest/intro/install/ovn-upgrades.html. A rollback uses
+ * the reverse order, so ovn-controller is always at least as new as ovn-northd. ovn-controller becomes ready only if
+ * Open vSwitch and a database are running.
  */
 const inUpgradeOrder = orderWorkloadUpgrades<Spec>(
   [
@@ -101,7 +102,10 @@ const chassisAvailableCondition = nodeAvailabilityCondition<Spec>({
   workload: ovnController,
 });
 
-/** OVN: what the networks of a cloud should be (northbound), what that means for nodes (southbound), and northd between them. */
+/**
+ * The OVNNetwork kind, which deploys OVN. The northbound database holds the logical network configuration, and
+ * ovn-northd translates it into the southbound database, which the nodes read.
+ */
 export const ovnNetwork = defineKind(
   {
     kind: 'OVNNetwork',
@@ -148,7 +152,7 @@ export const ovnNetwork = defineKind(
   },
   {
     version: 1,
-    // Computes that pretend tell it of themselves.
+    // Nova needs the southbound port because its fake computes register themselves as OVN chassis.
     allowFrom: {
       dependents: [northboundDb.port, southboundDb.port],
       otherKinds: { Nova: [southboundDb.port] },
@@ -213,14 +217,14 @@ export const ovnNetwork = defineKind(
       southboundDBEndpoint: `ssl:${managedResourceName(scope, southboundDb.id)}.${scope.namespace}.svc:${southboundDb.port}`,
       ...optionalField('northboundDBAddresses', databaseAddresses(scope, northboundDb)),
       ...optionalField('southboundDBAddresses', databaseAddresses(scope, southboundDb)),
-      // Neutron puts its networks back where it is another than the one it knew.
+      // When this value changes, Neutron resynchronizes its networks into the northbound database.
       ...optionalField('dataID', scope.checkpoint.volumes[`${northboundDb.id}-data`]),
       nodes: toNodesStatus(countReadyNodes(scope, ovnController())),
     }),
   },
 );
 
-/** Standing by is as good as being active, as long as both databases are heard. */
+/** Succeeds if ovn-northd is active or on standby, and is connected to both databases. */
 const northdReadinessCommand = [
   'sh',
   '-c',
@@ -296,13 +300,17 @@ function databaseResources(database: OvnDatabaseServer): ManagedResource<Spec>[]
   ];
 }
 
-/** Each member with an address of its own: OVS's Python, which Neutron uses, asks no DNS. */
+/**
+ * Returns one Service per database member, so that each member has a stable IP address. Neutron uses the Open vSwitch
+ * Python library, which does not resolve DNS names.
+ */
 function memberServices({ id, port, replicas }: OvnDatabaseServer): ManagedResource<Spec> {
   const common = { workloadId: id, ports: { ovsdb: port }, alsoRoutesTo: 'not ready' } as const;
   const single = serviceResource<Spec>({ ...common, id: `${id}-member`, suffix: `${id}-0` });
   const perMember = resourcePerName<Spec>({
     id: `${id}-member`,
-    // As many as there mostly are, so that another number changes nothing for those that know their addresses.
+    // Create at least three Services, the usual cluster size, so that scaling between one and three members does not
+    // change the address list of the clients.
     names: (cr) => [...Array(Math.max(replicas(cr), 3)).keys()].map(String),
     resourceFor: (childId, name) =>
       serviceResource({ ...common, id: childId, suffix: `${id}-${name}`, podIndex: name }),
@@ -310,13 +318,19 @@ function memberServices({ id, port, replicas }: OvnDatabaseServer): ManagedResou
   return singleOrClusteredResource(single, perMember, isRaftCluster);
 }
 
-/** Where clients listen, which is what it is there for: not the socket on the Pod. */
+/**
+ * Returns a probe that queries the database on its client port. A probe on the local Unix socket would not prove that
+ * clients can connect.
+ */
 function listDatabasesProbe(port: number) {
   const clientArguments = [...ovnTlsArgs(), 'list-dbs', `ssl:127.0.0.1:${port}`];
   return { exec: { command: ['ovsdb-client', '--timeout=3', ...clientArguments] }, timeoutSeconds: 5 };
 }
 
-/** The file appears whole or not at all, and is brought to the schema of the image. */
+/**
+ * Returns the start script of a standalone database. The script creates the database file atomically, or converts an
+ * existing file to the schema of the image.
+ */
 function startScript({ filePrefix, port, schema }: OvnDatabaseServer): string {
   const remote = [`pssl:${port}:0.0.0.0`, ...ovnTlsArgs()].join(' ');
   const db = `/var/lib/openvswitch/${filePrefix}.db`;
@@ -332,8 +346,11 @@ exec ovsdb-server -vconsole:info --pidfile=/run/ovn/${filePrefix}_db.pid --unixc
 }
 
 /**
- * `ssl:10.96.0.7:6641`, of a cluster that of each member, with commas; undefined until each Service has an address: ours,
- * and not that of a resource of this name from before.
+ * Returns the connection string of a database, such as `ssl:10.96.0.7:6641`. For a cluster, the member addresses are
+ * separated by commas.
+ *
+ * Returns undefined until every member Service has a cluster IP and is owned by this resource. A Service left by an
+ * earlier resource of the same name does not count.
  */
 function databaseAddresses(scope: RenderContext<Spec>, { id, port, replicas }: OvnDatabaseServer): string | undefined {
   const { spec } = scope.cr;

@@ -3,7 +3,7 @@ import { createTestCluster } from '../../test/support/cloud.ts';
 import { Builtin } from '../kube/object.ts';
 
 describe('Placement', () => {
-  it('drops the database that was being made when it was deleted, though the operator dies as it stops that Job', async () => {
+  it('drops a partially created database on deletion, even if the operator crashes while stopping the create Job', async () => {
     const cloud = await createTestCluster();
     let operator = await cloud.start();
     for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await cloud.apply(kind, kind.toLowerCase());

@@ -52,7 +52,7 @@ const catalogEntry: CatalogEntry<Spec> = {
   url: internalEndpoint,
 };
 
-/** Placement: counts what is free where, and gives it out. */
+/** The Placement kind. Placement is the OpenStack service that tracks resource provider inventories and allocations. */
 export const placement = defineKind(
   {
     kind: 'Placement',

@@ -27,12 +27,12 @@ const waitFor = async (isDone: () => boolean): Promise<void> => {
 };
 const endpointsCondition = () => conditionOf(cr(), 'PublicEndpointsReady');
 const specOf = (object: KubeObject | undefined) => (object?.['spec'] ?? {}) as Record<string, unknown>;
-/** What stands in the catalog for users, by the resources that write it there. */
+/** Returns the public catalog URL of each service, read from the spec of its custom resource. */
 const publicEndpoints = () => services.map((name) => specOf(cloud.cr(kindOf(name), `c-${name}`))['publicEndpoint']);
 const kindOf = (name: string): string => name.charAt(0).toUpperCase() + name.slice(1);
 const names = (type: ResourceType) => cloud.world.api.store.list(type, 'default').map(({ metadata }) => metadata.name);
 
-/** As the controller of the Gateway says whether it takes the routes as they are now. */
+/** Acts as the Gateway controller and sets the Accepted condition for the current generation of every route. */
 async function setRouteAcceptance(status: 'True' | 'False', message = ''): Promise<void> {
   for (const route of cloud.world.api.store.list(HTTPRoute, 'default')) {
     const { name, generation } = route.metadata;
@@ -44,8 +44,8 @@ async function setRouteAcceptance(status: 'True' | 'False', message = ''): Promi
   }
 }
 
-describe('Users come in by a Gateway', () => {
-  it('as soon as Gateway API is there, while all else goes on without', async () => {
+describe('Public endpoints through a Gateway', () => {
+  it('are published once the Gateway API is installed, without blocking the core services', async () => {
     await applyExposure({ domains: ['one.example.org'], gateway });
     await waitFor(() => conditionOf(cr(), 'CoreServicesReady')?.status === 'True');
     expect(isReady(cr())).toBe(false);
@@ -81,7 +81,8 @@ describe('Users come in by a Gateway', () => {
     const { publicEndpoint } = (cr()?.['status'] ?? {}) as { publicEndpoint?: string };
     expect(publicEndpoint).toBe('https://keystone.one.example.org/v3');
 
-    // A new domain is told to nobody before it leads in, and the old one leads in until it is taken out.
+    // A new domain is published in the catalog only after its routes are accepted. The old domain is served until it is
+    // removed from the spec.
     const domains = ['two.example.org', 'one.example.org'];
     await expect(applyExposure({ domains: ['two.example.org'], gateway })).rejects.toMatchObject({
       reason: 'Invalid',
@@ -102,7 +103,7 @@ describe('Users come in by a Gateway', () => {
   });
 });
 
-describe('A Gateway before APIs with TLS', () => {
+describe('A Gateway in front of APIs with TLS', () => {
   const exposure = { domains: ['example.org'], gateway, consoles: true };
   const tls = { tls: { enabled: true } };
   const modes = () => {
@@ -116,7 +117,7 @@ describe('A Gateway before APIs with TLS', () => {
       specOf(cloud.get(HTTPRoute, name))['rules'] as { backendRefs: { name: string; port: number; weight: number }[] }[]
     )[0]?.backendRefs ?? [];
 
-  /** With a gateway that takes every route; all the while no user is led to a port that its Service lacks. */
+  /** Accepts all routes until `isDone` returns true. Throws if a route ever points to a port that its Service lacks. */
   async function acceptRoutesUntil(isDone: () => boolean): Promise<void> {
     const checkBackends = (): boolean => {
       for (const { name, port } of names(HTTPRoute).flatMap(backends)) {
@@ -126,7 +127,7 @@ describe('A Gateway before APIs with TLS', () => {
       return isDone();
     };
     for (let round = 0; round < 200; round++) {
-      // The clock goes from timer to timer, and none of the operator's may be so near.
+      // The virtual clock advances only to pending timers, and the operator may have none within 10 seconds.
       cloud.clock.after(10_000, () => {});
       if (await cloud.clock.advanceUntil(checkBackends, 10_000)) break;
       await setRouteAcceptance('True');
@@ -135,54 +136,57 @@ describe('A Gateway before APIs with TLS', () => {
   }
 
   it.each([
-    { back: 'without TLS', finalMode: 'none', revert: () => applyExposure(exposure) },
+    { back: 'when TLS is disabled', finalMode: 'none', revert: () => applyExposure(exposure) },
     {
-      back: 'where it is told to',
+      back: 'when backendTLS is false',
       finalMode: 'Preferred',
       revert: () => applyExposure({ ...exposure, gateway: { ...gateway, backendTLS: false } }, tls),
     },
-  ])('calls them so once it has said that it can, and goes back $back', async ({ finalMode, revert }) => {
-    await installStubCrd(cloud, HTTPRoute);
-    await applyExposure(exposure, tls);
-    await acceptRoutesUntil(
-      () =>
-        endpointsCondition()?.reason === 'CRDNotInstalled' &&
-        endpointsCondition()?.message.includes('BackendTLSPolicy') === true,
-    );
-    await installStubCrd(cloud, BackendTLSPolicy);
-    await acceptRoutesUntil(() => conditionOf(cr(), 'Ready')?.reason === 'PolicyNotAccepted');
-    expect(modes()).toBe('Preferred');
-    expect(backends('c-nova')).toMatchObject([
-      { port: 8774, weight: 1 },
-      { port: 13774, weight: 0 },
-    ]);
-
-    const status = { ancestors: [{ ancestorRef: gateway, conditions: [{ type: 'Accepted', status: 'True' }] }] };
-    for (const name of names(BackendTLSPolicy))
-      await cloud.admin.mergePatch(
-        BackendTLSPolicy,
-        { namespace: 'default', name },
-        { status },
-        { subresource: 'status' },
+  ])(
+    'uses TLS once the BackendTLSPolicy is accepted, and returns to plaintext $fallback',
+    async ({ finalMode, revert }) => {
+      await installStubCrd(cloud, HTTPRoute);
+      await applyExposure(exposure, tls);
+      await acceptRoutesUntil(
+        () =>
+          endpointsCondition()?.reason === 'CRDNotInstalled' &&
+          endpointsCondition()?.message.includes('BackendTLSPolicy') === true,
       );
-    await acceptRoutesUntil(() => modes() === 'Required' && isReady(cr()));
-    expect(backends('c-nova')).toMatchObject([{ port: 13774, weight: 1 }]);
-    expect(specOf(cloud.get(BackendTLSPolicy, 'c-neutron'))['validation']).toMatchObject({
-      hostname: 'c-neutron-server.default.svc',
-    });
-    expect(backends('c-novnc')).toMatchObject([{ name: 'c-nova-novncproxy', port: 13080 }]);
-    const ca = cloud.get(Builtin.Secret, 'c-authority')?.['data'] as { 'tls.crt': string };
-    expect(cloud.get(Builtin.ConfigMap, 'c-ca-bundle')?.['data']).toEqual({ 'ca.crt': atob(ca['tls.crt']) });
+      await installStubCrd(cloud, BackendTLSPolicy);
+      await acceptRoutesUntil(() => conditionOf(cr(), 'Ready')?.reason === 'PolicyNotAccepted');
+      expect(modes()).toBe('Preferred');
+      expect(backends('c-nova')).toMatchObject([
+        { port: 8774, weight: 1 },
+        { port: 13774, weight: 0 },
+      ]);
 
-    await revert();
-    await acceptRoutesUntil(() => modes() === finalMode && isReady(cr()) && names(BackendTLSPolicy).length === 0);
-    expect(backends('c-nova')).toMatchObject([{ port: 8774, weight: 1 }]);
-    expect(cloud.get(Builtin.ConfigMap, 'c-ca-bundle')).toBeUndefined();
-  });
+      const status = { ancestors: [{ ancestorRef: gateway, conditions: [{ type: 'Accepted', status: 'True' }] }] };
+      for (const name of names(BackendTLSPolicy))
+        await cloud.admin.mergePatch(
+          BackendTLSPolicy,
+          { namespace: 'default', name },
+          { status },
+          { subresource: 'status' },
+        );
+      await acceptRoutesUntil(() => modes() === 'Required' && isReady(cr()));
+      expect(backends('c-nova')).toMatchObject([{ port: 13774, weight: 1 }]);
+      expect(specOf(cloud.get(BackendTLSPolicy, 'c-neutron'))['validation']).toMatchObject({
+        hostname: 'c-neutron-server.default.svc',
+      });
+      expect(backends('c-novnc')).toMatchObject([{ name: 'c-nova-novncproxy', port: 13080 }]);
+      const ca = cloud.get(Builtin.Secret, 'c-authority')?.['data'] as { 'tls.crt': string };
+      expect(cloud.get(Builtin.ConfigMap, 'c-ca-bundle')?.['data']).toEqual({ 'ca.crt': atob(ca['tls.crt']) });
+
+      await revert();
+      await acceptRoutesUntil(() => modes() === finalMode && isReady(cr()) && names(BackendTLSPolicy).length === 0);
+      expect(backends('c-nova')).toMatchObject([{ port: 8774, weight: 1 }]);
+      expect(cloud.get(Builtin.ConfigMap, 'c-ca-bundle')).toBeUndefined();
+    },
+  );
 });
 
-describe('Users come in without a Gateway', () => {
-  it('by an Ingress for each API, which has what its controller is told', async () => {
+describe('Public endpoints without a Gateway', () => {
+  it('use one Ingress per API, with the configured class and annotations', async () => {
     const annotations = { 'nginx.ingress.kubernetes.io/proxy-body-size': '0' };
     const hosts = { keystone: ['id.example.org'] };
     await applyExposure({
@@ -202,7 +206,7 @@ describe('Users come in without a Gateway', () => {
     });
   });
 
-  it('to consoles where they are asked for, which QEMU shows to the proxy alone', async () => {
+  it('expose consoles on request, and QEMU accepts only the proxy as a VNC client', async () => {
     const file = (name: string): string =>
       atob((cloud.get(Builtin.Secret, 'c-nova-config')?.['data'] as Record<string, string> | undefined)?.[name] ?? '');
     await applyExposure({ domains: ['example.org'], ingress: unchecked, consoles: true });
@@ -216,14 +220,14 @@ describe('Users come in without a Gateway', () => {
     expect(file('qemu.conf')).toContain('vnc_tls = 1\n');
   });
 
-  it('by a port of every node for each API', async () => {
+  it('use one NodePort per API', async () => {
     await applyExposure({ domains: ['example.org'], service: { type: 'NodePort' } });
     await waitFor(() => isReady(cr()));
     const { ports } = specOf(cloud.get(Builtin.Service, 'c-nova-public')) as { ports: { nodePort: number }[] };
     expect(publicEndpoints().at(-1)).toBe(`http://nova.example.org:${ports[0]?.nodePort}`);
   });
 
-  it('by the address that somebody gives each API, once he has', async () => {
+  it('use the load balancer address of each API once it is assigned', async () => {
     await applyExposure({ service: { type: 'LoadBalancer', annotations: { 'example.org/pool': 'public' } } });
     await waitFor(() => endpointsCondition()?.reason === 'AddressPending');
     expect(endpointsCondition()?.message).toMatch(/Service\/c-\w+-public/);

@@ -23,7 +23,7 @@ function createActionFor(id: string) {
   const due = resource?.observe(
     createRenderContext<unknown>({ kind: 'RabbitMQ', spec, objects: [credentials, certificate, claim] }),
   ).action;
-  if (due?.verb !== 'create') throw new Error(`${id} is not made`);
+  if (due?.verb !== 'create') throw new Error(`${id} is not created`);
   return due;
 }
 
@@ -31,8 +31,8 @@ function container(): V1Container | undefined {
   return (createActionFor('server').object['spec'] as { template: V1PodTemplateSpec }).template.spec?.containers[0];
 }
 
-describe('the Pod of RabbitMQ', () => {
-  it('is asked for its port while it starts: each rabbitmq-diagnostics is an Erlang that it would compete with', () => {
+describe('the RabbitMQ Pod', () => {
+  it('is probed on its port, because each rabbitmq-diagnostics call starts an Erlang VM that competes with the broker', () => {
     expect(container()?.startupProbe).toMatchObject({ tcpSocket: { port: 5672 }, periodSeconds: 1 });
     const readinessCommand = container()?.readinessProbe?.exec?.command?.at(-1);
     expect(readinessCommand).toContain('/127.0.0.1/5672');
@@ -40,7 +40,7 @@ describe('the Pod of RabbitMQ', () => {
   });
 
   // detects-mutation: rabbitmq-definitions-not-loaded
-  it('gives its user the password of the Secret at each start: from the environment it is taken once', () => {
+  it('loads the password from the Secret on every start, because the environment is read only on the first start', () => {
     const renderFile = (file: string) =>
       renderTemplate(createActionFor('config').files?.[file] ?? [], ({ key }) => `the ${key}`);
     const [, file = ''] = /^load_definitions = \/etc\/rabbitmq\/(.+)$/m.exec(renderFile('rabbitmq.conf')) ?? [];

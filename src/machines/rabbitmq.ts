@@ -85,7 +85,9 @@ const dataVolumes = singleOrClusteredResource(
   isRabbitmqClustered,
 );
 
-/** RabbitMQ: one broker with one volume, or a cluster of several, by which the parts of Nova and Neutron speak to each other. */
+/**
+ * The RabbitMQ kind: a standalone broker with one volume, or a cluster. The Nova and Neutron services use it for RPC.
+ */
 export const rabbitmq = defineKind(
   {
     kind: 'RabbitMQ',
@@ -168,7 +170,7 @@ export const rabbitmq = defineKind(
                   name: 'rabbitmq',
                   image: imageFor(scope, 'rabbitmq'),
                   user: serviceUid,
-                  // The wrapper on the PATH sends what the broker says to a file.
+                  // Bypass the wrapper script on the PATH, which redirects the broker's output to a file.
                   command: ['/usr/lib/rabbitmq/bin/rabbitmq-server'],
                   env: brokerEnv(scope),
                   ports: {
@@ -183,10 +185,12 @@ export const rabbitmq = defineKind(
                     { path: '/tmp', empty: true },
                     ...(isRabbitmqClustered(scope.cr.spec) ? rabbitmqMemberMounts(scope) : []),
                   ],
-                  // It listens once all else of it is up, and says nothing of connections without a word.
+                  // A TCP probe is sufficient. RabbitMQ opens the port last during startup, and does not log
+                  // connections that send no data.
                   startup: { ...amqpPortProbe, periodSeconds: 1, failureThreshold: 300 },
                   readiness: brokerReadinessProbe(scope.cr.spec),
-                  // This starts an Erlang of its own, which takes long where processors are scarce; so it is asked seldom.
+                  // This command starts a separate Erlang VM, which is slow when CPU is scarce, so the probe runs
+                  // infrequently.
                   liveness: {
                     exec: { command: ['rabbitmq-diagnostics', '--quiet', 'ping'] },
                     periodSeconds: 60,
@@ -212,8 +216,8 @@ export const rabbitmq = defineKind(
 );
 
 /**
- * With an alarm, the broker stands still for everybody who sends. Its metrics tell, which cost next to nothing; its own
- * tools would begin an Erlang each time.
+ * Returns a readiness probe that fails during a resource alarm, which blocks all publishers. The probe reads the alarms
+ * from the metrics endpoint, because the RabbitMQ CLI tools start an Erlang VM on every call.
  */
 const brokerReadinessProbe = (cr: Spec) => ({
   exec: {
@@ -240,7 +244,7 @@ function brokerEnv(scope: RenderContext<Spec>): NonNullable<ContainerOptions['en
     HOME: '/var/lib/rabbitmq',
     RABBITMQ_LOGS: '-',
     RABBITMQ_ERLANG_COOKIE: { secret: rabbitmqCredentialsSecretName(scope.name), key: 'cookie' },
-    // Idle schedulers of Erlang otherwise spin for a while.
+    // Disable busy-waiting in idle Erlang schedulers, which wastes CPU.
     RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: '+sbwt none +sbwtdcpu none +sbwtdio none',
   };
 }
@@ -251,7 +255,7 @@ function firstClaimName(scope: { readonly name: string }): string {
   return `data-${scope.name}-0`;
 }
 
-/** Before TLS 1.3 Erlang cannot read such a certificate. */
+/** Only TLS 1.3 is enabled, because Erlang cannot use the operator's type of certificate with older TLS versions. */
 const amqpTlsOptions = [
   `listeners.ssl.default = ${amqpsPort}`,
   'ssl_options.certfile = /etc/rabbitmq/tls.crt',
@@ -278,7 +282,7 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
     'rabbitmq.conf': [
       [
         'loopback_users = none',
-        // Read at every start: another password is set by it, too.
+        // RabbitMQ loads the definitions on every start, which also applies a rotated password.
         'load_definitions = /etc/rabbitmq/definitions.json',
         'log.console = true',
         'log.file = false',
@@ -304,7 +308,11 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
   };
 }
 
-/** From there on it takes no messages. A share is of its node's memory: a member with a limit would be killed long before. */
+/**
+ * Returns the option that sets the memory usage at which RabbitMQ blocks publishers. A relative watermark refers to the
+ * node's memory, so a cluster member with a memory limit gets an absolute one. It would otherwise be OOM-killed before
+ * it reaches the watermark.
+ */
 function memoryWatermarkOption(cr: Spec): string {
   const limit = isRabbitmqClustered(cr) ? parseQuantity(cr.resources?.limits?.['memory']) : undefined;
   return `vm_memory_high_watermark.${limit === undefined ? 'relative = 0.4' : `absolute = ${Math.floor(limit * 0.6)}`}`;

@@ -22,8 +22,8 @@ beforeEach(async () => {
   await waitUntilSettled();
 });
 
-describe('Databases of OVN', () => {
-  it('become clusters with what they have, and clients get the address of each member', async () => {
+describe('OVN databases', () => {
+  it('keep their data when converted to Raft clusters, and publish the address of each member', async () => {
     const { dataID, northboundDBAddresses: before } = status();
     await cloud.apply('OVNNetwork', 'o', cluster);
     await waitUntilSettled();
@@ -38,7 +38,7 @@ describe('Databases of OVN', () => {
     expect(after[0]).toBe(before);
   });
 
-  it('are the same ones when volumes are lost one after the other, and others when all are', async () => {
+  it('keep their data ID when volumes are lost one at a time, and get a new one when all are lost', async () => {
     await cloud.apply('OVNNetwork', 'o', cluster);
     await waitUntilSettled();
     const { dataID } = status();

@@ -12,7 +12,7 @@ import { renderTemplate } from './engine/text.ts';
 import { glance } from './glance.ts';
 import { nova } from './nova.ts';
 
-/** What services may reach by the word of a cloud's own users and administrators. */
+/** Returns a cached Secret with the given keys. It is marked as belonging to `owner` if one is given. */
 const secret = (name: string, owner: string | undefined, ...keys: string[]) =>
   buildLiveObject(Builtin.Secret, name, {
     ...(owner === undefined ? {} : { metadata: { annotations: ownershipAnnotationsFor(Builtin.Secret, name, owner) } }),
@@ -33,14 +33,14 @@ function renderConfigFile(kind: KindDefinition, name: string, spec: object = {})
   const configResource = kind.managedResources.find(({ id }) => id === 'config');
   const observation = configResource?.observe(scope);
   if (observation?.action?.verb !== 'create')
-    throw new Error(`the configuration is not written: ${observation?.message}`);
+    throw new Error(`expected an action that creates the configuration: ${observation?.message}`);
   return renderTemplate(observation.action.files?.[name] ?? [], () => 'pw');
 }
 
 const compute = { file: 'nova-compute.conf', spec: { virtType: 'kvm' } };
 
 it.each([compute, { file: 'nova.conf', spec: {} }])(
-  'the catalog does not decide who tells Nova which devices of a node servers get: $file',
+  'Nova does not use the catalog to find services that can attach host devices to instances: $file',
   ({ file, spec }) => {
     const text = renderConfigFile(nova, file, spec);
     expect(text).toContain('[cinder]\nendpoint_template = http://127.0.0.1:9/v3\n');
@@ -52,7 +52,7 @@ it.each([compute, { file: 'nova.conf', spec: {} }])(
   },
 );
 
-it('users have Glance fetch no URL from inside the cluster, unless extraConfig lets them', () => {
+it('Glance does not import images from user-supplied URLs unless extraConfig enables it', () => {
   const option = { file: 'glance-api.conf', section: 'DEFAULT', key: 'enabled_import_methods' };
   expect(renderConfigFile(glance, 'glance-api.conf')).toContain('\nenabled_import_methods = [glance-direct]\n');
   const extraConfig = [{ ...option, value: '[web-download]' }];

@@ -12,7 +12,7 @@ interface ContainerRequests {
   readonly memory: string;
 }
 
-/** What the containers of the smallest cloud ask for that go on running. */
+/** Returns the resource requests of the long-running containers in the minimal control plane. */
 async function collectRequests(): Promise<ContainerRequests[]> {
   const cloud = await createTestCluster();
   const operator = await cloud.start();
@@ -35,7 +35,7 @@ async function collectRequests(): Promise<ContainerRequests[]> {
   });
 }
 
-it('the smallest cloud asks for at most 2 CPU and 4 GiB, as docs/configure/resources.md has it', async () => {
+it('the minimal control plane requests at most 2 CPUs and 4 GiB, as documented in docs/configure/resources.md', async () => {
   const rows = await collectRequests();
   const sum = (resource: 'cpu' | 'memory'): number =>
     rows.reduce((total, row) => total + (parseQuantity(row[resource]) ?? NaN), 0);

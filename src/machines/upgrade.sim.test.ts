@@ -18,7 +18,7 @@ const waitFor = async (condition: () => boolean): Promise<void> => {
   expect(await cloud.clock.advanceUntil(condition, 1_800_000)).toBe(true);
 };
 const waitForRelease = (release: string) => waitFor(() => isReady(controlPlane()) && releaseOf('Nova') === release);
-/** Images of the APIs that run. */
+/** Returns the release in the image tag of each API Deployment. */
 const runningReleases = () =>
   services.map((kind) => {
     const api = cloud.get(
@@ -28,7 +28,7 @@ const runningReleases = () =>
     return /:([0-9.]+)-/.exec(JSON.stringify(api?.['spec']))?.[1];
   });
 
-/** Those that are there, with the release of their image. */
+/** Returns the UID and image release of each existing db-sync Job. */
 const schemaJobs = (): string[] =>
   services.flatMap((kind) => {
     const job = cloud.get(Builtin.Job, `c-${kind.toLowerCase()}-db-sync`);
@@ -44,8 +44,8 @@ afterEach(() => {
   cloud.world.stop();
 });
 
-describe('A cloud that is to be of another release', () => {
-  it('gets there service by service, and each is Ready before the next one begins', async () => {
+describe('A control plane upgrade', () => {
+  it('upgrades one service at a time and waits for each to be Ready', async () => {
     const history: string[] = [];
     await applyRelease('2026.1');
     await waitFor(() => {
@@ -62,11 +62,11 @@ describe('A cloud that is to be of another release', () => {
     );
     expect(runningReleases()).toEqual(services.map(() => next));
     expect(controlPlane()?.['status']).toMatchObject({ release: next });
-    // What holds data below them is moved by none of it.
+    // The upgrade does not change the release of the data stores.
     expect(cloud.cr('MariaDB', 'c-mariadb')?.['spec']).toMatchObject({ release: old });
   });
 
-  it('stays as it is behind the service that does not get there, and goes on when that is mended', async () => {
+  it('stops at a failing service and resumes when it is fixed', async () => {
     const undo = cloud.world.overridePodBehavior((pod) => pod.metadata.name.startsWith('c-placement-db-sync'), {
       exitCode: 1,
       log: 'nothing was changed',
@@ -82,7 +82,7 @@ describe('A cloud that is to be of another release', () => {
     await waitForRelease('2026.1');
   });
 
-  it('is refused where there is no way, and nothing of it is touched', async () => {
+  it('rejects an unsupported upgrade path without changing any workload', async () => {
     await applyRelease('2026.2');
     await waitFor(() => conditionOf(service('Keystone'), 'Stalled')?.reason === 'IncompatibleRelease');
     expect(conditionOf(service('Keystone'), 'Stalled')?.message).toEqual(
@@ -95,7 +95,7 @@ describe('A cloud that is to be of another release', () => {
     await waitForRelease('2025.1');
   });
 
-  it('goes back until Nova is replaced, the last one first, and no schema program runs for it; nor when it comes again', async () => {
+  it('rolls back in reverse order while Nova is not upgraded, and runs no db-sync for the rollback or a second upgrade', async () => {
     const [old, next] = ['2025.1', '2026.1'];
     const pinnedNova = { virtType: 'fake', release: old };
     const others = ['Keystone', 'Glance', 'Placement', 'Neutron'];
@@ -119,7 +119,7 @@ describe('A cloud that is to be of another release', () => {
     expect(schemaJobs()).toEqual(before);
   });
 
-  it('has no way back once Nova is there: it would not start, and all stays as it is', async () => {
+  it('rejects a rollback after Nova is upgraded, and keeps all services running', async () => {
     await applyRelease('2026.1');
     await waitForRelease('2026.1');
     await applyRelease('2025.1');
@@ -131,22 +131,19 @@ describe('A cloud that is to be of another release', () => {
     await waitForRelease('2026.1');
   });
 
-  it.each([2, 11, 20])(
-    'goes back from wherever it is after %d seconds, by no schema program of the old release',
-    async (seconds) => {
-      const initialJobs = schemaJobs();
-      await applyRelease('2026.1');
-      await cloud.clock.advance(seconds * 1000);
-      await applyRelease('2025.1');
-      const images = new Set<string>();
-      await waitFor(() => {
-        for (const job of schemaJobs()) if (!initialJobs.includes(job)) images.add(job.split(' ')[1] ?? '');
-        return isReady(controlPlane()) && releases().every((release) => release === '2025.1');
-      });
-      expect(runningReleases()).toEqual(services.map(() => '2025.1'));
-      expect([...images].filter((image) => image === '2025.1')).toEqual([]);
-      await applyRelease('2026.1');
-      await waitForRelease('2026.1');
-    },
-  );
+  it.each([2, 11, 20])('rolls back after %d seconds without running db-sync with the old release', async (seconds) => {
+    const initialJobs = schemaJobs();
+    await applyRelease('2026.1');
+    await cloud.clock.advance(seconds * 1000);
+    await applyRelease('2025.1');
+    const images = new Set<string>();
+    await waitFor(() => {
+      for (const job of schemaJobs()) if (!initialJobs.includes(job)) images.add(job.split(' ')[1] ?? '');
+      return isReady(controlPlane()) && releases().every((release) => release === '2025.1');
+    });
+    expect(runningReleases()).toEqual(services.map(() => '2025.1'));
+    expect([...images].filter((image) => image === '2025.1')).toEqual([]);
+    await applyRelease('2026.1');
+    await waitForRelease('2026.1');
+  });
 });

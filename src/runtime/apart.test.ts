@@ -5,7 +5,7 @@ import { Builtin } from '../kube/object.ts';
 const namespaces = ['one', 'other'] as const;
 const secretNames = { database: 'db', admin: 'admin' };
 
-it('two namespaces with the same passwords have no digest in common by which somebody could tell', async () => {
+it('two namespaces with the same passwords share no digest that would reveal the match', async () => {
   const cloud = await createTestCluster();
   const resources = { MariaDB: {}, Memcached: {}, Keystone: {} };
   const spec = { adminPasswordSecretName: secretNames.admin, database: { secretName: secretNames.database } };

@@ -3,14 +3,14 @@ import { isReady, namespace, createTestCluster, withClientOverrides } from '../.
 import type { KubeClient } from '../kube/client.ts';
 import { ApiError } from '../kube/errors.ts';
 
-it('an edit that is found while a resource is worked on does not wait for a back-off of minutes', async () => {
+it('a spec change during a reconcile is processed without waiting for a long back-off', async () => {
   const cloud = await createTestCluster();
   const baseClient = cloud.world.client();
   const edit = (replicas: number) =>
     cloud.admin.mergePatch(cloud.typeOf('Memcached'), { namespace, name: 'memcached' }, { spec: { replicas } });
   const apply: KubeClient['apply'] = (type, object, options) =>
     isApplyRejected
-      ? Promise.reject(new ApiError('ServerError', 'a webhook is away'))
+      ? Promise.reject(new ApiError('ServerError', 'a webhook is unavailable'))
       : baseClient.apply(type, object, options);
   const replace: KubeClient['replace'] = async (type, object, options) => {
     const hook = beforeStatusUpdate;

@@ -19,8 +19,8 @@ async function createClusterWithLog() {
   return { cloud, lines, log: createLogger({ clock: cloud.clock, destination }) };
 }
 
-describe('the definitions of our kinds', () => {
-  it('are looked at before anything is done: one that is missing is told with the command that brings it', async () => {
+describe('the CRD check at startup', () => {
+  it('logs a warning with the install command for a missing CRD', async () => {
     const { cloud, lines, log } = await createClusterWithLog();
     await cloud.admin.delete(Builtin.CustomResourceDefinition, { name });
     await cloud.clock.advance(1000);
@@ -31,7 +31,7 @@ describe('the definitions of our kinds', () => {
     cloud.world.stop();
   });
 
-  it('that are being deleted are told loudly', async () => {
+  it('logs an error for a CRD that is being deleted', async () => {
     const { cloud, lines, log } = await createClusterWithLog();
     await cloud.apply('Memcached', 'memcached', {}, { finalizers: ['example.com/held'] });
     await cloud.admin.delete(Builtin.CustomResourceDefinition, { name });
@@ -43,7 +43,7 @@ describe('the definitions of our kinds', () => {
     cloud.world.stop();
   });
 
-  it('count as there where they may not be read, and say nothing where all is well', async () => {
+  it('assumes that unreadable CRDs are installed, and logs nothing when all are installed', async () => {
     const { cloud, lines, log } = await createClusterWithLog();
     const get = () => Promise.reject(new ApiError('Forbidden', 'no'));
     expect(await findUnavailableCrds({ ...cloud.admin, get }, kinds)).toEqual({ missing: [], terminating: [] });
@@ -52,7 +52,7 @@ describe('the definitions of our kinds', () => {
     cloud.world.stop();
   });
 
-  it('are waited for: readiness and one line of the log name what is missing, and it goes on once that is there', async () => {
+  it('reports a missing CRD in the readiness check and one log line, and reconciles after it is installed', async () => {
     const { cloud, lines, log } = await createClusterWithLog();
     await cloud.admin.delete(Builtin.CustomResourceDefinition, { name });
     await cloud.clock.advance(1000);

@@ -4,16 +4,16 @@ import { isApiError } from '../kube/errors.ts';
 import { Builtin, qualifiedResourceName } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 
-/** How those that are missing come. */
+/** The command that installs the operator's CRDs. */
 export const installCrdsCommand = 'kubectl apply --server-side -k crds/';
 
-/** Names of CustomResourceDefinitions that are not there, or that are being deleted with all of their resources. */
+/** Names of the CRDs that are not installed, and of those that are being deleted with all their custom resources. */
 export interface UnavailableCrds {
   readonly missing: readonly string[];
   readonly terminating: readonly string[];
 }
 
-/** What stands of the definitions of these kinds. One that may not be read counts as there. */
+/** Finds the missing and terminating CRDs of `kinds`. A CRD that cannot be read is assumed to be installed. */
 export async function findUnavailableCrds(
   client: KubeClient,
   kinds: readonly KindDefinition[],
@@ -33,7 +33,10 @@ async function getCrdState(client: KubeClient, name: string): Promise<'missing' 
   }
 }
 
-/** Said before anything is done: without a definition nothing can be, and with one that ends a cloud may go with it. */
+/**
+ * Logs unavailable CRDs at startup. A missing CRD blocks all reconciliation, and a terminating CRD deletes its custom
+ * resources.
+ */
 export function logUnavailableCrds(log: Logger, { missing, terminating }: UnavailableCrds): void {
   if (missing.length > 0)
     log.warn(

@@ -7,7 +7,7 @@ import { Builtin } from '../kube/object.ts';
 const secrets = ['db-password', 'admin-password', 'fernet-keys', 'credential-keys'].map((id) => `keystone-${id}`);
 
 describe('deleting a Keystone', () => {
-  it('with Retain keeps its data, and a new one takes it back and runs no Job again', async () => {
+  it('with Retain keeps the data, and a new Keystone re-adopts it without rerunning a Job', async () => {
     const { cluster, end, isStackReady, remove, waitForDeletion } = await startKeystoneStack();
     const data = () => secrets.map((name) => cluster.get(Builtin.Secret, name)?.['data']);
     const before = data();
@@ -26,7 +26,7 @@ describe('deleting a Keystone', () => {
     end();
   });
 
-  it('with Retain, and a backup of its Secrets put back that is older than a rotation: every Job runs once more', async () => {
+  it('with Retain reruns every Job if Secrets from before a rotation are restored', async () => {
     const { cluster, end, createdJobs, isStackReady, remove, waitForDeletion } = await startKeystoneStack();
     const backedUpSecrets = ['db-password', 'admin-password'].map((id) => {
       const secret = cluster.get(Builtin.Secret, `keystone-${id}`);
@@ -67,7 +67,7 @@ describe('deleting a Keystone', () => {
     end();
   });
 
-  it('with Delete, taken back to Retain when its database is dropped already: the next one runs every Job anew', async () => {
+  it('reruns every Job for the next Keystone if Delete is changed to Retain after the drop Job has started', async () => {
     const { cluster, end, createdJobs, isStackReady, remove, waitForDeletion } = await startKeystoneStack({
       Keystone: { deletionPolicy: 'Delete' },
     });
@@ -89,7 +89,7 @@ describe('deleting a Keystone', () => {
     end();
   });
 
-  it('in the foreground ends too, and says that the database stays', async () => {
+  it('in the foreground completes and records an Event that the database was not dropped', async () => {
     const { cluster, end, remove, waitForDeletion } = await startKeystoneStack({
       Keystone: { deletionPolicy: 'Delete' },
     });
@@ -113,7 +113,7 @@ describe('deleting a Keystone', () => {
     end();
   });
 
-  it('waits where it is a MariaDB that a Keystone still names', async () => {
+  it('is required before the MariaDB that it references can be deleted', async () => {
     const { cluster, end, remove, waitForDeletion } = await startKeystoneStack();
     await remove('MariaDB');
     await cluster.clock.advance(600_000);
@@ -150,7 +150,7 @@ describe('deleting a control plane whose policy was Delete', () => {
     return { cloud, startedJobs, retain, remove, isGone, stop };
   };
 
-  it('keeps the data where Retain was written while it was paused', async () => {
+  it('keeps the data if the policy was changed to Retain while it was paused', async () => {
     const { cloud, startedJobs, retain, remove, isGone, stop } = await startControlPlane();
     const annotations = { 'openstack.k8s.io/paused': 'true' };
     await cloud.admin.mergePatch(cloud.typeOf('OpenStackControlPlane'), testObjectRef('cloud'), {
@@ -167,7 +167,7 @@ describe('deleting a control plane whose policy was Delete', () => {
     stop();
   });
 
-  it('keeps what has not gone yet where Retain is written while it is being deleted', async () => {
+  it('keeps the remaining data if the policy is changed to Retain during the deletion', async () => {
     const { cloud, startedJobs, retain, remove, isGone, stop } = await startControlPlane();
     await remove();
     await retain();
@@ -180,7 +180,7 @@ describe('deleting a control plane whose policy was Delete', () => {
 });
 
 describe('deleting a MariaDB with Delete', () => {
-  it('takes away the volume that its set has made again for one that was lost', async () => {
+  it('deletes the PVC that the StatefulSet created to replace a lost one', async () => {
     const cloud = await createTestCluster();
     const operator = await cloud.start();
     await cloud.apply('MariaDB', 'mariadb', { deletionPolicy: 'Delete' });
@@ -198,8 +198,8 @@ describe('deleting a MariaDB with Delete', () => {
   });
 });
 
-describe('a Keystone whose records are about the data of an earlier MariaDB', () => {
-  it('stands still until a person says on the new MariaDB what to think of it, then comes up', async () => {
+describe('a Keystone whose checkpoint refers to the data of an earlier MariaDB', () => {
+  it('stays Stalled until the data of the new MariaDB is accepted, and then becomes Ready', async () => {
     const { cluster, end, isStackReady, remove, waitForDeletion } = await startKeystoneStack({
       MariaDB: { deletionPolicy: 'Delete' },
     });

@@ -12,8 +12,8 @@ const key = (byte: number) => new Uint8Array(32).fill(byte);
 const { signal } = new AbortController();
 const ref = { namespace: 'default', name: 'openstack-operator-digest-key' };
 
-describe('digestWith', () => {
-  it('gives the same for the same text, and another for any other', () => {
+describe('createDigestFunction', () => {
+  it('returns equal digests only for equal texts', () => {
     const digest = createDigestFunction(key(1));
     fc.assert(
       fc.property(fc.string(), fc.string(), (a, b) => {
@@ -23,7 +23,7 @@ describe('digestWith', () => {
     );
   });
 
-  it('tells its key apart from others, and nothing of it', () => {
+  it('prefixes digests with an ID that identifies the key without revealing it', () => {
     const [one, other] = [createDigestFunction(key(1)), createDigestFunction(key(2))];
     expect(one('x')).toMatch(/^[0-9a-f]{8}:[0-9a-f]{32}$/);
     expect(one('x').slice(0, 8)).toBe(one('y').slice(0, 8));
@@ -32,13 +32,13 @@ describe('digestWith', () => {
     expect(one('x')).not.toContain(Buffer.from(key(1)).toString('hex').slice(0, 8));
   });
 
-  it('is what the ledger takes for a digest', () => {
+  it('produces the digest format that the checkpoint recognizes', () => {
     expect(isSameInputValue(createDigestFunction(key(1))('a'), createDigestFunction(key(2))('b'))).toBe(true);
   });
 });
 
-describe('loadDigest', () => {
-  it('makes the key once, and finds it again', async () => {
+describe('loadDigestFunction', () => {
+  it('generates the key once and reuses it', async () => {
     const { api } = createTestApi();
     const client = createSandboxClient(api);
     const first = await loadDigestFunction(client, 'default', seededRandom(1), signal);
@@ -49,7 +49,7 @@ describe('loadDigest', () => {
     expect(api.get(Builtin.Secret, ref)['data']).toEqual(stored);
   });
 
-  it('takes the key of the replica that was quicker', async () => {
+  it('uses the key of the replica that created the Secret first', async () => {
     const { api } = createTestApi();
     const [a, b] = await Promise.all([
       loadDigestFunction(createSandboxClient(api), 'default', seededRandom(1), signal),
@@ -58,22 +58,25 @@ describe('loadDigest', () => {
     expect(a('x')).toBe(b('x'));
   });
 
-  it.each([{}, { key: '' }, { key: Buffer.from('short').toString('base64') }])('refuses %j for a key', async (data) => {
-    const { api } = createTestApi();
-    const client = createSandboxClient(api);
-    await client.create(Builtin.Secret, buildObject(Builtin.Secret, ref.name, { data }));
-    await expect(loadDigestFunction(client, 'default', seededRandom(1), signal)).rejects.toThrow(
-      mentions(ref.name, 32),
-    );
-  });
+  it.each([{}, { key: '' }, { key: Buffer.from('short').toString('base64') }])(
+    'rejects the Secret data %j',
+    async (data) => {
+      const { api } = createTestApi();
+      const client = createSandboxClient(api);
+      await client.create(Builtin.Secret, buildObject(Builtin.Secret, ref.name, { data }));
+      await expect(loadDigestFunction(client, 'default', seededRandom(1), signal)).rejects.toThrow(
+        mentions(ref.name, 32),
+      );
+    },
+  );
 
-  it('passes on that it may not', async () => {
+  it('rethrows an error from creating the Secret', async () => {
     await expect(
       loadDigestFunction(createSandboxClient(createTestApi().api), 'nowhere', seededRandom(1), signal),
     ).rejects.toThrow('nowhere');
   });
 
-  describe('with patience', () => {
+  describe('with retries', () => {
     const loadWithFailures = (reason: ApiError['reason'], times: number) => {
       const { api, clock } = createTestApi();
       const client = createSandboxClient(api);
@@ -92,7 +95,7 @@ describe('loadDigest', () => {
     };
 
     it.each(['TooManyRequests', 'ServerError', 'Timeout', 'Conflict'] as const)(
-      'asks a server again that says %s, as long as it takes',
+      'retries indefinitely after %s errors',
       async (reason) => {
         const { clock, retriedErrors, result } = loadWithFailures(reason, 60);
         await clock.advanceUntil(() => result.digest !== undefined, 900_000);
@@ -100,7 +103,7 @@ describe('loadDigest', () => {
       },
     );
 
-    it('sends again what failed alone: the request before it is not asked for twice', async () => {
+    it('retries only the failed request, not the preceding one', async () => {
       const { api, clock } = createTestApi();
       const client = createSandboxClient(api);
       let gets = 0;
@@ -120,13 +123,13 @@ describe('loadDigest', () => {
       expect({ gets, creates }).toEqual({ gets: 2, creates: 4 });
     });
 
-    it('gives up a server that is not there', async () => {
+    it('gives up if the API server stays unreachable', async () => {
       const { clock, result } = loadWithFailures('Network', Number.POSITIVE_INFINITY);
       await clock.advanceUntil(() => result.error !== undefined, 120_000);
       expect(result.error).toMatchObject({ reason: 'Network' });
     });
 
-    it('asks no second time where asking cannot help', async () => {
+    it('does not retry a permanent error', async () => {
       const { clock, retriedErrors, result } = loadWithFailures('Forbidden', 1);
       await clock.advanceUntil(() => result.error !== undefined, 1_000);
       expect(retriedErrors).toHaveLength(0);
@@ -134,7 +137,7 @@ describe('loadDigest', () => {
   });
 });
 
-describe('keepDigestKey', () => {
+describe('watchAndRestoreDigestKey', () => {
   const startWatching = async () => {
     const { api, clock } = createTestApi();
     const client = createSandboxClient(api);
@@ -160,7 +163,7 @@ describe('keepDigestKey', () => {
       'data'
     ];
 
-  it('puts the key back that somebody has deleted, each time, and says so', async () => {
+  it('restores the key after each deletion and logs a warning', async () => {
     const { api, client, clock, warnings, stop } = await startWatching();
     const before = dataOf(api);
     for (const times of [1, 2]) {
@@ -173,7 +176,7 @@ describe('keepDigestKey', () => {
     stop();
   });
 
-  it('says what to do where another key was put there, and leaves that', async () => {
+  it('keeps a replaced key and logs a warning with instructions', async () => {
     const { api, client, clock, warnings, stop } = await startWatching();
     const data = { key: Buffer.from(key(7)).toString('base64') };
     await client.mergePatch(Builtin.Secret, ref, { data });

@@ -9,13 +9,15 @@ import { Store } from './caches/store.ts';
 
 const digestKeySecretName = 'openstack-operator-digest-key';
 
-/** Sends a request, and sends it again for as long as that may help. */
+/** Runs a request and may retry it after a transient error. */
 type RequestRunner = <T>(request: () => Promise<T>) => Promise<T>;
 
 /**
- * The function that makes keyed digests, `<key id>:<32 hex digits>`. Its key is a Secret in the operator's namespace,
- * made once, shared by all replicas and kept for ever: with another key no digest can be compared with an earlier one.
- * With `patience`, a server that is busy is asked again until it answers, and one that is not there for a minute.
+ * Returns a function that computes keyed digests of the form `<key id>:<32 hex digits>`.
+ *
+ * The key is stored in a Secret in the operator's namespace. It is generated once, shared by all replicas and never
+ * rotated, because digests from different keys cannot be compared. If `retry` is set, transient API errors are retried
+ * indefinitely and network errors for one minute.
  */
 export async function loadDigestFunction(
   client: KubeClient,
@@ -44,17 +46,20 @@ export async function loadDigestFunction(
     try {
       await send(() => client.create(Builtin.Secret, newSecret, { signal }));
     } catch (error) {
-      // Another replica was quicker: its key is the one.
+      // Another replica created the Secret first. The next iteration reads its key.
       if (!isApiError(error, 'AlreadyExists')) throw error;
     }
   }
 }
 
 const networkRetryTimeoutMs = 60_000;
-/** What a server says, or does not, that is busy or just starting. */
+/** Error reasons that occur while the API server is overloaded or starting. */
 const TRANSIENT_REASONS = ['Conflict', 'TooManyRequests', 'ServerError', 'Timeout'] as const;
 
-/** Each request by itself: where every other one fails, a sequence of them would hardly ever succeed as a whole. */
+/**
+ * Retries each request individually. If every second request fails, retrying the whole sequence would almost never
+ * succeed.
+ */
 function createRetryingRunner(options: {
   readonly clock: Clock;
   readonly onRetry: (error: unknown) => void;
@@ -79,8 +84,8 @@ function createRetryingRunner(options: {
 }
 
 /**
- * Watches the Secret with the key until the signal aborts, and puts it back where somebody has deleted it: an operator
- * that starts without it would know nothing of what it made. Resolves when the Secret is watched.
+ * Watches the digest key Secret until the signal aborts, and restores the Secret if it is deleted. An operator that
+ * starts without the key cannot verify the signatures of its objects. Resolves when the watch is synced.
  */
 export async function watchAndRestoreDigestKey(options: {
   readonly client: KubeClient;
@@ -103,7 +108,7 @@ export async function watchAndRestoreDigestKey(options: {
         `${secretLabel} was deleted, and the operator restored it. Include this Secret in your backups: the operator needs its key to recognize the objects that it created`,
       );
     } catch (error) {
-      // Another replica was quicker, or the namespace goes and the operator with it.
+      // Ignore the error if another replica restored the Secret first, or if the operator's namespace is being deleted.
       if (!isApiError(error, 'AlreadyExists') && !isNamespaceTerminatingError(error)) onError(error);
     }
   };
@@ -122,9 +127,12 @@ export async function watchAndRestoreDigestKey(options: {
   await reflector.synced;
 }
 
-/** HMAC-SHA-256, cut to 128 bits; the id tells one key from another and nothing more. */
+/**
+ * Returns an HMAC-SHA-256 function whose output is truncated to 128 bits. The ID prefix identifies the key without
+ * revealing it.
+ */
 export function createDigestFunction(key: Uint8Array): (text: string) => string {
-  // Made once: making it anew costs more than the digest.
+  // Create the key object once, because that costs more than computing a digest.
   const secret = createSecretKey(key);
   const hmac = (text: string): string => createHmac('sha256', secret).update(text).digest('hex');
   const id = hmac('the id of this key').slice(0, 8);

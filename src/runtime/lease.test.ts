@@ -15,7 +15,7 @@ beforeEach(() => {
   server = new LeaseServer();
 });
 
-/** One Lease, with optimistic concurrency, and every version it had. */
+/** A fake API server that stores one Lease with optimistic concurrency. */
 class LeaseServer {
   stored: KubeObject | undefined;
   requests = 0;
@@ -29,7 +29,7 @@ class LeaseServer {
 
   create(object: KubeObject): KubeObject {
     this.requests++;
-    if (this.stored !== undefined) throw new ApiError('AlreadyExists', 'there is one');
+    if (this.stored !== undefined) throw new ApiError('AlreadyExists', 'the lease already exists');
     return this.#store(object);
   }
 
@@ -44,7 +44,7 @@ class LeaseServer {
     return this.stored?.['spec'] as Record<string, unknown>;
   }
 
-  /** As etcd is, put back to a copy: it counts on from there. */
+  /** Simulates an etcd restore. The resourceVersion continues from that of the backup. */
   restore(backup: KubeObject | undefined): void {
     this.stored = backup;
     this.#version = Number(backup?.metadata.resourceVersion ?? 0);
@@ -59,7 +59,7 @@ class LeaseServer {
   }
 }
 
-/** A process of its own: its clock may be wrong and fast, it can be stopped for a while, and its network can fail. */
+/** A simulated operator process. Its clock can be skewed, it can be paused, and its network can fail. */
 class Process {
   readonly elector: LeaderElector;
   readonly events: string[] = [];
@@ -121,19 +121,19 @@ class Process {
     return this;
   }
 
-  /** Nothing of it runs for `ms`, though its clock goes on. */
+  /** Suspends the process for `ms`. Its clock keeps running. */
   pause(ms: number): void {
     this.#pausedUntil = Math.max(this.#pausedUntil, virtualClock.monotonic() + ms);
   }
 
-  /** Dies: it does nothing more and releases nothing. */
+  /** Stops the process permanently without releasing the Lease. */
   crash(): void {
     this.pause(1e12);
   }
 }
 
 describe('LeaderElector', () => {
-  it('leads at once when there is no Lease, and writes it as client-go does', async () => {
+  it('becomes the leader immediately if no Lease exists, and writes it as client-go does', async () => {
     const one = new Process('one').start();
     await virtualClock.advance(0);
     expect(one.elector.isLeader()).toBe(true);
@@ -148,7 +148,7 @@ describe('LeaderElector', () => {
     });
   });
 
-  it('renews every two seconds by one request each', async () => {
+  it('renews every two seconds with a single request', async () => {
     const one = new Process('one').start();
     await virtualClock.advance(0);
     const before = server.requests;
@@ -181,7 +181,7 @@ describe('LeaderElector', () => {
     expect(server.spec).toMatchObject({ holderIdentity: 'two', leaseTransitions: 1 });
   });
 
-  it('goes on leading with its own Lease of an earlier time, and tells', async () => {
+  it('remains the leader and reports the regression when its own Lease is rolled back', async () => {
     const one = new Process('one').start();
     await virtualClock.advance(10_000);
     const backup = server.stored;
@@ -194,7 +194,7 @@ describe('LeaderElector', () => {
   });
 
   it.each([0, 500, 1_000, 1_500])(
-    'does not lead because a Lease of an earlier time says so, while another leads (%i ms)',
+    'does not lead based on a rolled-back Lease while another process is the leader (%i ms)',
     async (phase) => {
       const two = new Process('two').start();
       await virtualClock.advance(10_000);
@@ -215,7 +215,7 @@ describe('LeaderElector', () => {
     },
   );
 
-  it('takes over at its next try, in under 2.5 s, when the leader stops cleanly', async () => {
+  it('takes over at its next attempt, within 2.5 s, when the leader stops cleanly', async () => {
     const one = new Process('one').start();
     await virtualClock.advance(0);
     const two = new Process('two').start();
@@ -228,7 +228,7 @@ describe('LeaderElector', () => {
     expect(one.events).toEqual(['gained at 0']);
   });
 
-  it('waits a whole lease duration for a holder it never saw renew, however old the times in the Lease', async () => {
+  it('waits a full lease duration for an unknown holder, regardless of the timestamps in the Lease', async () => {
     const spec = { holderIdentity: 'gone', leaseDurationSeconds: 15, renewTime: '2001-01-01T00:00:00.000000Z' };
     const metadata = { name: 'leader', namespace: 'openstack-operator' };
     server.create({ apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata, spec });
@@ -240,7 +240,7 @@ describe('LeaderElector', () => {
   });
 
   it.each(['down', 'silent', 'swallows answers'] as const)(
-    'is no leader any more 10 s after its last renewal when the network is %s, and says so',
+    'stops leading 10 s after its last renewal and reports it (network: %s)',
     async (network) => {
       const one = new Process('one').start();
       await virtualClock.advance(20_000);
@@ -255,7 +255,7 @@ describe('LeaderElector', () => {
     },
   );
 
-  it('survives failures that leave time for one more try before the renew deadline', async () => {
+  it('survives failures that leave time for another attempt before the renew deadline', async () => {
     const one = new Process('one').start();
     await virtualClock.advance(20_000);
     one.network = 'down';
@@ -266,7 +266,7 @@ describe('LeaderElector', () => {
     expect(one.events.filter((event) => event !== 'error Network')).toEqual(['gained at 0']);
   });
 
-  it('does not lead again by an answer that comes after it has lost the lead', async () => {
+  it('ignores a renewal response that arrives after leadership is lost', async () => {
     const one = new Process('one').start();
     await virtualClock.advance(20_000);
     one.latencyMs = 9_500;
@@ -276,7 +276,7 @@ describe('LeaderElector', () => {
     expect(one.elector.isLeader()).toBe(false);
   });
 
-  it('knows after a long pause, before anything else has run, that it leads no more', async () => {
+  it('reports that it is not the leader after a long pause, before any timer has run', async () => {
     const one = new Process('one').start();
     await virtualClock.advance(20_000);
     one.pause(60_000);
@@ -284,15 +284,15 @@ describe('LeaderElector', () => {
     expect(one.elector.isLeader()).toBe(false);
   });
 
-  it('gives up at once when it sees another holder', async () => {
+  it('stops leading immediately when it observes another holder', async () => {
     const one = new Process('one').start();
     await virtualClock.advance(0);
-    server.replace({ ...server.get(), spec: { ...server.spec, holderIdentity: 'somebody' } });
+    server.replace({ ...server.get(), spec: { ...server.spec, holderIdentity: 'other' } });
     await virtualClock.advance(2_000);
     expect(one.events).toEqual(['gained at 0', 'lost at 2000']);
   });
 
-  it('goes on leading when somebody merely annotates the Lease', async () => {
+  it('remains the leader when another client changes an unrelated field of the Lease', async () => {
     const one = new Process('one').start();
     await virtualClock.advance(0);
     server.replace({ ...server.get(), note: 'by hand' });
@@ -300,7 +300,7 @@ describe('LeaderElector', () => {
     expect([one.elector.isLeader(), server.stored?.['note'], one.events]).toEqual([true, 'by hand', ['gained at 0']]);
   });
 
-  it('releases a Lease that it got at the moment it was stopped', async () => {
+  it('releases a Lease that it acquired while it was being stopped', async () => {
     const one = new Process('one');
     one.latencyMs = 1_000;
     one.start();
@@ -311,7 +311,7 @@ describe('LeaderElector', () => {
     expect([server.spec['holderIdentity'], one.events]).toEqual(['', []]);
   });
 
-  it('can run again after it lost the lead', async () => {
+  it('can run again after losing leadership', async () => {
     const one = new Process('one').start();
     await virtualClock.advance(20_000);
     one.network = 'down';
@@ -322,13 +322,13 @@ describe('LeaderElector', () => {
     expect(one.elector.isLeader()).toBe(true);
   });
 
-  it('refuses timing under which two could lead', () => {
+  it('rejects a timing that would allow two leaders', () => {
     const options = { namespace: 'n', name: 'n', identity: 'i', timing: { durationMs: 10_000 } };
     expect(() => new LeaderElector(options as never)).toThrow(RangeError);
   });
 });
 
-describe('LeaderElectors, whatever happens to them', () => {
+describe('LeaderElectors under random faults', () => {
   const fault = fc.record({
     processIndex: fc.nat(2),
     afterMs: fc.integer({ min: 0, max: 12_000 }),
@@ -341,7 +341,7 @@ describe('LeaderElectors, whatever happens to them', () => {
   });
   const skew = fc.record({ rate: fc.double({ min: 0.9, max: 1.1, noNaN: true }), offset: fc.nat(1_000_000) });
 
-  it('never are two leaders at once, and there is one again when the faults end', async () => {
+  it('never have two leaders at the same time, and elect one after the faults stop', async () => {
     let seconds = 0;
     let secondsWithLeader = 0;
     await fc.assert(
@@ -355,7 +355,7 @@ describe('LeaderElectors, whatever happens to them', () => {
             const leaders = processes.filter((process) => process.elector.isLeader());
             expect(leaders.length).toBeLessThanOrEqual(1);
             [seconds, secondsWithLeader] = [seconds + 0.5, secondsWithLeader + leaders.length * 0.5];
-            // As a process manager would.
+            // Restart stopped processes, as a process manager would.
             processes.forEach((process, index) => {
               if (process.hasStopped && process.abort.signal.aborted) {
                 processes[index] = new Process(`p${index}-at-${virtualClock.monotonic()}`, skews[index]).start();
@@ -378,7 +378,7 @@ describe('LeaderElectors, whatever happens to them', () => {
       }),
       { numRuns: 60 },
     );
-    // The property would hold for electors that never lead.
+    // The property alone would also hold for electors that never acquire the Lease.
     expect(secondsWithLeader / seconds).toBeGreaterThan(0.5);
   });
 });

@@ -5,27 +5,28 @@ import { sleep, type Clock, type Random } from '../kube/ports.ts';
 import { isNewerResourceVersion } from './caches/store.ts';
 
 /**
- * At most one of several processes leads, by a Lease, with client-go's rules:
+ * Elects at most one leader among several processes with a Lease, following the rules of client-go:
  *
- * - times in the Lease are never trusted: a candidate waits a whole lease duration, on its own monotonic clock,
- *   after it last *saw the Lease change*; an empty holder is free at once;
- * - a leader that has not renewed for the renew deadline leads no more, whatever the Lease says. The deadline is
- *   shorter than the lease duration, and counts from before the renewal was sent, so it ends before others may begin;
- * - every write names the resourceVersion it replaces;
- * - a Lease that went back in time, because etcd was restored from a copy, may name us though another leads: that is no
- *   reason to lead, and a candidate waits for it as for any other.
+ * - Timestamps in the Lease are never trusted. A candidate waits a full lease duration, on its own monotonic clock,
+ * after it last observed a change to the Lease. A Lease with an empty holder can be acquired immediately.
+ * - A leader that has not renewed within the renew deadline stops leading, regardless of the Lease's content. The
+ * deadline is shorter than the lease duration and starts before the renewal is sent, so it expires before another
+ * process can take over.
+ * - Every write has a resourceVersion precondition.
+ * - After an etcd restore, the Lease may name this process although another one leads. A candidate therefore waits for
+ * such a Lease to expire, as it does for any other holder.
  *
- * Who deletes the Lease while somebody leads lets two lead for up to a renew deadline.
+ * Deleting the Lease while it is held can result in two leaders for up to one renew deadline.
  */
 export class LeaderElector {
   readonly #options: LeaderElectorOptions;
   readonly #timing: LeaseTiming;
   readonly #ref: { namespace: string; name: string };
-  /** The Lease as last seen or written, and when it was last seen to change. */
+  /** The Lease as last read or written, and the monotonic time at which a change was last observed. */
   #observed: { lease: Lease; changedAt: number } | undefined;
-  /** It is the Lease of an earlier time, and nobody has written it since. */
+  /** True if an etcd restore rolled the Lease back and it has not been written since. */
   #isRolledBack = false;
-  /** While leading: when the last successful renewal was sent. */
+  /** The monotonic time at which the last successful renewal was sent. Undefined while not leading. */
   #renewedAt: number | undefined;
 
   constructor(options: LeaderElectorOptions) {
@@ -40,12 +41,15 @@ export class LeaderElector {
     }
   }
 
-  /** The fence: true only while no other process can lead. Ask right before each write. */
+  /**
+   * Returns true only while no other process can be the leader. Call it immediately before each write to fence that
+   * write.
+   */
   isLeader(): boolean {
     return this.#renewedAt !== undefined && this.#now() < this.#renewedAt + this.#timing.renewDeadlineMs;
   }
 
-  /** Who leads as far as we know. */
+  /** The identity of the last observed leader. */
   get holder(): string | undefined {
     return this.#observed?.lease.spec.holderIdentity || undefined;
   }
@@ -56,9 +60,10 @@ export class LeaderElector {
   }
 
   /**
-   * Waits for the lead, calls `onGained`, and renews until the signal aborts or the lead is lost.
-   * Abort only after all work has ended: the Lease is given back then, and another may lead at once.
-   * Resolves after that, or after `onLost`; it may be called again. Never rejects.
+   * Acquires the Lease, calls `onStartedLeading`, and renews the Lease until the signal aborts or leadership is lost.
+   *
+   * Abort only after all work has finished, because that releases the Lease and another process may take over
+   * immediately. Resolves after the release or after `onStoppedLeading`, and never rejects. It can be called again.
    */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, onStartedLeading, onStoppedLeading } = this.#options;
@@ -76,7 +81,10 @@ export class LeaderElector {
     onStoppedLeading();
   }
 
-  /** One try to get or to keep the lead. Ends with the signal, and at the latest when the lead does. */
+  /**
+   * Makes one attempt to acquire or renew the Lease. The attempt is canceled when the signal aborts or the renew
+   * deadline passes.
+   */
   async #attempt(signal: AbortSignal): Promise<boolean> {
     const attempt = new AbortController();
     const stop = (): void => attempt.abort();
@@ -88,7 +96,7 @@ export class LeaderElector {
         if (signal.aborted) return false;
         throw new ApiError('Timeout', `Lease ${this.#name}: the request timed out`);
       });
-      // Whichever comes second is of no interest.
+      // Ignore the rejection of the promise that loses the race.
       for (const promise of [request, timeout]) promise.catch(() => undefined);
       return await Promise.race([request, timeout]);
     } catch (error) {
@@ -101,7 +109,7 @@ export class LeaderElector {
   }
 
   async #acquireOrRenew(signal: AbortSignal): Promise<boolean> {
-    // A leader knows the Lease: nobody else should have changed it. One request instead of two.
+    // The leader's copy of the Lease is normally current, so it renews without reading first. This saves one request.
     if (this.#renewedAt !== undefined && (await this.#write(this.#observed!.lease, signal))) return true;
     const lease = await this.#read(signal);
     if (signal.aborted) return false;
@@ -111,7 +119,7 @@ export class LeaderElector {
     return false;
   }
 
-  /** Writes our name into the Lease. False when somebody else has changed it meanwhile, or the answer came too late. */
+  /** Writes this process's identity to the Lease. Returns false on a conflict or if the response arrives too late. */
   async #write(lease: Lease | undefined, signal: AbortSignal): Promise<boolean> {
     const sentAt = this.#now();
     try {
@@ -159,7 +167,7 @@ export class LeaderElector {
     }
   }
 
-  /** Reads first: a renewal that was under way may have got through or not. */
+  /** Releases the Lease. It is read first, because an in-flight renewal may or may not have succeeded. */
   async #release(): Promise<void> {
     this.#renewedAt = undefined;
     const limit = new AbortController();
@@ -171,7 +179,7 @@ export class LeaderElector {
       const spec = { ...lease.spec, holderIdentity: '', leaseDurationSeconds: 1, acquireTime: time, renewTime: time };
       await this.#send({ ...lease, spec }, limit.signal);
     } catch (error) {
-      // Another can still lead after the lease duration.
+      // Another process can still take over after the lease duration.
       this.#options.onError(error);
     } finally {
       cancel();
@@ -202,7 +210,7 @@ export class LeaderElector {
     return !!spec.holderIdentity && !isValidHolder && this.#msUntilExpiry() > 0;
   }
 
-  /** As long as its holder has promised to be heard of. */
+  /** Returns the time until the observed Lease expires, based on the duration that its holder set. */
   #msUntilExpiry(): number {
     if (this.#observed === undefined) return 0;
     const { lease, changedAt } = this.#observed;
@@ -234,30 +242,33 @@ export interface LeaderElectorOptions {
   readonly random: Random;
   readonly namespace: string;
   readonly name: string;
-  /** Unique among all processes there have ever been, so that a restarted one does not take itself for its predecessor. */
+  /**
+   * Must be unique across all processes, past and present, so that a restarted process does not inherit its
+   * predecessor's Lease.
+   */
   readonly identity: string;
   readonly timing?: Partial<LeaseTiming>;
   readonly onStartedLeading: () => void;
   /** Not called for a clean stop. */
   readonly onStoppedLeading: () => void;
-  /** The Lease is older than it was. */
+  /** Called when the Lease has an older resourceVersion than previously observed, which indicates an etcd restore. */
   readonly onVersionRegression?: (reason: string, ref: ObjectRef) => void;
-  /** A try that failed; the next one follows by itself. */
+  /** Called after a failed attempt. The elector retries automatically. */
   readonly onError: (error: unknown) => void;
 }
 
 export interface LeaseTiming {
   /** How long candidates wait after the Lease last changed. */
   readonly durationMs: number;
-  /** How long a leader leads after its last renewal. */
+  /** How long a leader remains the leader after its last renewal. */
   readonly renewDeadlineMs: number;
-  /** Pause between tries. */
+  /** The delay between attempts to acquire or renew the Lease. */
   readonly retryMs: number;
 }
 
 const DEFAULT_TIMING: LeaseTiming = { durationMs: 15_000, renewDeadlineMs: 10_000, retryMs: 2_000 };
 
-/** Candidates wait up to this much longer than `retryMs`. */
+/** Candidates wait up to this fraction longer than `retryMs`. */
 const JITTER = 0.2;
 
 interface Lease extends KubeObject {
@@ -270,7 +281,7 @@ interface Lease extends KubeObject {
   };
 }
 
-/** metav1.MicroTime: the server insists on six digits after the point. */
+/** Formats a time as metav1.MicroTime. The API server requires exactly six fractional digits. */
 function microTime(ms: number): string {
   return new Date(ms).toISOString().replace('Z', '000Z');
 }

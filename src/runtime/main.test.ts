@@ -9,7 +9,7 @@ import { createTestCluster } from '../../test/support/cloud.ts';
 import { mentioning } from '../../test/support/messages.ts';
 import { startSandboxHttpServer } from '../sandbox/http/server.ts';
 
-it('an operator whose port is taken says so and ends: nobody could ask how it does', async () => {
+it('the operator exits with an error if its HTTP port is already in use', async () => {
   const cloud = await createTestCluster();
   const api = await startSandboxHttpServer({ world: cloud.world, port: 0 });
   const dir = mkdtempSync(join(tmpdir(), 'operator-'));

@@ -25,6 +25,7 @@ import type { OperatorView } from './serving/view.ts';
 import { warnIfSvcNamespaceExists } from './svc-namespace.ts';
 import { systemClock, systemRandom } from './system.ts';
 
+/** Options for running the operator as a process against a Kubernetes API server. */
 export interface RunOperatorOptions {
   readonly kinds: readonly KindDefinition[];
   readonly settings: OperatorConfig;
@@ -38,26 +39,26 @@ export interface RunOperatorOptions {
   readonly httpPort: number;
   readonly logLevel: string;
   readonly logFormat: 'text' | 'json';
-  /** Told of every arrow that a resource followed; by default it is logged. */
+  /** Called for every state transition of a custom resource. By default, the transition is logged. */
   readonly onTransition?: OperatorOptions['onTransition'];
   readonly webUi?: WebUiOptions;
-  /** Told where /healthz, /readyz and /metrics are. */
+  /** Called with the base URL that serves /healthz, /readyz and /metrics. */
   readonly onListening?: (url: string) => void;
-  /** Ends it as SIGTERM does. */
+  /** Aborting this signal triggers the same graceful shutdown as SIGTERM. */
   readonly signal?: AbortSignal;
 }
 
-/** What people look at. */
+/** Configures how the web UI is served. */
 export interface WebUiOptions {
-  /** Adds them to a server; what it returns ends them. */
+  /** Adds the routes of the web UI to an Express app. Returns a handle that shuts the UI down. */
   readonly mount: (app: Express, view: OperatorView, client: HttpKubeClient) => { close: () => void };
-  /** A server of their own; without it, that of /healthz. */
+  /** The address of a dedicated server. If omitted, the UI shares the server that serves /healthz. */
   readonly address?: { readonly host: string; readonly port: number };
 }
 
 const name = 'openstack-operator';
 
-/** Runs until SIGTERM or SIGINT, or until the lead is lost; resolves to the exit code. */
+/** Runs the operator until SIGTERM, SIGINT or the loss of leadership. Resolves to the process exit code. */
 export async function runOperatorProcess(options: RunOperatorOptions): Promise<number> {
   const clock = systemClock;
   const log = createLogger({ clock, level: options.logLevel, format: options.logFormat });
@@ -140,7 +141,7 @@ export async function runOperatorProcess(options: RunOperatorOptions): Promise<n
   };
   const webAddress = options.webUi?.address;
   const shutDownAndRethrow = async (error: unknown): Promise<never> => {
-    // Whatever goes on would keep a process alive that nobody can ask how it does.
+    // Stop all background work. It would otherwise keep the process alive without a health endpoint.
     stopped.abort();
     operator.kill();
     eventLoopMonitor.stop();
@@ -201,7 +202,7 @@ export async function runOperatorProcess(options: RunOperatorOptions): Promise<n
     });
   void leadership.then(() => warnIfSvcNamespaceExists(client, log));
   await new Promise<void>((resolve) => stopped.signal.addEventListener('abort', () => resolve(), { once: true }));
-  // The Lease is given back last: until the last reconcile has ended, nobody else may begin.
+  // Release the Lease last, so that no other replica starts reconciling before the last reconcile has finished.
   await (exitCode === 0 ? operator.stop() : operator.kill());
   election.abort();
   await electionDone;
@@ -214,7 +215,7 @@ export async function runOperatorProcess(options: RunOperatorOptions): Promise<n
   return exitCode;
 }
 
-/** What is counted only when somebody asks. */
+/** Updates the worker gauges, which are computed only at scrape time. */
 function updateWorkerMetrics(metrics: Metrics, { kinds, workers }: RunOperatorOptions, { queue }: Operator): void {
   const processingKeys = [...queue.processing.keys()];
   for (const kind of kinds) {

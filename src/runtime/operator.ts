@@ -24,9 +24,9 @@ import { WorkQueue, type WorkQueueHooks } from './queue/queue.ts';
 import { createOperatorView, type OperatorView } from './serving/view.ts';
 
 export interface OperatorOptions {
-  /** For reads, and for what every replica may write. */
+  /** The client for reads and for the writes that any replica may perform. */
   readonly client: KubeClient;
-  /** For all other writes; refuses them while this process does not lead. */
+  /** The client for all other writes. It rejects them while this process is not the leader. */
   readonly fencedClient?: KubeClient;
   readonly clock: Clock;
   readonly random: Random;
@@ -34,49 +34,53 @@ export interface OperatorOptions {
   readonly settings: OperatorConfig;
   /** Name of this process, unique among replicas. */
   readonly identity: string;
-  /** Where the operator's own objects live. */
+  /** The namespace that holds the operator's own objects. */
   readonly ownNamespace: string;
-  /** Which namespace it looks after; undefined: all. */
+  /** The namespace to watch. If omitted, all namespaces are watched. */
   readonly namespace?: string;
   readonly workers?: number;
   /**
-   * How often every resource is looked at though nothing has called for it: a net below changes and times, which are to
-   * call for all there is. Without it a call that was missed is seen, as tests want it.
+   * The interval at which every custom resource is reconciled without a trigger. This is only a safety net, because
+   * watch events and timers should trigger every necessary reconcile. Tests omit it so that a missed trigger is
+   * noticed.
    */
   readonly resyncPeriodMs?: number;
   readonly log: Logger;
   readonly hooks?: OperatorHooks;
-  /** Told of every arrow that a resource followed; by default it is logged. */
+  /** Called for every state transition of a custom resource. By default, the transition is logged. */
   readonly onTransition?: (cr: KubeObject, transition: TransitionRecord) => void;
 }
 
-/** What happened, for metrics. */
+/** Callbacks that feed the metrics. */
 export interface OperatorHooks {
   readonly queue?: WorkQueueHooks;
   readonly onReconcile?: (kind: string, onReconcile: ReconcileResult, durationMs: number) => void;
   readonly onTransition?: (kind: string, from: string, to: string) => void;
-  /** The cluster went back in time. */
+  /** Called when an etcd restore is detected. */
   readonly onEtcdRestore?: () => void;
 }
 
 export interface Operator {
   readonly caches: Caches;
   readonly queue: WorkQueue;
-  /** What it knows, for those who only look. */
+  /** A read-only view of the operator's state. */
   readonly view: OperatorView;
-  /** Whether the cluster went back in time, and is not listed anew. */
+  /** Detects an etcd restore and tracks the relist that follows it. */
   readonly restoreDetector: EtcdRestoreDetector;
-  /** True once every cache has been filled. */
+  /** Returns true once every cache has completed its initial list. */
   isSynced(): boolean;
-  /** Begins to work, once the caches are filled; resolves when `stop` has let the last reconcile end. Call it as the leader. */
+  /**
+   * Starts reconciling after the caches are synced. Call it only as the leader. Resolves after `stop`, when the last
+   * reconcile has finished.
+   */
   runAsLeader(): Promise<void>;
-  /** Stops taking keys, lets running reconciles end, and stops watching. */
+  /** Stops dequeuing keys, waits for running reconciles to finish, and stops the watches. */
   stop(): Promise<void>;
-  /** Drops everything where it stands, as a crash would. */
+  /** Aborts all work immediately, as a crash would. */
   kill(): void;
 }
 
-/** An operator with its caches warming; it changes nothing before `lead`. */
+/** Creates an operator and starts filling its caches. It does not reconcile until `runAsLeader` is called. */
 export async function createOperator(options: OperatorOptions): Promise<Operator> {
   const { client, clock, random, kinds, settings, identity, log, hooks = {} } = options;
   const writer = options.fencedClient ?? client;
@@ -87,7 +91,7 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
     onRetry: (error) => log.warn(errorLogFields(error), 'A request to the Kubernetes API server failed. Retrying'),
   });
   const onError = (error: unknown): void => {
-    // An Event about what goes with its namespace: nobody could read it.
+    // An Event cannot be recorded in a terminating namespace, and it would be deleted anyway.
     if (watching.signal.aborted || isNamespaceTerminatingError(error)) return;
     log.warn(errorLogFields(error), 'Failed to watch objects or to record an Event. Continuing');
   };
@@ -206,8 +210,8 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
     runAsLeader: async () => {
       const freshSince = clock.monotonic() - 5_000;
       await cachesSynced;
-      // Who stood by may have a watch that has been silent for a while, and would begin on what it showed last. What was
-      // listed since it leads is new enough, however long the other lists have taken.
+      // A standby's watch may have stalled, so relist before reconciling from a possibly stale cache. A list made since
+      // this replica became the leader is fresh enough, regardless of how long the other lists take.
       await Promise.race([caches.relistStale(clock.monotonic() - freshSince), waitForAbort(working.signal)]);
       void resyncPeriodically();
       await controller.run(workers, working.signal);
@@ -243,7 +247,10 @@ function waitForAbort(signal: AbortSignal): Promise<void> {
   });
 }
 
-/** What the API or a person has to mend is told in its own words; a stack is for what nobody expected. */
+/**
+ * Returns the log fields for an error: only the message for an API or terminal error, and the stack for an unexpected
+ * one.
+ */
 export function errorLogFields(error: unknown): { reason: string } | { err: unknown } {
   return isApiError(error) || error instanceof TerminalError ? { reason: error.message } : { err: error };
 }

@@ -28,7 +28,7 @@ async function startReadyMemcached() {
 }
 
 describe('a resource that was Ready', () => {
-  it('is Degraded as long as it does not answer, and tells when that was', async () => {
+  it('is Degraded while it is unavailable, and records the outage', async () => {
     await startReadyMemcached();
     const clearFault = injectPodFault({ neverReady: true });
     await cloud.clock.advance(5_000);
@@ -47,7 +47,7 @@ describe('a resource that was Ready', () => {
     expect(degradedEvents.map(({ type }) => type)).toEqual(['Warning', 'Normal']);
   });
 
-  it('leaves no trace of a few seconds', async () => {
+  it('does not record an outage that lasts only a few seconds', async () => {
     await startReadyMemcached();
     const clearFault = injectPodFault({ neverReady: true });
     await cloud.clock.advance(5_000);
@@ -57,7 +57,7 @@ describe('a resource that was Ready', () => {
     expect([status().outages, transitions]).toEqual([undefined, []]);
   });
 
-  it('tells of an outage that came and went while no operator looked', async () => {
+  it('records an outage that started and ended while no operator was running', async () => {
     const operator = await startReadyMemcached();
     operator.kill();
     const clearFault = injectPodFault({ exitCode: 1, runMs: 1 });
@@ -71,7 +71,7 @@ describe('a resource that was Ready', () => {
   });
 });
 
-it('has a Deployment that is refused its Pod ask again each minute, and no longer than that', async () => {
+it('makes a Deployment retry a rejected Pod every minute, and stops once the Pod is created', async () => {
   await startReadyMemcached();
   cloud.world.faults.inject('quota-exceeded');
   const [pod] = (await cloud.admin.list(Builtin.Pod, { namespace: 'default' })).items;
@@ -95,7 +95,7 @@ it('has a Deployment that is refused its Pod ask again each minute, and no longe
   expect(cloud.get(Builtin.Deployment, 'memcached')?.metadata.resourceVersion).toBe(version);
 });
 
-it('says of a Deployment that somebody has deleted that it was gone', async () => {
+it('records a Repaired Event after recreating a deleted Deployment', async () => {
   await startReadyMemcached();
   await cloud.admin.delete(Builtin.Deployment, { namespace: 'default', name: 'memcached' });
   await cloud.clock.advance(60_000);

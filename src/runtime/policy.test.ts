@@ -6,7 +6,7 @@ import type { KubeClient } from '../kube/client.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { defaultOperatorConfig } from '../machines/engine/settings.ts';
 
-/** What an admission policy makes of each object that is written. */
+/** A mutating admission policy that is applied to each written object. */
 type Policy = (object: KubeObject) => KubeObject;
 
 let cloud: TestCluster;
@@ -25,7 +25,7 @@ const client = (): KubeClient =>
     },
   });
 
-/** A policy on the text of Deployments. */
+/** Returns a policy that replaces text in the JSON of Deployments. */
 const replaceInDeployments =
   (from: string | RegExp, to: string): Policy =>
   (object) =>
@@ -50,7 +50,7 @@ afterEach(() => {
 describe('an admission policy', () => {
   const toMirror = replaceInDeployments('quay.io/openstack.kolla', 'mirror.example/kolla');
 
-  it('that takes images from a mirror is told with both images and what to set, and not fought', async () => {
+  it('that rewrites images to a mirror is reported with both images and the flag to set, without a write loop', async () => {
     policy = toMirror;
     await start();
     await cloud.apply('Memcached', 'memcached');
@@ -65,9 +65,9 @@ describe('an admission policy', () => {
   });
 
   it.each([
-    { how: 'the policy goes', isMirrored: false },
-    { how: 'the images come from the mirror by the operator’s own word', isMirrored: true },
-  ])('has done nothing that stays once $how', async ({ isMirrored }) => {
+    { how: 'the policy is removed', isMirrored: false },
+    { how: 'the operator is configured to use the mirror', isMirrored: true },
+  ])('no longer stalls the resource once $how', async ({ isMirrored }) => {
     policy = toMirror;
     await start();
     await cloud.apply('Memcached', 'memcached');
@@ -83,14 +83,14 @@ describe('an admission policy', () => {
 
   it.each([
     {
-      does: 'writes the digest beside each tag',
+      does: 'appends a digest to each tag',
       is: replaceInDeployments(/(:2025\.1[^"]*)"/g, `$1@sha256:${'0'.repeat(64)}"`),
     },
     {
       does: 'appends a toleration',
       is: replaceInDeployments('"tolerations":[', '"tolerations":[{"key":"b","operator":"Exists"},'),
     },
-  ])('that $does changes nothing that counts: all is Ready, by one write', async ({ is }) => {
+  ])('that $does is tolerated, and the resource becomes Ready after one write', async ({ is }) => {
     policy = is;
     await start();
     await cloud.apply('Memcached', 'memcached', { tolerations: [{ key: 'a', operator: 'Exists' }] });
@@ -100,7 +100,7 @@ describe('an admission policy', () => {
   });
 });
 
-it('a field that a person changes once is put back at once', async () => {
+it('a single manual change to a field is reverted immediately', async () => {
   await start();
   await cloud.apply('Memcached', 'memcached');
   expect(await cloud.clock.advanceUntil(isMemcachedReady, 60_000)).toBe(true);

@@ -6,14 +6,14 @@ import { Builtin, type KubeObject } from '../kube/object.ts';
 
 type Harness = Awaited<ReturnType<typeof startKeystoneStack>>;
 
-/** With a Glance, too, that is up. */
+/** Starts the Keystone stack and a Ready Glance. */
 async function startWithGlance(...args: Parameters<typeof startKeystoneStack>) {
   const harness = await startKeystoneStack(...args);
   const { cluster } = harness;
   const applyGlance = async (spec: object = {}): Promise<void> => {
     await cluster.apply('Glance', 'glance', { storage: { size: '1Gi' }, ...spec });
     expect(await cluster.clock.advanceUntil(() => isAllReady(harness), 600_000)).toBe(true);
-    // What is noticed a moment later is mended, too.
+    // Allow time for repairs that are triggered after the resources become Ready.
     await cluster.clock.advance(600_000);
     expect(isAllReady(harness)).toBe(true);
   };
@@ -24,7 +24,7 @@ async function startWithGlance(...args: Parameters<typeof startKeystoneStack>) {
 const isAllReady = ({ cluster, isStackReady }: Harness): boolean =>
   isStackReady() && isReady(cluster.cr('Glance', 'glance'));
 
-/** Runs this, and says which Jobs it began. */
+/** Runs `action` and returns the sorted names of the Jobs that started meanwhile. */
 async function jobsStartedBy(harness: Harness, action: () => Promise<unknown>): Promise<string[]> {
   harness.createdJobs.splice(0);
   await action();
@@ -38,7 +38,10 @@ async function remove(harness: Harness, kind: string): Promise<void> {
   expect(await harness.waitForDeletion(kind)).toBe(true);
 }
 
-/** Deletes MariaDB's volume, and says of the new one what a person would. Resolves to its uid. */
+/**
+ * Deletes MariaDB's PVC and accepts the new one as empty or restored, as an administrator would. Resolves to the new
+ * PVC's UID.
+ */
 async function replaceData({ cluster }: Harness, contents: 'empty' | 'restored'): Promise<string> {
   const claim = () => cluster.get(Builtin.PersistentVolumeClaim, 'data-mariadb-0');
   const before = claim()?.metadata.uid;
@@ -62,8 +65,8 @@ async function acceptData({ cluster }: Pick<Harness, 'cluster'>, text: string): 
   expect(await cluster.clock.advanceUntil(() => acceptedData() === text, 600_000)).toBe(true);
 }
 
-describe('a service that was away while what it used was replaced', () => {
-  it('has its user and catalog entry made in a Keystone that was made anew', async () => {
+describe('a service that is recreated after its dependency was replaced', () => {
+  it('registers its user and catalog entry in a recreated Keystone', async () => {
     const harness = await startWithGlance({ Keystone: { deletionPolicy: 'Delete' } });
     await remove(harness, 'Glance');
     await remove(harness, 'Keystone');
@@ -73,7 +76,7 @@ describe('a service that was away while what it used was replaced', () => {
     harness.end();
   });
 
-  it('has nothing made again where Keystone kept its data', async () => {
+  it('reruns no Job if Keystone kept its data', async () => {
     const harness = await startWithGlance();
     await remove(harness, 'Glance');
     await remove(harness, 'Keystone');
@@ -87,9 +90,9 @@ describe('a service that was away while what it used was replaced', () => {
 
   it.each([
     { what: 'emptied', steps: ['empty'] as const },
-    { what: 'emptied, and a copy of that put back', steps: ['empty', 'restored'] as const },
-    { what: 'put back, and then emptied', steps: ['restored', 'empty'] as const },
-  ])('has all made anew on a MariaDB that was $what', async ({ steps }) => {
+    { what: 'emptied and then restored', steps: ['empty', 'restored'] as const },
+    { what: 'restored and then emptied', steps: ['restored', 'empty'] as const },
+  ])('reruns every Job on a MariaDB that was $what', async ({ steps }) => {
     const harness = await startWithGlance();
     await remove(harness, 'Glance');
     for (const contents of steps) {
@@ -101,7 +104,7 @@ describe('a service that was away while what it used was replaced', () => {
     harness.end();
   });
 
-  it('has all made anew where one volume was called empty, and later restored', async () => {
+  it('reruns every Job if the same volume was accepted as empty and later as restored', async () => {
     const harness = await startWithGlance();
     await remove(harness, 'Glance');
     const uid = await replaceData(harness, 'empty');
@@ -113,8 +116,8 @@ describe('a service that was away while what it used was replaced', () => {
   });
 });
 
-describe('a living service', () => {
-  it('has every Job run again for each word that a person says of its data, on the same volume too', async () => {
+describe('a running service', () => {
+  it('reruns every Job for each new accept-data value, even for the same volume', async () => {
     const harness = await startWithGlance();
     for (const annotationValue of ['restored', 'empty', 'restored:2']) {
       const runs = await jobsStartedBy(harness, async () => {
@@ -129,7 +132,7 @@ describe('a living service', () => {
   });
 });
 
-it('a MariaDB whose volume went while it had no Pod gets another, and asks what to think of it', async () => {
+it('a MariaDB whose PVC was deleted while it was scaled to zero gets a new PVC and waits for accept-data', async () => {
   const harness = await startKeystoneStack();
   const { cluster } = harness;
   const scale = (replicas: number) =>
@@ -150,7 +153,7 @@ it('a MariaDB whose volume went while it had no Pod gets another, and asks what 
   harness.end();
 });
 
-describe('Secrets that somebody puts back', () => {
+describe('restoring Secrets', () => {
   const backUpSecret = (secret: KubeObject | undefined): KubeObject => {
     const { name, labels, annotations } = secret?.metadata ?? { name: '' };
     const metadata = { name, namespace, labels, annotations } as KubeObject['metadata'];
@@ -163,7 +166,7 @@ describe('Secrets that somebody puts back', () => {
     await cluster.admin.create(Builtin.Secret, secret);
   }
 
-  it('after a deletion that dropped the database: it is made anew, and known for another one', async () => {
+  it('after the database was dropped recreates it, and dependent services register again', async () => {
     const harness = await startWithGlance({ Keystone: { deletionPolicy: 'Delete' } });
     const { cluster } = harness;
     const names = ['db-password', 'admin-password', 'fernet-keys', 'credential-keys'];
@@ -184,7 +187,7 @@ describe('Secrets that somebody puts back', () => {
     harness.end();
   });
 
-  it('over those of a Keystone that was made anew: services that were away are entered in that', async () => {
+  it('over those of a recreated Keystone still makes a recreated service register in it', async () => {
     const harness = await startWithGlance({ Keystone: { deletionPolicy: 'Delete' } });
     const { cluster } = harness;
     const old = backUpSecret(cluster.get(Builtin.Secret, 'keystone-db-password'));
@@ -198,7 +201,7 @@ describe('Secrets that somebody puts back', () => {
     harness.end();
   });
 
-  it('while the resource is away have every Job run once, and not whenever it comes again', async () => {
+  it('while the resource is deleted reruns every Job once, not on each later recreation', async () => {
     const harness = await startKeystoneStack();
     const { cluster } = harness;
     const recreate = async () => {
@@ -218,7 +221,7 @@ describe('Secrets that somebody puts back', () => {
     harness.end();
   });
 
-  it('from before a rotation, while it is paused, are used as they are: the rotation is not done once more', async () => {
+  it('from before a rotation while the resource is paused does not repeat the rotation', async () => {
     const harness = await startKeystoneStack();
     const { cluster } = harness;
     const annotate = (annotations: object) =>
@@ -246,7 +249,7 @@ describe('Secrets that somebody puts back', () => {
   });
 });
 
-it('a Secret that another resource names does not go before that one', async () => {
+it('a Secret is not deleted while another resource references it', async () => {
   const harness = await startKeystoneStack({ Keystone: { deletionPolicy: 'Delete' } });
   const { cluster } = harness;
   await cluster.apply('Keystone', 'second', { adminPasswordSecretName: 'keystone-admin-password' });
@@ -264,11 +267,11 @@ it('a Secret that another resource names does not go before that one', async () 
   harness.end();
 });
 
-describe('what somebody has written over a Secret of ours', () => {
+describe('an operator-managed Secret that was overwritten', () => {
   it.each([
     ['keystone-admin-password', 'password', 'hunter2\n', 'printf'],
     ['keystone-fernet-keys', '0', 'anything', 'openssl rand'],
-  ])('in %s is not taken for right where it cannot be', async (name, key, value, command) => {
+  ])('stalls the resource if the value in %s is invalid', async (name, key, value, command) => {
     const harness = await startKeystoneStack();
     const { cluster } = harness;
     const before = cluster.get(Builtin.Secret, name)?.['data'] as object;

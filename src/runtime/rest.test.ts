@@ -7,7 +7,7 @@ const faults = [...readFileSync('docs/reference/faults.md', 'utf8').matchAll(/^\
   ([, name = '']) => name,
 );
 
-it('is looked at every now and then all the same', async () => {
+it('reconciles an idle resource once per resync period', async () => {
   const cloud = await createTestCluster();
   let reconciles = 0;
   const operator = await cloud.start({ resyncPeriodMs: 60_000, hooks: { onReconcile: () => void reconciles++ } });
@@ -22,10 +22,10 @@ it('is looked at every now and then all the same', async () => {
 });
 
 /**
- * Time and changes wake a resource. One that misses its call says what was so a while ago, until something else happens:
- * whoever begins anew would say otherwise.
+ * Timers and watch events trigger reconciles. If a trigger is missed, the status stays stale until the next one. A
+ * restarted operator would then write a different status, which this test detects.
  */
-it.each(faults)('with %s, and when it is over, each status is what a look at this moment would say', async (fault) => {
+it.each(faults)('during and after the fault %s, each status matches the result of a fresh reconcile', async (fault) => {
   const cloud = await createTestCluster({ delays: 'real-looking' });
   const { clock, world } = cloud;
   let operator = await cloud.start();

@@ -4,7 +4,7 @@ import type { KubeClient } from '../kube/client.ts';
 import { Builtin } from '../kube/object.ts';
 import { sleep } from '../kube/ports.ts';
 
-it('lists each type once as it starts and leads, though one list takes a minute', async () => {
+it('lists each type only once during startup, even if one list takes a minute', async () => {
   const cloud = await createTestCluster();
   const baseClient = cloud.world.client();
   const list: KubeClient['list'] = async (type, options) => {

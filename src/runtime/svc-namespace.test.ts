@@ -4,7 +4,7 @@ import { Builtin } from '../kube/object.ts';
 import { createLogger } from './serving/log.ts';
 import { warnIfSvcNamespaceExists } from './svc-namespace.ts';
 
-it('a namespace that would be sent the passwords of all others is told at the start, and none other is', async () => {
+it('logs a warning only if a namespace named svc exists', async () => {
   const cloud = await createTestCluster();
   const lines: string[] = [];
   const log = createLogger({ clock: cloud.clock, destination: { write: (line: string) => void lines.push(line) } });

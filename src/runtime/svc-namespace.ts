@@ -3,11 +3,12 @@ import type { KubeClient } from '../kube/client.ts';
 import { Builtin } from '../kube/object.ts';
 
 /**
- * Warns of a namespace `svc`, which is given what Pods of all others send to `mariadb.a.svc`. The policy in config/ refuses a
- * new one; it may have been there before, or nobody has installed the policy.
+ * Logs a warning if a namespace named `svc` exists. Such a namespace can capture the traffic that Pods in all other
+ * namespaces send to names like `mariadb.a.svc`. The admission policy in config/ prevents its creation, but the
+ * namespace may be older than the policy, or the policy may not be installed.
  */
 export async function warnIfSvcNamespaceExists(client: KubeClient, log: Logger): Promise<void> {
-  // An operator for one namespace may not look.
+  // A namespace-scoped operator has no permission to read Namespaces.
   const found = await client.get(Builtin.Namespace, { name: 'svc' }).catch(() => undefined);
   if (found === undefined) return;
   log.warn(

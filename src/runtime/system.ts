@@ -1,20 +1,20 @@
 import { randomBytes } from 'node:crypto';
 import type { Clock, Random } from '../kube/ports.ts';
 
-/** The machine's own time. */
+/** The real clock of the host. */
 export const systemClock: Clock = {
   now: () => Date.now(),
   monotonic: () => performance.now(),
   after,
 };
 
-/** The machine's own randomness. */
+/** The real random source of the host. Only `bytes` is cryptographically secure. */
 export const systemRandom: Random = {
   bytes: (count) => randomBytes(count),
   fraction: () => Math.random(),
 };
 
-/** Node runs a longer timer at once, so a long wait is made of several. */
+/** Node.js fires a timer with a longer delay immediately, so longer waits are split into several timers. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 function after(ms: number, run: () => void): () => void {
@@ -22,7 +22,7 @@ function after(ms: number, run: () => void): () => void {
   return () => clearTimeout(timer);
 
   function startTimer(remainingMs: number): NodeJS.Timeout {
-    // Node warns of a negative one, which a deadline that has just passed gives.
+    // A deadline that has just passed results in a negative delay, for which Node.js prints a warning.
     if (remainingMs <= LONGEST_TIMER_MS) return setTimeout(run, Math.max(0, remainingMs));
     return setTimeout(() => {
       timer = startTimer(remainingMs - LONGEST_TIMER_MS);

@@ -17,8 +17,8 @@ const jobUsesImage = ({ cluster }: Harness, image: string) => imageOf(cluster.ge
 const jobStatusOf = ({ cluster }: Harness) =>
   (cluster.get(Builtin.Job, dbSyncJob)?.['status'] ?? {}) as { ready?: number; conditions?: { type: string }[] };
 
-describe('another image that is taken back', () => {
-  it('before its schema Job could begin: that Job goes, and never runs', async () => {
+describe('an image change that is reverted', () => {
+  it('before its db-sync Job starts deletes that Job without running it', async () => {
     const harness = await startKeystoneStack();
     const { cluster } = harness;
     const originalImage = imageOf(cluster.get(Builtin.Job, dbSyncJob)) ?? '';
@@ -42,13 +42,13 @@ describe('another image that is taken back', () => {
   });
 
   it.each([
-    { when: 'while its schema Job runs', isReached: (harness: Harness) => jobStatusOf(harness).ready === 1 },
+    { when: 'while its db-sync Job runs', isReached: (harness: Harness) => jobStatusOf(harness).ready === 1 },
     {
-      when: 'when its schema Job has ended',
+      when: 'after its db-sync Job has completed',
       isReached: (harness: Harness) =>
         jobStatusOf(harness).conditions?.some(({ type }) => type === 'Complete') === true,
     },
-  ])('$when: the schema of the first image is made again, and Ready waits for it', async ({ isReached }) => {
+  ])('$when reruns db-sync with the original image before reporting Ready', async ({ isReached }) => {
     const harness = await startKeystoneStack();
     const { cluster } = harness;
     cluster.world.overridePodBehavior((pod) => pod.metadata.labels?.['app.kubernetes.io/component'] === 'db-sync', {
@@ -59,14 +59,14 @@ describe('another image that is taken back', () => {
     expect(await cluster.clock.advanceUntil(() => jobUsesImage(harness, otherImage) && isReached(harness))).toBe(true);
     await setImage(harness, null);
     await cluster.clock.advanceUntil(() => harness.isStackReady() || jobUsesImage(harness, originalImage), 600_000);
-    // Ready is not said before the wanted one runs again.
+    // The resource must not report Ready before the Job for the desired image runs again.
     expect(jobUsesImage(harness, originalImage)).toBe(true);
     expect(await cluster.clock.advanceUntil(() => harness.isStackReady(), 600_000)).toBe(true);
     expect(harness.createdJobs.filter((name) => name === dbSyncJob)).toHaveLength(2);
     harness.end();
   });
 
-  it('while the operator is dead, and its schema Job gone without a trace: it is made again all the same', async () => {
+  it('while the operator is down reruns db-sync, even if the Job was deleted', async () => {
     const harness = await startKeystoneStack();
     const { cluster } = harness;
     const originalImage = imageOf(cluster.get(Builtin.Job, dbSyncJob)) ?? '';
@@ -87,8 +87,8 @@ describe('another image that is taken back', () => {
   });
 });
 
-describe('another password of a user’s Secret that is taken back', () => {
-  it('while it is being set: the database gets the first again, as the Pods have it', async () => {
+describe('a password change in a user-provided Secret that is reverted', () => {
+  it('while it is being applied resets the database to the original password, which the Pods still use', async () => {
     const userSecret = (password: string): KubeObject => ({
       apiVersion: 'v1',
       kind: 'Secret',
@@ -124,7 +124,7 @@ function podImageOf(pod: KubeObject): string | undefined {
   return (pod['spec'] as { containers: { image: string }[] }).containers[0]?.image;
 }
 
-/** Pods of the schema Job with this image that have begun. */
+/** Returns the names of the Pods with this image that have started. */
 function startedPodsWithImage({ cluster }: Harness, image: string): string[] {
   return cluster.world.api
     .list(Builtin.Pod, { namespace })

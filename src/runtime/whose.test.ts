@@ -10,7 +10,7 @@ const labelsOf = (kind: string, component: string) => ({
   'app.kubernetes.io/managed-by': 'openstack-operator',
 });
 
-/** A Secret as somebody would make it who may create Secrets and has read how ours look. */
+/** Returns a Secret that imitates an operator-managed one, as any user with permission to create Secrets could. */
 function forgedSecret(kind: string, id: string, keys: readonly string[]): KubeObject {
   const annotations = {
     'openstack.k8s.io/owner': `${kind}/${kind.toLowerCase()}`,
@@ -25,40 +25,43 @@ function forgedSecret(kind: string, id: string, keys: readonly string[]): KubeOb
   };
 }
 
-describe('data that somebody put there before', () => {
+describe('a pre-existing data object', () => {
   it.each([
     { kind: 'MariaDB', id: 'root-password', keys: ['password'] },
     { kind: 'Keystone', id: 'admin-password', keys: ['password'] },
     { kind: 'Keystone', id: 'db-password', keys: ['password'] },
     { kind: 'Keystone', id: 'fernet-keys', keys: ['0', '1'] },
-  ])('as $kind’s $id is not used, and is told; when it goes all comes up', async ({ kind, id, keys }) => {
-    const cloud = await createTestCluster();
-    const object = forgedSecret(kind, id, keys);
-    const { metadata } = await cloud.admin.create(Builtin.Secret, object);
-    const operator = await cloud.start();
-    for (const name of ['MariaDB', 'Memcached', 'Keystone']) await cloud.apply(name, name.toLowerCase());
-    const stalled = () => conditionOf(cloud.cr(kind, kind.toLowerCase()), 'Stalled');
-    expect(await cloud.clock.advanceUntil(() => stalled()?.status === 'True', 600_000)).toBe(true);
-    await cloud.clock.advance(600_000);
-    expect(stalled()).toMatchObject({ status: 'True', reason: 'NameConflict' });
-    expect(stalled()?.message).toContain(`adopt: Secret/${object.metadata.name}=${metadata.uid}`);
-    const found = cloud.get(Builtin.Secret, object.metadata.name);
-    expect(found).toMatchObject({ data: object['data'], metadata: { resourceVersion: metadata.resourceVersion } });
-    const workloads = [Builtin.StatefulSet, Builtin.Deployment, Builtin.Job].flatMap((type) =>
-      cloud.world.api.list(type, { namespace }).items.map((item) => item.metadata.labels?.['app.kubernetes.io/name']),
-    );
-    expect(workloads).not.toContain(kind.toLowerCase());
-    // Nor is it written into a configuration, from which it would go on.
-    const isUsedInConfig = id === 'root-password' || id === 'db-password';
-    if (isUsedInConfig) expect(cloud.get(Builtin.Secret, `${kind.toLowerCase()}-config`)).toBeUndefined();
-    await cloud.admin.delete(Builtin.Secret, testObjectRef(object.metadata.name));
-    expect(await cloud.clock.advanceUntil(() => stalled()?.status === 'False', 60_000)).toBe(true);
-    expect(cloud.get(Builtin.Secret, object.metadata.name)?.['data']).not.toEqual(object['data']);
-    operator.kill();
-    cloud.world.stop();
-  });
+  ])(
+    'named $id for $kind is reported and not used, and the conflict clears after it is deleted',
+    async ({ kind, id, keys }) => {
+      const cloud = await createTestCluster();
+      const object = forgedSecret(kind, id, keys);
+      const { metadata } = await cloud.admin.create(Builtin.Secret, object);
+      const operator = await cloud.start();
+      for (const name of ['MariaDB', 'Memcached', 'Keystone']) await cloud.apply(name, name.toLowerCase());
+      const stalled = () => conditionOf(cloud.cr(kind, kind.toLowerCase()), 'Stalled');
+      expect(await cloud.clock.advanceUntil(() => stalled()?.status === 'True', 600_000)).toBe(true);
+      await cloud.clock.advance(600_000);
+      expect(stalled()).toMatchObject({ status: 'True', reason: 'NameConflict' });
+      expect(stalled()?.message).toContain(`adopt: Secret/${object.metadata.name}=${metadata.uid}`);
+      const found = cloud.get(Builtin.Secret, object.metadata.name);
+      expect(found).toMatchObject({ data: object['data'], metadata: { resourceVersion: metadata.resourceVersion } });
+      const workloads = [Builtin.StatefulSet, Builtin.Deployment, Builtin.Job].flatMap((type) =>
+        cloud.world.api.list(type, { namespace }).items.map((item) => item.metadata.labels?.['app.kubernetes.io/name']),
+      );
+      expect(workloads).not.toContain(kind.toLowerCase());
+      // The value must not be copied into a configuration Secret either, from where it would spread.
+      const isUsedInConfig = id === 'root-password' || id === 'db-password';
+      if (isUsedInConfig) expect(cloud.get(Builtin.Secret, `${kind.toLowerCase()}-config`)).toBeUndefined();
+      await cloud.admin.delete(Builtin.Secret, testObjectRef(object.metadata.name));
+      expect(await cloud.clock.advanceUntil(() => stalled()?.status === 'False', 60_000)).toBe(true);
+      expect(cloud.get(Builtin.Secret, object.metadata.name)?.['data']).not.toEqual(object['data']);
+      operator.kill();
+      cloud.world.stop();
+    },
+  );
 
-  it('is taken over where it is handed over to the resource that asks for it, and not before', async () => {
+  it('is adopted only after both the resource and the object are annotated for adoption', async () => {
     const cloud = await createTestCluster();
     const object = forgedSecret('MariaDB', 'root-password', ['password']);
     delete object.metadata.annotations?.['openstack.k8s.io/checkpoint'];
@@ -79,7 +82,7 @@ describe('data that somebody put there before', () => {
     cloud.world.stop();
   });
 
-  it('as a claim of somebody else’s is never mounted', async () => {
+  it('is never mounted if it is an unowned PVC', async () => {
     const cloud = await createTestCluster();
     const claim = {
       apiVersion: 'v1',
@@ -103,8 +106,8 @@ describe('data that somebody put there before', () => {
   });
 });
 
-describe('an object without our labels that has a name of ours', () => {
-  it('is a NameConflict like any other, in the step too, and is seen to go', async () => {
+describe('an unlabeled object with the name of a managed resource', () => {
+  it('causes a NameConflict, also in the step condition, which clears when the object is deleted', async () => {
     const cloud = await createTestCluster();
     const metadata = { name: 'memcached', namespace };
     const spec = { ports: [{ port: 80 }], selector: { app: 'other' } };
@@ -126,8 +129,8 @@ describe('a deletion with --cascade=orphan', () => {
   it.each([
     { policy: 'Retain', operator: 'alive' },
     { policy: 'Delete', operator: 'alive' },
-    { policy: 'Delete', operator: 'dead meanwhile' },
-  ])('stops nothing and drops nothing ($policy, the operator $operator); the next one takes all back', async (row) => {
+    { policy: 'Delete', operator: 'down' },
+  ])('keeps workloads and data, which the next resource re-adopts ($policy, operator $operator)', async (row) => {
     const harness = await startKeystoneStack({ Keystone: { deletionPolicy: row.policy } });
     const { cluster } = harness;
     const before = [harness.pods(), cluster.get(Builtin.Secret, 'keystone-fernet-keys')?.['data']];
@@ -163,7 +166,7 @@ describe('a deletion with --cascade=orphan', () => {
 });
 
 describe('two operators', () => {
-  it('of which the second finds the mark of the first: it keeps off, and says so once', async () => {
+  it('the second skips resources that the first manages, and records one Event for each', async () => {
     const harness = await startKeystoneStack();
     const { cluster } = harness;
     await cluster.admin.create(Builtin.Namespace, {
@@ -189,7 +192,7 @@ describe('two operators', () => {
     harness.end();
   });
 
-  it('of which the first is no namespace that could be: what somebody wrote instead of one is not told on', async () => {
+  it('an operator annotation that is not a valid namespace name is not quoted in the Event', async () => {
     const cloud = await createTestCluster();
     const annotations = { 'openstack.k8s.io/operator': 'elsewhere.'.repeat(100) };
     await cloud.apply('Memcached', 'memcached', {}, { annotations });
@@ -205,7 +208,7 @@ describe('two operators', () => {
 });
 
 describe('an operator that lost its key', () => {
-  it('gives what a living cloud has other proofs, runs nothing again and restarts nothing', async () => {
+  it('re-signs the objects of a running control plane without rerunning Jobs or restarting Pods', async () => {
     const harness = await startKeystoneStack();
     const { cluster } = harness;
     const secret = () => cluster.get(Builtin.Secret, 'keystone-db-password');
@@ -223,8 +226,8 @@ describe('an operator that lost its key', () => {
   });
 });
 
-describe('a resource that has the name of another kind’s', () => {
-  it('gets nothing of that one, though a person asks for it, and does nothing in its place', async () => {
+describe('a resource with the same name as a resource of another kind', () => {
+  it('cannot adopt its objects, even with the adoption annotations, and runs no Job in its place', async () => {
     const harness = await startKeystoneStack();
     const { cluster } = harness;
     await cluster.apply('Placement', 'twin');
@@ -253,8 +256,8 @@ describe('a resource that has the name of another kind’s', () => {
   });
 });
 
-describe('a key that cannot be made again', () => {
-  it('is seen when a person puts it back without any of our labels', async () => {
+describe('a key that cannot be regenerated', () => {
+  it('is detected when it is restored without the operator labels', async () => {
     const harness = await startKeystoneStack();
     const { cluster } = harness;
     const data = cluster.get(Builtin.Secret, 'keystone-credential-keys')?.['data'];

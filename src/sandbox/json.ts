@@ -1,4 +1,4 @@
-/** JSON values that are shared and never changed: copying in, comparing by sharing, freezing. */
+/** Helpers for immutable JSON values: cloning, structural sharing, comparison and freezing. */
 
 import { badRequestError } from './refusal.ts';
 
@@ -8,14 +8,14 @@ export function isRecord(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** The record at `value`, or an empty one: for reading optional parts of objects. */
+/** Returns the record at `path` within `value`, or an empty record if the path is missing. */
 export function recordAt(value: unknown, ...path: string[]): JsonObject {
   let current = value;
   for (const key of path) current = isRecord(current) ? current[key] : undefined;
   return isRecord(current) ? current : EMPTY_RECORD;
 }
 
-/** The list of records at `value`, or an empty one. */
+/** Returns the list of records at `path` within `value`, or an empty list if the path is missing. */
 export function recordsAt(value: unknown, ...path: string[]): readonly JsonObject[] {
   const last = path.at(-1);
   const parent = path.length > 1 ? recordAt(value, ...path.slice(0, -1)) : value;
@@ -23,7 +23,7 @@ export function recordsAt(value: unknown, ...path: string[]): readonly JsonObjec
   return Array.isArray(list) ? (list as JsonObject[]) : [];
 }
 
-/** A copy as JSON would make it: without `undefined`, and nothing shared with the caller. */
+/** Returns a deep copy of a JSON value. Properties that are `undefined` are dropped. */
 export function cloneJson<T>(value: T): T {
   if (Array.isArray(value)) return value.map((item) => cloneJson(item) as unknown) as T;
   if (!isRecord(value)) {
@@ -40,12 +40,15 @@ export function cloneJson<T>(value: T): T {
   return copy as T;
 }
 
-/** Sets a key that an assignment would take for something else. */
+/** Defines a property directly, because assigning to `__proto__` would change the prototype. */
 function defineOwnProperty(record: JsonObject, key: string, value: unknown): void {
   Object.defineProperty(record, key, { value, writable: true, enumerable: true, configurable: true });
 }
 
-/** `next` with every part that equals the one in `old` replaced by it; `old` itself when nothing differs. */
+/**
+ * Returns `next` with every unchanged subtree replaced by the same subtree of `old`, so callers can compare by
+ * reference. Returns `old` itself if the values are equal.
+ */
 export function shareUnchanged<T>(old: unknown, next: T): T {
   if (Object.is(old, next)) return next;
   if (Array.isArray(next)) {
@@ -72,7 +75,7 @@ export function isJsonEqual(a: unknown, b: unknown): boolean {
   return shareUnchanged(a, b) === a;
 }
 
-/** Freezes deeply. What is frozen already is taken to be frozen all the way down. */
+/** Freezes a value recursively. An object that is already frozen is assumed to be deeply frozen. */
 export function deepFreeze<T>(value: T): T {
   if (typeof value !== 'object' || value === null || Object.isFrozen(value)) return value;
   if (Array.isArray(value)) for (const item of value as unknown[]) freezeChild(item);
@@ -80,12 +83,12 @@ export function deepFreeze<T>(value: T): T {
   return Object.freeze(value);
 }
 
-// Most parts are strings and numbers: they are not worth a call.
+// Most values are strings and numbers, so this check avoids a recursive call for them.
 function freezeChild(part: unknown): void {
   if (typeof part === 'object' && part !== null && !Object.isFrozen(part)) deepFreeze(part);
 }
 
-/** RFC 7386. Shares with both arguments. */
+/** Applies a JSON merge patch (RFC 7386). The result shares subtrees with both arguments. */
 export function mergePatch(target: unknown, patch: unknown): unknown {
   if (!isRecord(patch)) return patch;
   const merged: JsonObject = isRecord(target) ? { ...target } : {};

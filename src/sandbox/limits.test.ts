@@ -15,7 +15,7 @@ import {
   createTestCluster,
 } from './test-world.ts';
 
-/** What a real cluster does and the sandbox refuses, as docs/reference/sandbox.md lists it, and an object that asks for it. */
+/** Features that the sandbox does not emulate, worded as in docs/reference/sandbox.md, with objects that use them. */
 const unsupportedObjects: readonly [description: string, type: ResourceType, ...objects: KubeObject[]][] = [
   [
     'Services of type `ExternalName`',
@@ -102,7 +102,7 @@ const unsupportedObjects: readonly [description: string, type: ResourceType, ...
   ],
 ];
 
-it.each(unsupportedObjects)('refuses %s', (_description, type, ...objects) => {
+it.each(unsupportedObjects)('rejects %s', (_description, type, ...objects) => {
   for (const candidate of objects)
     expect(
       statusCodeOf(() => createTestApi().api.create(type, candidate)),
@@ -110,7 +110,7 @@ it.each(unsupportedObjects)('refuses %s', (_description, type, ...objects) => {
     ).toBe(501);
 });
 
-/** The same of requests. */
+/** Requests that the sandbox does not support, worded as in the same page. */
 const unsupportedRequests: readonly [
   description: string,
   method: string,
@@ -148,7 +148,7 @@ const unsupportedRequests: readonly [
   ],
 ];
 
-it.each(unsupportedRequests)('refuses %s', async (_description, method, path, status, contentType) => {
+it.each(unsupportedRequests)('rejects %s', async (_description, method, path, status, contentType) => {
   const world = createTestCluster();
   const server = await startSandboxHttpServer({ world });
   try {
@@ -161,7 +161,7 @@ it.each(unsupportedRequests)('refuses %s', async (_description, method, path, st
   }
 });
 
-it('refuses what docs/reference/sandbox.md lists, and lists no more', () => {
+it('rejects exactly the features that docs/reference/sandbox.md lists', () => {
   const page = readFileSync(new URL('../../docs/reference/sandbox.md', import.meta.url), 'utf8');
   const [, list = ''] = /<!-- refused -->\n+([\s\S]*?)\n+<!-- end -->/.exec(page) ?? [];
   expect(list.split('\n')).toEqual(

@@ -1,29 +1,29 @@
 import { ApiError, type ApiErrorReason } from '../kube/errors.ts';
 import type { ResourceType } from '../kube/object.ts';
 
-/** One `details.causes` of a Status. */
+/** An entry of `details.causes` in a Kubernetes Status. */
 export interface StatusCause {
   readonly field: string;
   readonly message: string;
-  /** `FieldValueInvalid`…; told from the message where it is absent. */
+  /** For example, `FieldValueInvalid`. If omitted, the reason is derived from the message. */
   readonly reason?: string;
 }
 
-/** `details` of a Status. */
+/** The `details` field of a Kubernetes Status. */
 export interface StatusDetails {
   readonly name?: string;
   readonly group?: string;
   readonly kind?: string;
   readonly uid?: string;
-  /** Some are about no field. */
+  /** Some causes do not refer to a field. */
   readonly causes?: readonly (StatusCause | Omit<StatusCause, 'field'>)[];
   readonly retryAfterSeconds?: number;
 }
 
-/** What the API server refuses, with what its Status tells besides the message. */
+/** An API server error that carries the fields needed to build a Kubernetes Status response. */
 export class StatusError extends ApiError {
   readonly details: StatusDetails | undefined;
-  /** `reason` of the Status, where it is not that of the class of errors. */
+  /** The `reason` of the Status, if it differs from the default for this error's `reason`. */
   readonly statusReason: string | undefined;
 
   constructor(reason: ApiErrorReason, message: string, code: number, details?: StatusDetails, statusReason?: string) {
@@ -37,9 +37,12 @@ export class StatusError extends ApiError {
   }
 }
 
-/** A body that cannot be taken for an object of the type: a wrong type of value, or an unknown field where that matters. */
+/**
+ * A request body that cannot be decoded, because a value has the wrong type or strict validation found an unknown
+ * field.
+ */
 export class DecodeError extends StatusError {
-  /** Without what it was taken for. */
+  /** The decoding problem, without the prefix that names the kind. */
   readonly detail: string;
 
   constructor({ kind, version }: ResourceType, detail: string, received = { kind, version }) {
@@ -52,12 +55,18 @@ export class DecodeError extends StatusError {
   }
 }
 
-/** One field of an object is wrong: `message` begins as the server's does, `Required value: …`, `Invalid value: …`. */
+/**
+ * Returns a 422 error for one invalid field. `message` starts with the API server's prefix, such as `Required value:`
+ * or `Invalid value:`.
+ */
 export function invalidFieldError(type: ResourceType, name: string, field: string, message: string): StatusError {
   return invalidFieldsError(type, name, [{ field, message }]);
 }
 
-/** Several fields are invalid. The details list all `causes`, and the message lists those in `inMessage`. */
+/**
+ * Returns a 422 error for several invalid fields. The details list all `causes`, and the message lists those in
+ * `inMessage`.
+ */
 export function invalidFieldsError(
   type: ResourceType,
   name: string,
@@ -80,7 +89,7 @@ export function notFoundError(resource: string, name: string): StatusError {
   return new StatusError('NotFound', `${resource} "${name}" not found`, 404, detailsOf(resource, name));
 }
 
-/** Nothing is served there. */
+/** Returns the 404 error for an unknown resource type or subresource. */
 export function resourceNotServedError(): StatusError {
   return new StatusError('NotFound', 'the server could not find the requested resource', 404, {});
 }
@@ -105,14 +114,17 @@ export function forbiddenError(resource: string, name: string, detail: string): 
   return new StatusError('Forbidden', `${resource} "${name}" is forbidden: ${detail}`, 403, detailsOf(resource, name));
 }
 
-/** A parameter of the request is wrong. `options` is `CreateOptions`, `ListOptions`… */
+/**
+ * Returns a 422 error for invalid request parameters. `options` is the options kind, such as `CreateOptions` or
+ * `ListOptions`.
+ */
 export function invalidOptionsError(options: string, causes: readonly StatusCause[]): StatusError {
   return invalidFieldsError({ ...OPTIONS_TYPE, kind: options }, '', causes);
 }
 
 const OPTIONS_TYPE: ResourceType = { group: 'meta.k8s.io', version: 'v1', kind: '', plural: '', namespaced: false };
 
-/** A patch makes what cannot be read. */
+/** Returns the 422 error for a patch whose result cannot be decoded. */
 export function invalidPatchError(patched: unknown, { detail }: DecodeError): StatusError {
   const message = `Invalid value: ${JSON.stringify(JSON.stringify(patched))}: ${detail}`;
   return invalidFieldsError({ ...OPTIONS_TYPE, group: '' }, '', [{ field: 'patch', message }]);
@@ -123,18 +135,18 @@ export function methodNotAllowedError(): StatusError {
   return new StatusError('Unsupported', message, 405, {}, 'MethodNotAllowed');
 }
 
-/** A new object of a type whose CustomResourceDefinition is being deleted. */
+/** Returns the error for creating a custom resource whose CRD is being deleted. */
 export function crdTerminatingError(): StatusError {
   const message = 'create not allowed while custom resource definition is terminating';
   return new StatusError('Unsupported', message, 405, {}, 'MethodNotAllowed');
 }
 
-/** What the real server did not foresee: an Internal Server Error that is only a message. */
+/** Returns a 500 error with only a message, which is how the real API server reports unexpected errors. */
 export function internalServerError(message: string): StatusError {
   return new StatusError('ServerError', message, 500, undefined, '');
 }
 
-/** Something new in a namespace that is going. */
+/** Returns the error for creating an object in a terminating namespace. */
 export function namespaceTerminatingError(resource: string, name: string, namespace: string): StatusError {
   const detail = `unable to create new content in namespace ${namespace} because it is being terminated`;
   const cause = {
@@ -150,17 +162,17 @@ export function badRequestError(message: string): StatusError {
   return new StatusError('BadRequest', message, 400);
 }
 
-/** A watch or page of a version that is no longer known. */
+/** Returns the 410 error for a watch or paginated list whose resource version has been compacted. */
 export function resourceVersionExpiredError(version: number, oldest: number): StatusError {
   return new StatusError('Expired', `too old resource version: ${version} (${oldest})`, 410);
 }
 
-/** What the real server would do and the sandbox does not. */
+/** Returns a 501 error for a feature that a real cluster supports but the sandbox does not emulate. */
 export function notEmulatedError(feature: string): StatusError {
   return new StatusError('Unsupported', `the sandbox does not emulate ${feature}`, 501, undefined, 'NotImplemented');
 }
 
-/** Of `deployments.apps`. */
+/** Builds Status details from a qualified resource name such as `deployments.apps`. */
 function detailsOf(resource: string, name: string): StatusDetails {
   const dot = resource.indexOf('.');
   if (dot < 0) return { name, kind: resource };

@@ -15,7 +15,7 @@ const SEEDS = Array.from({ length: 25 }, (_, i) => i);
 const templateWithImage = (name: string, imageName: string) =>
   buildPodTemplate(name, { containers: [{ name: 'main', image: imageName }] });
 
-/** Forty random writes and deletions, a few virtual milliseconds apart. */
+/** Performs 40 random writes and deletions, a few virtual milliseconds apart. */
 async function applyRandomChanges(cluster: ReturnType<typeof createTestCluster>, seed: number): Promise<void> {
   const random = seededRandom(seed);
   const pick = <T>(list: readonly T[]): T | undefined => list[Math.floor(random.fraction() * list.length)];
@@ -49,7 +49,7 @@ async function applyRandomChanges(cluster: ReturnType<typeof createTestCluster>,
   }
 }
 
-it.each(SEEDS)('whatever was done to it, a world comes to what is asked last (seed %i)', async (seed) => {
+it.each(SEEDS)('converges on the latest spec after random writes and deletions (seed %i)', async (seed) => {
   const cluster = createTestCluster({ seed });
   const { api, clock } = cluster;
   await applyRandomChanges(cluster, seed + 1000);

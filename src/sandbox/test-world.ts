@@ -5,7 +5,7 @@ import { SandboxApi, type SandboxApiOptions } from './api/api.ts';
 import { recordAt, recordsAt } from './json.ts';
 import { startSimulatedCluster, type SimulatedCluster, type SimulatedClusterOptions } from './world.ts';
 
-/** Worlds and objects for the tests of this folder. */
+/** Simulated clusters and object builders for the sandbox's own tests. */
 
 export function seededRandom(seed = 1): Random {
   let state = seed >>> 0;

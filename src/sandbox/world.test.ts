@@ -29,7 +29,7 @@ function startWithWorkloads(seed: number) {
   return { cluster, events };
 }
 
-it('brings up everything within a virtual second, and stops without leaving a timer', async () => {
+it('starts all workloads within one virtual second and leaves no timers after stopping', async () => {
   const { cluster } = startWithWorkloads(1);
   await cluster.clock.advance(1000);
   for (const workload of cluster.api.list(Builtin.Deployment).items)
@@ -43,7 +43,7 @@ it('brings up everything within a virtual second, and stops without leaving a ti
   expect(cluster.clock.monotonic()).toBe(1000);
 });
 
-it('does the same for the same seed, and something else for another', async () => {
+it('produces the same events for the same seed and different events for another seed', async () => {
   const runs = await Promise.all(
     [7, 7, 8].map(async (seed) => {
       const { cluster, events } = startWithWorkloads(seed);
@@ -56,7 +56,7 @@ it('does the same for the same seed, and something else for another', async () =
   expect(runs[2]).not.toEqual(runs[0]);
 });
 
-it('takes seconds where it should look real', async () => {
+it('takes several seconds to complete a Job with realistic delays', async () => {
   const cluster = createTestCluster({ delays: 'real-looking' });
   cluster.api.create(Builtin.Job, buildJob('slow'));
   const completionTimeMs = async () => {
@@ -69,7 +69,7 @@ it('takes seconds where it should look real', async () => {
   expect(await completionTimeMs()).toBeLessThan(6000);
 });
 
-it('lets Pods do what it is told, the newest rule first', async () => {
+it('prefers a Pod behavior override to the default behavior until the override is removed', async () => {
   const cluster = createTestCluster({ behavior: () => ({ exitCode: 1 }) });
   const undo = cluster.overridePodBehavior((pod) => pod.metadata.labels?.['app'] === 'good', { exitCode: 0 });
   for (const name of ['good', 'bad']) cluster.api.create(Builtin.Job, buildJob(name, { backoffLimit: 0 }));

@@ -24,36 +24,38 @@ import { type SimulatedNode, startNodeController } from './nodes/nodes.ts';
 
 export interface SimulatedClusterOptions extends SandboxApiOptions {
   delays?: 'instant' | 'real-looking' | Partial<SimulationDelays>;
-  /** Divides every delay, now and then; 1 by default. */
+  /** Returns the current speed factor, which divides every delay. Defaults to 1. */
   speed?: () => number;
-  /** By default one, `sandbox-node`. */
+  /** Defaults to a single node named `sandbox-node`. */
   nodes?: readonly SimulatedNode[];
-  /** What Pods do; by default what their `sim/…` annotations say. */
+  /** Returns the simulated behavior of a Pod. By default it is read from the `sim/…` annotations. */
   behavior?: (pod: KubeObject, namespaceAnnotations?: Readonly<Record<string, string>>) => PodBehavior;
 }
 
-/** The stored objects and running containers of a world. Contains no faults and no controller back-offs. */
+/**
+ * The stored objects and running containers of a simulated cluster. Faults and controller back-offs are not included.
+ */
 export interface SimulatedClusterSnapshot {
   readonly api: ApiServerSnapshot;
   readonly kubelet: KubeletSnapshot;
 }
 
-/** A cluster in this process. */
+/** An in-process Kubernetes cluster with an API server, controllers and nodes. */
 export interface SimulatedCluster {
   readonly api: SandboxApi;
   readonly client: (options?: SandboxClientOptions) => KubeClient;
-  /** Makes the Pods that `match` behave so until the returned function is called; running ones follow at once. */
+  /** Overrides the behavior of matching Pods, including running ones, until the returned function is called. */
   readonly overridePodBehavior: (match: (pod: KubeObject) => boolean, behavior: PodBehavior) => () => void;
-  /** What goes wrong on demand. */
+  /** Starts and stops injected faults. */
   readonly faults: SandboxFaultInjector;
   readonly snapshot: () => SimulatedClusterSnapshot;
   /** Replaces all objects and containers with those of a snapshot. The clock must not be earlier than the snapshot. */
   readonly restore: (snapshot: SimulatedClusterSnapshot) => void;
-  /** Ends every controller. Leaves no timer but those of open watches. */
+  /** Stops all faults and controllers. Only the timers of open watches remain. */
   readonly stop: () => void;
 }
 
-/** An API with all its controllers, its nodes, and the StorageClass `standard`. */
+/** Starts an API server with its controllers and nodes, and creates the default StorageClass `standard`. */
 export function startSimulatedCluster(options: SimulatedClusterOptions): SimulatedCluster {
   const api = new SandboxApi(options);
   const delayFactor = (): number => faults.delayFactor;

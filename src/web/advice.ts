@@ -3,14 +3,17 @@ import { runbookByReason } from '../machines/engine/status/remedies.ts';
 import type { ResourceRef } from './cause.ts';
 import type { ResourceSummary } from './instances.ts';
 
-/** What to do, for one resource. */
+/** A runbook entry whose commands are filled in for one resource. */
 export const SuggestedAction = z.object({
   description: z.string().describe('Suggested action'),
   commands: z.array(z.string()).describe('Commands that help to diagnose or fix the problem'),
 });
 export type SuggestedAction = z.infer<typeof SuggestedAction>;
 
-/** For the reason that a resource gives; undefined where nobody can do anything. `container` is the one in trouble. */
+/**
+ * Returns the suggested action for the reason in the resource's `status.cause`, or undefined if that reason has no
+ * runbook entry. `container` is the name of the failing container and `operator` is the operator's namespace.
+ */
 export function buildSuggestedAction(
   { kind, namespace, name, cause, owner }: Pick<ResourceSummary, 'kind' | 'namespace' | 'name' | 'cause' | 'owner'>,
   { container, operator = 'openstack-operator' }: { container?: string | undefined; operator?: string } = {},
@@ -30,7 +33,7 @@ export function buildSuggestedAction(
   return { description: runbookEntry.description, commands: runbookEntry.commands.map(expandPlaceholders) };
 }
 
-/** As kubectl takes it. */
+/** Formats a reference as kubectl expects it, such as `job/keystone-db-sync`. */
 function toKubectlRef({ kind, name }: ResourceRef): string {
   return `${kind.toLowerCase()}/${name}`;
 }

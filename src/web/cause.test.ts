@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { findRootCause } from './cause.ts';
 import type { ResourceSummary } from './instances.ts';
 
-describe('causeOf', () => {
-  /** `held`: what its status names as data, and why. */
+describe('findRootCause', () => {
+  /** `blockedBy` is the object in `status.cause`, as Kind/name. Omit it to get a Ready resource. */
   const summary = (key: string, blockedBy?: string, reason = 'DependencyNotReady'): ResourceSummary => {
     const [kind = '', name = ''] = key.split('/');
     const [blockerKind = '', blockerName = ''] = blockedBy?.split('/') ?? [];
@@ -49,7 +49,7 @@ describe('causeOf', () => {
   const rootCauseOf = (key: string) =>
     findRootCause(findByKey(key) as ResourceSummary, ({ kind, name }) => findByKey(`${kind}/${name}`));
 
-  it('follows resources to the last one, and says what that one says', () => {
+  it('follows the chain to the last resource and reports its status', () => {
     expect(rootCauseOf('Nova/n')).toEqual({
       through: [
         { kind: 'Placement', name: 'p' },
@@ -64,21 +64,25 @@ describe('causeOf', () => {
     });
   });
 
-  it('names no object where the last one decides by itself', () => {
+  it('omits the object if the problem is in the last resource itself', () => {
     expect(rootCauseOf('Nova/r')).toMatchObject({ through: [{ kind: 'RabbitMQ', name: 'r' }], reason: 'InvalidSpec' });
     expect(rootCauseOf('Nova/r')).not.toHaveProperty('object');
   });
 
-  it.each(['Keystone/k', 'Memcached/m', 'Glance/lost'])('has nothing to add to what %s says itself', (key) => {
-    expect(rootCauseOf(key)).toBeUndefined();
-  });
+  it.each(['Keystone/k', 'Memcached/m', 'Glance/lost'])(
+    'returns undefined for %s, which is not blocked by another existing resource',
+    (key) => {
+      expect(rootCauseOf(key)).toBeUndefined();
+    },
+  );
 
-  it('reads nothing out of the message of a status that has no cause', () =>
+  it('does not parse the message of a status that has no cause', () =>
     expect(rootCauseOf('Glance/old')).toBeUndefined());
 
-  it('goes to no resource that is Ready by now', () => expect(rootCauseOf('Glance/late')).toBeUndefined());
+  it('does not follow a dependency that has since become Ready', () =>
+    expect(rootCauseOf('Glance/late')).toBeUndefined());
 
-  it('ends where resources wait for each other', () => {
+  it('stops when resources wait for each other', () => {
     expect(rootCauseOf('Glance/a')?.through).toEqual([{ kind: 'Neutron', name: 'b' }]);
   });
 });

@@ -4,10 +4,11 @@ import { getStatusMessage, type ResourceSummary } from './instances.ts';
 import { formatResourceKey } from './keys.ts';
 import { healthValues } from './health.ts';
 
+/** Identifies an object by kind and name within a known namespace. */
 export const ResourceRef = z.object({ kind: z.string(), name: z.string() });
 export type ResourceRef = z.infer<typeof ResourceRef>;
 
-/** Where the way ends that begins with what a resource waits for. */
+/** The last resource in a chain of resources that wait for each other, and the reason why it is not Ready. */
 export const RootCause = z.object({
   through: z
     .array(ResourceRef)
@@ -27,8 +28,9 @@ export const RootCause = z.object({
 export type RootCause = z.infer<typeof RootCause>;
 
 /**
- * The resource, the one that it waits for, and so on to the one that waits for no other that is not Ready. `find` knows the
- * resources of the namespace that may be told of. Pure.
+ * Returns the resource, followed by the resource that it waits for, and so on until the root cause. The chain stops
+ * before a Ready resource or a cycle. `findResource` must return only resources in the same namespace that the user is
+ * allowed to see.
  */
 export function followBlockingChain(
   summary: ResourceSummary,
@@ -48,7 +50,10 @@ export function followBlockingChain(
   }
 }
 
-/** What is behind what it waits for; undefined where that is no resource of ours, so that there is nothing behind it. */
+/**
+ * Returns the root cause of a blocked resource, or undefined if it is not waiting for another custom resource that is
+ * not Ready.
+ */
 export function findRootCause(
   summary: ResourceSummary,
   findResource: (ref: ResourceRef) => ResourceSummary | undefined,
@@ -67,7 +72,10 @@ export function findRootCause(
   };
 }
 
-/** What decides about a resource; undefined where it does so itself, and where it waits for nothing. */
+/**
+ * Returns the object that keeps the resource from being Ready. Returns undefined if nothing blocks the resource or if
+ * the problem is in the resource itself.
+ */
 export function getBlockingObject({ kind, name, cause, ready }: ResourceSummary): ResourceRef | undefined {
   if (cause === undefined || ready === 'True' || (cause.kind === kind && cause.name === name)) return undefined;
   return { kind: cause.kind, name: cause.name };

@@ -4,6 +4,7 @@ import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getStatusMessage, summarizeResource } from './instances.ts';
 import { healthValues } from './health.ts';
 
+/** The health and status message of an object that a custom resource owns. */
 export const ChildSummary = z.object({
   kind: z.string(),
   name: z.string(),
@@ -37,7 +38,7 @@ interface ContainerStatus {
   };
 }
 
-/** A child in a line: of a Pod the reason its container gives, of a Job how its runs went, of a resource its status. Pure. */
+/** Summarizes an owned object from its status. Kinds that report no status, such as Secret, count as healthy. */
 export function summarizeChild(object: KubeObject, kinds: readonly KindDefinition[]): ChildSummary {
   const status = (object['status'] ?? {}) as ChildStatus;
   const { kind, metadata } = object;
@@ -55,7 +56,10 @@ export function summarizeChild(object: KubeObject, kinds: readonly KindDefinitio
   return { kind, name: metadata.name, health, message };
 }
 
-/** The container of a Pod that is in trouble: the first that waits, has failed, or does not answer. */
+/**
+ * Returns the name of the first container that exited with an error or cannot start. Falls back to the first container
+ * that is not ready.
+ */
 export function findFailingContainer(pod: KubeObject): string | undefined {
   const { initContainerStatuses = [], containerStatuses = [] } = (pod['status'] ?? {}) as ChildStatus;
   const isFailing = ({ state = {} }: ContainerStatus): boolean =>
@@ -65,7 +69,7 @@ export function findFailingContainer(pod: KubeObject): string | undefined {
   return (found ?? containerStatuses.find(({ ready }) => ready === false))?.name;
 }
 
-/** What a container waits for as it begins. */
+/** Waiting reasons that are part of a normal container start. */
 const startupWaitReasons = new Set(['PodInitializing', 'ContainerCreating']);
 
 type HealthAndMessage = readonly [ChildSummary['health'], string];

@@ -16,7 +16,7 @@ import {
 } from './instances.ts';
 import type { ResourceChangeStream } from './stream.ts';
 
-/** What pages and API answer from. */
+/** Dependencies shared by all page and API handlers. */
 export interface WebContext {
   readonly view: OperatorView;
   readonly diagrams: ReadonlyMap<string, DiagramLayout>;
@@ -32,7 +32,10 @@ export interface KindWithDiagram {
   readonly geometry: DiagramLayout;
 }
 
-/** The machine of a kind by its name or plural, in any case. */
+/**
+ * Looks up a kind and its diagram by kind name or plural, ignoring case.
+ * @throws A 404 `HttpProblemError` if the kind is unknown.
+ */
 export function requireStateMachine({ view, diagrams }: WebContext, name: string): KindWithDiagram {
   const lowercaseName = name.toLowerCase();
   const kind = view.kinds.find(({ declaration }) =>
@@ -46,6 +49,11 @@ export function requireStateMachine({ view, diagrams }: WebContext, name: string
   return { kind, geometry };
 }
 
+/**
+ * Looks up a custom resource with its kind, diagram and summary.
+ * @throws A 404 `HttpProblemError` if the resource does not exist or the user may not list it. The two cases are
+ * indistinguishable on purpose.
+ */
 export function requireVisibleResource(
   context: WebContext,
   authorizer: Authorizer,
@@ -64,7 +72,7 @@ export function requireVisibleResource(
   return { ...machine, cr, summary: summarizeResource(machine.kind, cr, context.view.now()) };
 }
 
-/** All that the reader may see and the filter lets through, in order. */
+/** Returns sorted summaries of the resources that match the filter and that the user may list. */
 export function listVisibleSummaries(
   { view }: WebContext,
   authorizer: Authorizer,
@@ -86,7 +94,10 @@ export function listVisibleSummaries(
   );
 }
 
-/** What belongs to a resource, without what the reader may not list; of what is not ours it is told what that is. */
+/**
+ * Returns the objects that a resource owns and that the user may list. `hidden` names the built-in kinds that were
+ * omitted. Forbidden custom resources are omitted without being reported.
+ */
 export async function listVisibleChildren(
   { view }: WebContext,
   authorizer: Authorizer,
@@ -103,7 +114,7 @@ export async function listVisibleChildren(
   return { shown: children.filter((child) => !hidden.includes(child.kind)), hidden };
 }
 
-/** Ends with the connection, so that nobody works for who has gone. */
+/** Returns a signal that aborts when the client disconnects, so the handler can stop its work. */
 export function abortSignalForRequest(request: Request): AbortSignal {
   const controller = new AbortController();
   request.on('close', () => {

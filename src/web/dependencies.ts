@@ -6,7 +6,7 @@ import { ResourceSummary, summarizeResource, isBlockedBy } from './instances.ts'
 import { formatResourceKey } from './keys.ts';
 import { isControlledBy, getOwnedCustomKinds } from './made.ts';
 
-/** Who uses whom, or is made of whom; `waits` where that is what it waits for right now. */
+/** The graph of custom resources. An edge in `uses` is either a reference in the spec or an ownership relation. */
 export const DependencyGraph = z.object({
   resources: z.array(
     ResourceSummary.extend({
@@ -25,6 +25,7 @@ export const DependencyGraph = z.object({
 });
 export type DependencyGraph = z.infer<typeof DependencyGraph>;
 
+/** Builds the dependency graph of the resources that the user may list, optionally limited to one namespace. */
 export function buildDependencyGraph(
   { view }: WebContext,
   authorizer: Authorizer,

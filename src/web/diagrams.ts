@@ -3,7 +3,10 @@ import { join } from 'node:path';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import type { DiagramLayout } from './diagram/geometry.ts';
 
-/** The committed drawings of all machines, by kind. Throws where one is missing: `npm run generate` makes it. */
+/**
+ * Loads the committed diagram layout of each kind, keyed by kind name.
+ * @throws If a file is missing. Run `npm run generate` to create it.
+ */
 export function loadDiagrams(kinds: readonly KindDefinition[], directory: string): ReadonlyMap<string, DiagramLayout> {
   return new Map(
     kinds.map(({ declaration: { kind } }) => {
@@ -13,18 +16,18 @@ export function loadDiagrams(kinds: readonly KindDefinition[], directory: string
   );
 }
 
-/** Which arrows the model tests have followed; written by them. */
+/** The transitions of one state machine that the model-based tests cover. The tests write this to `coverage.json`. */
 export interface TransitionCoverage {
-  /** Of the machine that was walked. */
+  /** Hash of the state machine that was tested. */
   readonly hash: string;
   readonly arrows: number;
-  /** `from>to`, by a change of the cluster. */
+  /** Transitions triggered by changing cluster objects, each as `from>to`. */
   readonly byFacts: readonly string[];
-  /** And those that only a status put back leads to. */
+  /** Transitions triggered only by restoring an earlier status. */
   readonly restored: readonly string[];
 }
 
-/** By kind; without what is of another machine than today's. */
+/** Loads coverage by kind name. Entries recorded for a different version of the state machine are dropped. */
 export function loadTransitionCoverage(
   diagrams: ReadonlyMap<string, DiagramLayout>,
   directory: string,
@@ -33,7 +36,10 @@ export function loadTransitionCoverage(
   return new Map(Object.entries(all).filter(([kind, { hash }]) => diagrams.get(kind)?.hash === hash));
 }
 
-/** Where the generated diagrams and the script of the pages lie: in the repository, or beside the bundle. */
+/**
+ * Returns the directory with the generated diagrams and the browser script. It is either in the repository or next to
+ * the bundle.
+ */
 export function findDiagramDirectory(): string {
   const here = import.meta.dirname;
   const candidates = ['visualizations', '../visualizations', '../../visualizations'].map((candidate) =>

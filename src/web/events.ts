@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { KubeEvent } from '../runtime/loop/events.ts';
 
-/** An Event of events.k8s.io/v1 in a line. */
+/** The displayed fields of an events.k8s.io/v1 Event. */
 export const EventSummary = z.object({
   at: z.string().describe('Time of the most recent occurrence'),
   type: z.enum(['Normal', 'Warning']),
@@ -13,7 +13,7 @@ export const EventSummary = z.object({
 });
 export type EventSummary = z.infer<typeof EventSummary>;
 
-/** The newest first. Pure. */
+/** Converts Kubernetes Events to summaries, sorted newest first. */
 export function summarizeEvents(events: readonly KubeEvent[]): EventSummary[] {
   return events
     .map((event): EventSummary => {

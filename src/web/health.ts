@@ -2,6 +2,7 @@
 export const healthValues = ['active', 'done', 'waiting', 'failed', 'actionRequired', 'unknown', 'paused'] as const;
 export type ResourceHealth = (typeof healthValues)[number];
 
+/** The character that represents each health value in terminal output. */
 export const healthGlyphs: Readonly<Record<ResourceHealth, string>> = {
   active: '▶',
   done: '✓',
@@ -12,6 +13,7 @@ export const healthGlyphs: Readonly<Record<ResourceHealth, string>> = {
   paused: '⏸',
 };
 
+/** The text that the web UI and the CLI show for each health value. */
 export const healthLabels: Readonly<Record<ResourceHealth, string>> = {
   active: 'in progress',
   done: 'Ready',

@@ -11,7 +11,7 @@ let pages: TestWebServer;
 let authorizer: Authorizer;
 let canPatch: boolean;
 
-/** Somebody who may list our resources, and of all else these kinds. */
+/** Returns an authorizer that may list all custom resources, but only the given built-in kinds. */
 const viewer = (...kinds: string[]): Authorizer => ({
   ...allowAllAuthorizer,
   canList: ({ kind }) => Promise.resolve(kinds.includes(kind)),
@@ -52,8 +52,8 @@ const textOf = async (path: string): Promise<string> =>
 /** Returns the error that a page reports, or an empty string. */
 const errorOn = async (path: string): Promise<string> => pageMessageText((await pages.request(path)).text, 'failed');
 
-describe('who may list Keystones, and not what belongs to them', () => {
-  it('is told of the kinds that they may list, and which are left out', async () => {
+describe('a user with permission to list Keystones but not all of their owned objects', () => {
+  it('sees the permitted kinds and the names of the hidden kinds', async () => {
     authorizer = viewer('Deployment', 'Service');
     const { body } = await pages.request(`/api/v1${keystone}/children`);
     expect(new Set((body['items'] as { kind: string }[]).map(({ kind }) => kind))).toEqual(
@@ -62,13 +62,13 @@ describe('who may list Keystones, and not what belongs to them', () => {
     expect(body['hidden']).toEqual(['Job', 'Pod', 'Secret']);
     const page = await textOf(keystone);
     expect(page).toContain('Job, Pod, Secret');
-    // The status is theirs to read, and names what it speaks of.
+    // The user may read the status, so objects that the status mentions may appear on the page.
     const resourceJson = JSON.stringify(cloud.cr('Keystone', 'keystone'));
     const mentionedObjects = page.match(/\b(Pod|Job|Secret)\/[a-z0-9-]+/g) ?? [];
     expect(mentionedObjects.filter((object) => !resourceJson.includes(object))).toEqual([]);
   });
 
-  it('reads no Event, and the page says why', async () => {
+  it('sees an explanation instead of Events without permission to list them', async () => {
     authorizer = viewer('Pod');
     expect((await pages.request(`/api/v1${keystone}/events`)).body).toEqual({ items: [], hidden: ['Event'] });
     expect(await errorOn(`${keystone}/events`)).toMatch(mentions('Events', 'default'));
@@ -76,7 +76,7 @@ describe('who may list Keystones, and not what belongs to them', () => {
     expect((await pages.request(`/api/v1${keystone}/events`)).body['items']).not.toEqual([]);
   });
 
-  it('is told what another spec would do, but by no question anything about a Secret', async () => {
+  it('can preview a spec change but cannot use it to learn anything about a Secret', async () => {
     await createSecret('same', 'one');
     await createSecret('other', 'two');
     const previewWithSecret = async (secretName: string) =>
@@ -95,32 +95,32 @@ describe('who may list Keystones, and not what belongs to them', () => {
     expect((await previewWithSecret('other')).status).toBe(200);
   });
 
-  it('is told of no spec that they may not write what it would do', async () => {
+  it('cannot preview a change without permission to patch the resource', async () => {
     canPatch = false;
     const path = `${keystone}/whatif?spec=${encodeURIComponent('replicas: 2')}`;
     expect(await errorOn(path)).toContain('reader cannot patch keystones');
     expect((await pages.request(path)).text).not.toContain('class="message active"');
   });
 
-  it('learns by no question how a resource does that they may not see', async () => {
+  it('cannot use a preview to learn the status of a hidden resource', async () => {
     authorizer = { ...viewer('Secret'), canView: (kind) => kind === 'Keystone' };
     const path = `${keystone}/whatif?spec=${encodeURIComponent('memcachedRef: another')}`;
     expect(await errorOn(path)).toMatch(mentions('Memcached', 'default'));
   });
 });
 
-describe('a question in YAML', () => {
+describe('YAML input of a preview', () => {
   it.each([
-    ['a value that stands for itself', 'extraConfig: &a [*a]'],
+    ['a self-referencing alias', 'extraConfig: &a [*a]'],
     ['many aliases', `nodeSelector: &a { a: b }\ntolerations: [${'*a, '.repeat(20)}]`],
-    ['an alias of nothing', 'nodeSelector: *a'],
-  ])('is answered by a word about aliases where it has %s', async (_, text) => {
+    ['an undefined alias', 'nodeSelector: *a'],
+  ])('is rejected with an error about aliases if it contains %s', async (_, text) => {
     const path = `${keystone}/whatif?spec=${encodeURIComponent(text)}`;
     expect((await pages.request(path)).status).toBe(200);
     expect(await errorOn(path)).toContain('*name');
   });
 
-  it('is read only for who may see the resource, and where it is no longer than a few fields take', async () => {
+  it('is parsed only if it is within the length limit and the user may see the resource', async () => {
     const path = `${keystone}/whatif?spec=${encodeURIComponent(`image: ${'a'.repeat(3000)}`)}`;
     expect(await errorOn(path)).toMatch(mentions(2048));
     authorizer = { ...allowAllAuthorizer, canView: () => false };
@@ -128,7 +128,7 @@ describe('a question in YAML', () => {
     expect([response.status, response.text]).toEqual([404, expect.stringContaining('default/keystone')]);
   });
 
-  it('writes no warning of the parser to the log', async () => {
+  it('does not cause parser warnings in the log', async () => {
     const warnings: Error[] = [];
     const recordWarning = (warning: Error): void => void warnings.push(warning);
     process.on('warning', recordWarning);

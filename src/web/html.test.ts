@@ -10,11 +10,11 @@ describe('html', () => {
     ['lone \ud800', 'lone \ufffd'],
     ['line\nand\ttab', 'line\nand\ttab'],
     ['\u202eyadot\u2066 😀', '\ufffdyadot\ufffd 😀'],
-  ])('makes text of %j', (text, expected) => {
+  ])('escapes %j', (text, expected) => {
     expect(html`<p title="${text}">${text}</p>`.text).toBe(`<p title="${expected}">${expected}</p>`);
   });
 
-  it('puts markup, numbers and lists in as they are, and nothing for what is not there', () => {
+  it('inserts markup, numbers and arrays, and omits undefined and false', () => {
     const items = ['<', 2].map((item) => html`<li>${item}</li>`);
     expect(
       html`<ul>
@@ -23,8 +23,8 @@ describe('html', () => {
     ).toBe('<ul><li>&lt;</li><li>2</li><hr></ul>');
   });
 
-  it('takes no object of a stranger for markup of its own by its fields alone', () => {
-    // What comes from JSON is never put in but as text: the types forbid it, and this is what would happen.
+  it('does not treat a stringified object with a text field as markup', () => {
+    // The types allow parsed JSON to be interpolated only as a string, which has this result.
     expect(html`${String({ text: '<b>' })}`.text).toBe('[object Object]');
   });
 });

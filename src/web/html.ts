@@ -1,11 +1,14 @@
-/** Markup that is safe to send as it is. */
+/** Markup that is already escaped and safe to send. */
 export interface Html {
   readonly text: string;
 }
 
 type Interpolation = string | number | Html | undefined | false | readonly Interpolation[];
 
-/** Markup from a template: whatever is put in is text and gets escaped, unless it is markup itself. */
+/**
+ * Template tag that builds markup. Interpolated strings and numbers are escaped, and `Html` values are inserted
+ * unchanged.
+ */
 export function html(strings: TemplateStringsArray, ...parts: readonly Interpolation[]): Html {
   return {
     text: strings
@@ -14,7 +17,7 @@ export function html(strings: TemplateStringsArray, ...parts: readonly Interpola
   };
 }
 
-/** Text of our own that is markup already, such as a style sheet or a picture. */
+/** Marks trusted text, such as a style sheet or an SVG image, as markup. Never pass user input. */
 export function unescapedHtml(text: string): Html {
   return { text };
 }
@@ -33,7 +36,10 @@ const entities: Readonly<Record<string, string>> = {
   "'": '&#39;',
 };
 
-/** Safe in an element and between quotes; what no document may hold, or shows it in another order, is shown as �. */
+/**
+ * Escapes text for element content and quoted attributes. Control characters, noncharacters and bidirectional overrides
+ * are replaced with U+FFFD.
+ */
 function escapeHtml(text: string): string {
   return text
     .toWellFormed()

@@ -26,7 +26,7 @@ const machine = { version: 1, state: 'DBCreated', since: '2026-01-01T00:00:00.00
 const ready = (status: string, reason: string) => ({ type: 'Ready', status, reason });
 const cause = (needs: string) => ({ kind: 'Pod', name: 'p', reason: 'r', since: '2026-01-01T00:00:00Z', needs });
 
-describe('summaryOf', () => {
+describe('summarizeResource', () => {
   it.each([
     ['done', { conditions: [ready('True', 'Ready')], machine: { ...machine, state: 'Ready' } }, {}],
     ['active', { conditions: [ready('False', 'JobRunning')], machine }, {}],
@@ -54,11 +54,11 @@ describe('summaryOf', () => {
       { conditions: [ready('False', 'Paused')], machine },
       { annotations: { 'openstack.k8s.io/paused': 'true' } },
     ],
-  ])('is %s', (health, status, metadata) => {
+  ])('reports the health %s', (health, status, metadata) => {
     expect(summary(status, metadata).health).toBe(health);
   });
 
-  it('tells what the status says, and nothing that it does not', () => {
+  it('copies the status fields and tolerates an empty or malformed status', () => {
     const attempts = { 'db-sync': { key: 'x', failures: 3 } };
     const full = {
       observedGeneration: 1,
@@ -79,7 +79,7 @@ describe('summaryOf', () => {
   });
 });
 
-describe('a status that nobody keeps up to date', () => {
+describe('a status that the operator has not updated', () => {
   const createdAt = '2026-01-01T00:00:00Z';
   const [soon, late] = [Date.parse(createdAt) + 5000, Date.parse(createdAt) + 60_000];
   const summarizeAt = (status: unknown, now: number, metadata: object = {}) =>
@@ -105,16 +105,16 @@ describe('a status that nobody keeps up to date', () => {
 
   it.each([
     ['is new', undefined, soon, 'active'],
-    ['was never looked at', undefined, late, 'unknown'],
-    ['has the default of the CRD alone', { observedGeneration: -1 }, late, 'unknown'],
+    ['was never reconciled', undefined, late, 'unknown'],
+    ['has only the default status from the CRD', { observedGeneration: -1 }, late, 'unknown'],
     ['was just changed', readyStatus(1), soon, 'done'],
-    ['was changed, and not looked at since', readyStatus(1), late, 'unknown'],
-    ['is as it was looked at', readyStatus(2), late, 'done'],
-  ])('one that %s', (_, status, now, health) => {
+    ['was changed and not reconciled since', readyStatus(1), late, 'unknown'],
+    ['is unchanged since the last reconcile', readyStatus(2), late, 'done'],
+  ])('determines the health of a resource that %s', (_, status, now, health) => {
     expect(summarizeAt(status, now, { managedFields }).health).toBe(health);
   });
 
-  it('says so', () => {
+  it('has different messages for an unreconciled change and a resource that was never reconciled', () => {
     const [changed, neverReconciled] = [
       summarizeAt(readyStatus(1), late, { managedFields }),
       summarizeAt(undefined, late),
@@ -123,7 +123,7 @@ describe('a status that nobody keeps up to date', () => {
   });
 });
 
-describe('lists', () => {
+describe('resource lists', () => {
   const summaries = ['b', 'a', 'c'].flatMap((name) =>
     (['Keystone', 'MariaDB'] as const).map((kind): ResourceSummary => ({
       ...summary(undefined, { name }),
@@ -133,7 +133,7 @@ describe('lists', () => {
     })),
   );
 
-  it('are in the order of kinds, namespace and name', () => {
+  it('are sorted by kind, namespace and name', () => {
     expect(sortSummaries(kinds, summaries).map(({ kind, name }) => `${kind}/${name}`)).toEqual([
       'MariaDB/a',
       'MariaDB/b',
@@ -144,7 +144,7 @@ describe('lists', () => {
     ]);
   });
 
-  it('come in pages that hold each one once', () => {
+  it('are paginated so that each resource appears once', () => {
     const all = sortSummaries(kinds, summaries);
     const pagedKeys: string[] = [];
     for (let after: string | undefined, hasMore = true; hasMore;) {
@@ -167,11 +167,11 @@ describe('lists', () => {
     [{ q: 'KEYSTONE db-sync' }, 3],
     [{ q: 'nothing' }, 0],
     [{ kind: 'Keystone', q: '/ns/b' }, 1],
-  ] as const)('are narrowed by %j to %i', (filter, count) => {
+  ] as const)('filtered by %j contain %i resources', (filter, count) => {
     expect(summaries.filter((item) => matchesFilter(item, filter))).toHaveLength(count);
   });
 
-  it('finds the states inside a compound one', () => {
+  it('match nested states when filtered by the parent state', () => {
     const deleting = { ...summary(undefined), state: 'Deleting.Stopped' };
     expect(matchesFilter(deleting, { state: 'Deleting' })).toBe(true);
     expect(matchesFilter(deleting, { state: 'Deleting.Stopped' })).toBe(true);

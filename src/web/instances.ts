@@ -9,7 +9,7 @@ import { findLastSpecWrite } from './past/changes.ts';
 import { formatResourceKey } from './keys.ts';
 import { healthValues, type ResourceHealth } from './health.ts';
 
-/** A resource in a line, from its status alone: what `kubectl get` could say. */
+/** A one-row summary of a custom resource, derived only from its metadata and status. */
 export const ResourceSummary = z.object({
   kind: z.string(),
   namespace: z.string(),
@@ -56,8 +56,8 @@ export const ResourceSummary = z.object({
 export type ResourceSummary = z.infer<typeof ResourceSummary>;
 
 /**
- * Where a resource stands. Pure; works for any status, also one that is missing or spoilt. With the time it doubts a status
- * that no operator has brought up to date.
+ * Summarizes a custom resource. The status may be missing or malformed. If `now` (epoch milliseconds) is given, the
+ * health is `unknown` when a spec change has not been reconciled within `reconcileGracePeriodMs`.
  */
 export function summarizeResource(kind: KindDefinition, cr: KubeObject, now?: number): ResourceSummary {
   const status = readStoredStatus(cr);
@@ -75,7 +75,7 @@ export function summarizeResource(kind: KindDefinition, cr: KubeObject, now?: nu
     asString((cr['status'] as { waitingFor?: unknown } | undefined)?.waitingFor) ??
     (metadata.deletionTimestamp === undefined ? undefined : 'The resource is being deleted');
   const retryAt = status?.machine.retryAt;
-  // It stays in its last state when something of it breaks; people ask since when it is broken.
+  // The state can remain Ready after a component fails. In that case, report when the Ready condition changed.
   const degradedConditions = status?.machine.state === 'Ready' && ready?.status === 'False' ? status.conditions : [];
   const since = degradedConditions.find(({ type }) => type === 'Ready')?.lastTransitionTime ?? status?.machine.since;
   const reconciledGeneration = Math.max(status?.observedGeneration ?? 0, ready?.observedGeneration ?? 0);
@@ -84,7 +84,7 @@ export function summarizeResource(kind: KindDefinition, cr: KubeObject, now?: nu
   const available = conditions.find(({ type }) => type === 'Available')?.status ?? 'Unknown';
   const controllerRef = getControllerRef(cr);
   const { needs, reason } = status?.cause ?? {};
-  // Its Pods do not answer, and nobody asked for that.
+  // A degraded resource that is also unavailable counts as failing, regardless of `cause.needs`.
   const isDown = reason === 'Degraded' && available !== 'True';
   const health = computeHealth({
     ready: ready?.status === 'True',
@@ -117,10 +117,13 @@ export function summarizeResource(kind: KindDefinition, cr: KubeObject, now?: nu
   };
 }
 
-/** An operator that is there has looked by then. */
+/** Time within which a running operator is expected to reconcile a spec change. */
 export const reconcileGracePeriodMs = 15_000;
 
-/** Since when there is something to look at that nobody has; undefined where that cannot be said. */
+/**
+ * Returns the time of the spec change that has not been reconciled, in epoch milliseconds. Returns undefined if there
+ * is no such change or its time is unknown.
+ */
 function unreconciledSince(cr: KubeObject, reconciledGeneration: number): number | undefined {
   if (reconciledGeneration >= (cr.metadata.generation ?? 1)) return undefined;
   const at = findLastSpecWrite(cr)?.at ?? (reconciledGeneration > 0 ? undefined : cr.metadata.creationTimestamp);
@@ -157,7 +160,10 @@ function asString(value: unknown): string | undefined {
   return typeof value === 'string' ? value : undefined;
 }
 
-/** Why it is not Ready, in one message; the same on a page, in the API and on the command line. */
+/**
+ * Returns the message that explains the resource's readiness. The web UI, the HTTP API and the CLI all show this
+ * message.
+ */
 export function getStatusMessage({
   waitingFor,
   ready,
@@ -174,12 +180,12 @@ export function getStatusMessage({
   );
 }
 
-/** Something stands between it and Ready as it is wanted now. */
+/** Returns true if the resource is not Ready, or if its latest spec change is overdue for reconciliation. */
 export function isUnreadyOrOutdated({ ready, health, generation, observedGeneration }: ResourceSummary): boolean {
   return ready !== 'True' || (health === 'unknown' && observedGeneration < generation);
 }
 
-/** That is what it waits for right now, as its status has it as data. */
+/** Returns true if the resource is not Ready and its `status.cause` names `other`. */
 export function isBlockedBy(
   { cause, ready }: ResourceSummary,
   other: { readonly kind: string; readonly name: string },
@@ -187,12 +193,12 @@ export function isBlockedBy(
   return ready !== 'True' && cause?.kind === other.kind && cause.name === other.name;
 }
 
-/** How many of them are Ready, by their word alone: one that is paused may be. The same on pages and on the command line. */
+/** Counts the resources whose Ready condition is True. This can include paused resources. */
 export function countReadyResources(summaries: readonly ResourceSummary[]): number {
   return summaries.filter(({ ready }) => ready === 'True').length;
 }
 
-/** What a list may be narrowed by. All that are given have to hold. */
+/** Filter for resource lists. A resource must match every field that is set. */
 export const ResourceFilter = z.strictObject({
   kind: z.string().optional(),
   namespace: z.string().optional(),
@@ -228,7 +234,7 @@ export function matchesFilter(summary: ResourceSummary, filter: ResourceFilter):
   );
 }
 
-/** By kind in the order of `kinds`, namespace and name; the key of each is its place. */
+/** Sorts by kind (in the order of `kinds`), then by namespace and name. */
 export function sortSummaries(
   kinds: readonly KindDefinition[],
   summaries: readonly ResourceSummary[],
@@ -242,7 +248,10 @@ function sortKeyOf(order: ReadonlyMap<string, string>, { kind, namespace, name }
   return `${order.get(kind) ?? '999'}\u0000${namespace}\u0000${name}`;
 }
 
-/** The part of a sorted list that follows `after`, and the key to go on from. */
+/**
+ * Returns up to `limit` items that follow the key `after` in a sorted list. `next` is the key to pass for the following
+ * page.
+ */
 export function paginateSummaries(
   list: readonly ResourceSummary[],
   limit: number,

@@ -1,6 +1,8 @@
 import type { KubeObject } from '../kube/object.ts';
 
-/** `Kind/namespace/name`: names a resource in the stream, in links and as a place in a list. */
+/**
+ * Returns `Kind/namespace/name`, which identifies a resource in the event stream, in links and in pagination cursors.
+ */
 export function formatResourceKey({
   kind,
   namespace,
@@ -18,7 +20,7 @@ export function parseResourceKey(key: string): { kind: string; namespace: string
   return { kind, namespace, name };
 }
 
-/** What names a resource, in the form that keys and links are made of. */
+/** Returns the kind, namespace and name of an object, in the shape that keys and links are built from. */
 export function getResourceIdentity({ kind, metadata: { namespace = '', name } }: KubeObject) {
   return { kind, namespace, name };
 }

@@ -4,7 +4,10 @@ import type { KindDefinition } from '../machines/engine/kind.ts';
 import { ROTATION_PENDING } from '../machines/engine/rotation-gate.ts';
 import { readStoredStatus } from '../machines/engine/status/stored.ts';
 
-/** What a resource cannot do though it may be Ready, such as start a server, and what is asked of it that it cannot read. */
+/**
+ * Returns messages about problems that do not affect readiness: unavailable capabilities (such as starting instances),
+ * a pending rotation and invalid annotations.
+ */
 export function getResourceWarnings(kind: KindDefinition, cr: KubeObject): string[] {
   const warningConditions = (readStoredStatus(cr)?.conditions ?? []).filter(
     ({ type, reason }) =>
@@ -13,7 +16,10 @@ export function getResourceWarnings(kind: KindDefinition, cr: KubeObject): strin
   return [...warningConditions, ...invalidAnnotationEvents(kind, cr)].map(({ message }) => message);
 }
 
-/** The same of several: what one lacks, whoever is made of it says, too, and is told once. */
+/**
+ * Returns the warnings of several resources, with each message once per namespace. An owner repeats the warnings of its
+ * children, so the first resource that reports a message is kept.
+ */
 export function collectUniqueWarnings(
   resources: readonly { readonly kind: KindDefinition; readonly cr: KubeObject }[],
 ): { readonly resource: KubeObject; readonly message: string }[] {

@@ -1,4 +1,4 @@
-/** How long something took or takes, as people say it. */
+/** Formats a duration for display, such as `45 s`, `2 h 5 min` or `3 d`. */
 export function formatDuration(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1000));
   if (seconds < 120) return `${seconds} s`;

@@ -18,7 +18,7 @@ const waitingFor = (kind: string, name: string): string =>
 const causeOf = (kind: string, name: string): NotReadyCause | undefined =>
   (cloud.cr(kind, name)?.['status'] as { cause?: NotReadyCause } | undefined)?.cause;
 
-/** A control plane that a fault keeps from becoming Ready. */
+/** Creates a control plane with an injected fault that keeps it from becoming Ready. */
 async function startBlockedControlPlane(fault: string, isBlocked: () => boolean): Promise<void> {
   cloud = await createTestCluster();
   const { view } = await cloud.start();
@@ -55,7 +55,7 @@ it.each([
     /^Job\/cloud-keystone-db-sync$/,
   ],
 ])(
-  'status, API, page and command line say one message under %s, and lead to its cause',
+  'the status, API, page and CLI show the same message and root cause for the fault %s',
   async (fault, isBlocked, chain, object) => {
     await startBlockedControlPlane(fault, isBlocked);
     const expectedMessage = waitingFor('OpenStackControlPlane', 'cloud');
@@ -86,7 +86,7 @@ it.each([
   },
 );
 
-describe('one that waits for Placement, and Nova with it', () => {
+describe('a control plane in which Placement is not Ready and blocks Nova', () => {
   beforeAll(
     () =>
       startBlockedControlPlane(
@@ -97,7 +97,7 @@ describe('one that waits for Placement, and Nova with it', () => {
   );
   afterAll(() => pages.close());
 
-  it('follows the way over several resources', async () => {
+  it('follows the blocking chain across several resources', async () => {
     const { body } = await requestPath('/api/v1/resources/Nova/default/cloud-nova/why');
     expect(body).toMatchObject({
       message: mentioning('Placement/cloud-placement', waitingFor('Placement', 'cloud-placement')),
@@ -119,7 +119,7 @@ describe('one that waits for Placement, and Nova with it', () => {
     expect(placementBody).not.toHaveProperty('cause');
   });
 
-  it('shows them step by step, with who waits for whom and what is not made yet', async () => {
+  it('shows the services by step, including blocked services and those not created yet', async () => {
     const services = async (path = controlPlanePath) =>
       /id="services">(.*?<\/h2>.*?)<h2/s.exec((await requestPath(path)).text)?.[1] ?? '';
     const text = visibleText(await services());
@@ -138,7 +138,7 @@ describe('one that waits for Placement, and Nova with it', () => {
     expect(trace.slice(trace.indexOf('IdentityReady\n'))).toMatchSnapshot();
   });
 
-  it('says in its children what each says, and in the dependencies that it is made of them', async () => {
+  it('lists the services with their messages as children and as owned dependencies', async () => {
     const { items } = (await requestPath(`/api/v1${controlPlanePath}/children`)).body as { items: object[] };
     expect(items).toHaveLength(9);
     expect(items).toContainEqual({
@@ -157,7 +157,7 @@ describe('one that waits for Placement, and Nova with it', () => {
     });
   });
 
-  it('names nobody whom the reader may not see', async () => {
+  it('omits resources that the user may not see', async () => {
     authenticate = () => Promise.resolve({ ...allowAllAuthorizer, canView: (kind) => kind !== 'Placement' });
     const { text } = await requestPath(controlPlanePath);
     expect(text).not.toContain('/resources/Placement/');

@@ -6,34 +6,34 @@ import { managedResourceName } from '../machines/engine/scope.ts';
 import type { ResourceRef } from './cause.ts';
 import { isBlockedBy, type ResourceSummary } from './instances.ts';
 
-/** One resource that another is made of. */
+/** A custom resource that another resource owns, with its blocking relations to its siblings. */
 export interface OwnedResourceNode extends ResourceRef {
-  /** Undefined: it is asked for, and not there. */
+  /** Undefined if the resource is expected but has not been created yet. */
   readonly summary?: ResourceSummary;
-  /** The other member that it waits for. */
+  /** The sibling that this resource is waiting for. */
   readonly blockedBy?: ResourceRef;
-  /** Other members that wait for it. */
+  /** The siblings that are waiting for this resource. */
   readonly blocks: readonly ResourceRef[];
 }
 
-/** A step of a resource, and the resources that it makes. */
+/** A step of the owner and the custom resources that the step creates. */
 export interface OwnedResourceStage {
   readonly step: string;
   readonly members: readonly OwnedResourceNode[];
 }
 
-/** A resource with its line. */
+/** A custom resource and its status summary. */
 export interface ResourceWithSummary {
   readonly cr: KubeObject;
   readonly summary: ResourceSummary;
 }
 
-/** Kinds that a kind is made of; none for most. */
+/** Returns the names of the custom resource kinds that this kind creates. The list is empty for most kinds. */
 export function getOwnedCustomKinds(kind: KindDefinition): readonly string[] {
   return kind.managedResources.flatMap(({ type }) => (type.group === API_GROUP ? [type.kind] : []));
 }
 
-/** Whether `cr` was made by the resource `maker`. */
+/** Returns true if `cr` has a controller owner reference to `owner`. */
 export function isControlledBy(cr: KubeObject, owner: KubeObject): boolean {
   return (cr.metadata.ownerReferences ?? []).some(
     ({ controller, uid }) => controller === true && uid === owner.metadata.uid,
@@ -41,8 +41,9 @@ export function isControlledBy(cr: KubeObject, owner: KubeObject): boolean {
 }
 
 /**
- * The resources that one is made of, in the order of its steps; none where it is made of no resource. `made` are those
- * that it made and that may be told of; `isTold` says of a kind whether one that is not there may be. Pure.
+ * Groups the custom resources that `cr` owns by the step that creates them, in step order. Steps without custom
+ * resources are omitted. `owned` must contain only resources that the user may see. `isKindVisible` also hides
+ * resources that are expected but not created yet.
  */
 export function groupOwnedResourcesByStep(
   kind: KindDefinition,
@@ -84,7 +85,7 @@ function isSameRef(a: ResourceRef, b: ResourceRef): boolean {
   return a.kind === b.kind && a.name === b.name;
 }
 
-/** What its status says that it is made of, those that are not there yet as well. */
+/** Returns the services listed in `status.services`, including those that have not been created yet. */
 function getExpectedServices(cr: KubeObject): readonly ResourceRef[] {
   const { services } = (cr['status'] ?? {}) as { services?: unknown };
   return Array.isArray(services) ? (services as ResourceRef[]) : [];

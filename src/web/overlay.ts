@@ -9,7 +9,10 @@ import { summarizeResource, type ResourceSummary } from './instances.ts';
 import { healthLabels } from './health.ts';
 import type { TransitionDiagnosis } from './why.ts';
 
-/** One resource on its machine: where it is, what it has done, and which arrows its guards hold. */
+/**
+ * Builds the diagram overlay for one resource. It marks the current state, the completed states, the past transitions
+ * and the forward transitions that a guard blocks.
+ */
 export function buildResourceOverlay(
   geometry: DiagramLayout,
   summary: ResourceSummary,
@@ -39,7 +42,7 @@ export function buildResourceOverlay(
 
 type TransitionHistory = readonly { readonly from: string; readonly to: string }[];
 
-/** How many resources are in each state; `href` makes a state lead to their list. */
+/** Builds an overlay that shows the number of resources in each state. `href` returns the link target of a state. */
 export function buildStateCountOverlay(
   counts: Readonly<Record<string, number>>,
   href?: (state: string) => string,
@@ -55,7 +58,10 @@ export function buildStateCountOverlay(
   return { states: Object.fromEntries(states) as NonNullable<DiagramOverlay['states']> };
 }
 
-/** Which arrows the model tests have followed; one that stands for several is followed when each of them is. */
+/**
+ * Builds an overlay that marks the edges covered by the model-based tests. An edge that bundles several transitions is
+ * covered only if all of them are.
+ */
 export function buildCoverageOverlay(
   { edges }: DiagramLayout,
   { byFacts, restored }: TransitionCoverage,
@@ -67,7 +73,7 @@ export function buildCoverageOverlay(
   return { edges: Object.fromEntries(marks) };
 }
 
-/** Every state of a machine, and how many of the resources are in it. */
+/** Returns the number of resources in each state of the machine, including states with no resources. */
 export function countResourcesByState(
   view: OperatorView,
   kind: KindDefinition,
@@ -83,6 +89,7 @@ export function countResourcesByState(
   return counts;
 }
 
+/** Returns the transitions recorded in the resource's status, oldest first. */
 export function getTransitionHistory(
   cr: KubeObject,
 ): NonNullable<ReturnType<typeof readStoredStatus>>['machine']['history'] {

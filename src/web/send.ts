@@ -3,10 +3,13 @@ import { gzip } from 'node:zlib';
 import type { Request, Response } from 'express';
 
 const gzipAsync = promisify(gzip);
-/** Less is not worth it. */
+/** Smaller responses gain too little from compression. */
 const minCompressBytes = 4_096;
 
-/** Sends a text, compressed where that is understood and worth it. The stream is never compressed: that would hold it back. */
+/**
+ * Sends a text response, gzipped if it is large enough and the client accepts gzip. The event stream does not use this
+ * function, because compression would buffer its events.
+ */
 export async function sendTextResponse(
   request: Request,
   response: Response,

@@ -23,7 +23,7 @@ const summary = (
   observedGeneration: 1,
 });
 
-it('tells first of what no longer serves, then of what serves all the same, then of what is under way', () => {
+it('sorts unavailable resources first, then degraded resources, then those in progress', () => {
   const all = [
     summary('comes-up', 'active', 'False'),
     summary('has-one-member-less', 'actionRequired', 'True'),

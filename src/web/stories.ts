@@ -3,9 +3,9 @@ import type { ResourceSummary } from './instances.ts';
 import { formatResourceKey } from './keys.ts';
 import type { ResourceHealth } from './health.ts';
 
-/** One root cause, and all that waits for it. */
+/** A root cause and all the resources that it blocks. */
 export interface Incident {
-  /** The resource where the way of causes ends: its status says what is the matter. */
+  /** The resource at the end of the blocking chain. Its status describes the problem. */
   readonly root: ResourceSummary;
   readonly affected: readonly ResourceSummary[];
 }
@@ -20,13 +20,16 @@ const healthBySeverity: readonly ResourceHealth[] = [
   'done',
 ];
 
-/** Sorts what is wrong: what no longer serves, what serves all the same, what is under way; of each, what needs a person first. */
+/**
+ * Comparator that sorts failing, unavailable resources first, then failing resources that are still available, then
+ * work in progress. Within each group, resources that need manual action come first.
+ */
 export function compareByUrgency(a: Urgency, b: Urgency): number {
   return rankOf(a) - rankOf(b) || b.affectedCount - a.affectedCount;
 }
 
 interface Urgency extends Pick<ResourceSummary, 'health' | 'available'> {
-  /** How many others wait for it. */
+  /** Number of resources that are waiting for this one. */
   readonly affectedCount: number;
 }
 
@@ -36,7 +39,7 @@ function rankOf({ health, available }: Urgency): number {
   return isFailing && available !== 'True' ? rank : rank + healthBySeverity.length;
 }
 
-/** Everything that is not Ready, told once for each cause, the most urgent first. Pure. */
+/** Groups the resources that are not Ready by root cause, most urgent first. */
 export function groupIntoIncidents(all: readonly ResourceSummary[]): Incident[] {
   const unready = new Map(
     all.filter(({ ready }) => ready !== 'True').map((summary) => [formatResourceKey(summary), summary]),

@@ -8,7 +8,7 @@ import type { OperatorView } from '../runtime/serving/view.ts';
 import { allowAllAuthorizer } from './access/access.ts';
 import { ResourceChangeStream } from './stream.ts';
 
-/** The server's side of a connection whose other side reads when the test says so. */
+/** A server response whose backpressure the test controls through `isFull`. */
 class FakeResponse extends EventEmitter {
   readonly written: string[] = [];
   isFull = false;
@@ -72,15 +72,15 @@ function open(lastEventId?: string, filter = {}, authorizer = allowAllAuthorizer
   return response;
 }
 
-describe('the stream', () => {
-  it('begins with a reset where nobody knows what was seen', async () => {
+describe('ResourceChangeStream', () => {
+  it('starts with a reset if the last event ID is missing or from another process', async () => {
     expect(open().events).toEqual(['id: e1-0\nevent: reset\ndata: {}\n\n']);
     await change('a');
     expect(open('e0-0').events[0]).toContain('event: reset');
     expect(open.length).toBe(1);
   });
 
-  it('goes on after the last event that was seen, and tells nothing twice', async () => {
+  it('resumes after the last event ID without repeating events', async () => {
     for (const name of ['a', 'b', 'c']) await change(name);
     const { events } = open('e1-1');
     expect(events.map((text) => text.split('\n')[0])).toEqual([]);
@@ -91,20 +91,20 @@ describe('the stream', () => {
     expect(late.events.at(-1)).toContain('id: e1-4');
   });
 
-  it('resets who was away for longer than it remembers, and who comes from the future', async () => {
+  it('sends a reset if the last event ID is older than the buffer or in the future', async () => {
     for (let count = 0; count < 9; count++) await change('a');
     expect(open('e1-2').events[0]).toContain('event: reset');
     expect(open('e1-99').events[0]).toContain('event: reset');
   });
 
-  it('tells what is gone', async () => {
+  it('reports deleted resources', async () => {
     const response = open();
     await change('gone');
     expect(response.events.at(-1)).toContain('"isShown":true');
     expect(response.events.at(-1)).not.toContain('"summary"');
   });
 
-  it('tells only what was asked for', async () => {
+  it('sends only events that match the filter', async () => {
     const response = open(undefined, { name: 'b' });
     const other = open(undefined, { kind: 'MariaDB' });
     for (const name of ['a', 'b']) await change(name);
@@ -112,14 +112,14 @@ describe('the stream', () => {
     expect(other.events.slice(1)).toHaveLength(0);
   });
 
-  it('tells nobody of what they may not see', async () => {
+  it('omits resources that the user may not see', async () => {
     const response = open(undefined, {}, { ...allowAllAuthorizer, canView: (_, namespace) => namespace !== 'ns' });
     await change('a');
     await change('gone');
     expect(response.events.slice(1)).toEqual([]);
   });
 
-  it('keeps the latest of each resource for who does not read, and cuts them off in the end', async () => {
+  it('keeps only the latest event per resource for a slow client and eventually disconnects it', async () => {
     const response = open();
     response.isFull = true;
     await change('a');
@@ -137,13 +137,13 @@ describe('the stream', () => {
     expect(stream.clients).toBe(0);
   });
 
-  it('says that it is alive where nothing happens', async () => {
+  it('sends heartbeats while idle', async () => {
     const response = open();
     await clock.advance(31_000);
     expect(response.written.filter((text) => text.startsWith(': '))).toHaveLength(2);
   });
 
-  it('takes only so many of one reader, so that there is room for another', () => {
+  it('limits the streams per user so that other users can connect', () => {
     stream.close();
     stream = new ResourceChangeStream({ view, clock, epoch: 'e1', maxClients: 4, maxClientsPerUser: 2 });
     const isOpen = (name: string): boolean =>
@@ -151,7 +151,7 @@ describe('the stream', () => {
     expect(['ann', 'ann', 'ann', 'bob'].map(isOpen)).toEqual([true, true, false, true]);
   });
 
-  it('takes only so many', () => {
+  it('limits the total number of streams', () => {
     open();
     open();
     expect(stream.open(new FakeResponse() as unknown as Response, allowAllAuthorizer, {}, undefined)).toBe(false);

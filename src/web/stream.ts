@@ -5,7 +5,7 @@ import type { Authorizer } from './access/access.ts';
 import { matchesFilter, summarizeResource, type ResourceFilter, type ResourceSummary } from './instances.ts';
 import { parseResourceKey } from './keys.ts';
 
-/** A resource that changed, or one of whose children did; without a summary: it is gone. */
+/** A change to a resource or to an object that it owns. `summary` is undefined if the resource was deleted. */
 export interface ResourceChange {
   readonly seq: number;
   readonly key: string;
@@ -15,18 +15,21 @@ export interface ResourceChange {
 export interface ChangeStreamOptions {
   readonly view: OperatorView;
   readonly clock: Clock;
-  /** Tells this process from its successors: a place in the stream is one of this process. */
+  /** Unique ID of this process. It prefixes event IDs, because sequence numbers restart with each process. */
   readonly epoch: string;
   readonly ringSize?: number;
   readonly heartbeatMs?: number;
-  /** A client that takes nothing for so long is cut off. */
+  /** A client that reads nothing for this long is disconnected. */
   readonly stallTimeoutMs?: number;
   readonly maxClients?: number;
-  /** Of one reader that has a name. */
+  /** Limit of open streams for each authenticated user. */
   readonly maxClientsPerUser?: number;
 }
 
-/** The live stream: every client gets the latest of each resource, in order, as fast as it reads. */
+/**
+ * Sends resource changes to clients as server-sent events. Events are ordered, and a slow client receives only the
+ * latest change of each resource.
+ */
 export class ResourceChangeStream {
   readonly #options: Required<ChangeStreamOptions>;
   readonly #ring: ResourceChange[] = [];
@@ -46,7 +49,7 @@ export class ResourceChangeStream {
     this.#unsubscribe = options.view.subscribe((key) => this.#onResourceChanged(key));
   }
 
-  /** Where the world is: `epoch-seq`. Two equal ones mean that nothing changed between. */
+  /** The current position in the stream, as `epoch-seq`. It changes whenever any resource changes. */
   get version(): string {
     return `${this.#options.epoch}-${this.#seq}`;
   }
@@ -55,12 +58,15 @@ export class ResourceChangeStream {
     return this.#clients.size;
   }
 
-  /** Bytes that wait for clients that do not read. */
+  /** Number of bytes buffered for slow clients. */
   get queuedBytes(): number {
     return [...this.#clients].reduce((sum, client) => sum + client.queuedBytes, 0);
   }
 
-  /** False: there are too many already, in all or of this reader, and nothing was sent. */
+  /**
+   * Starts streaming to the response. Returns false without sending anything if the total or per-user client limit is
+   * reached.
+   */
   open(
     response: Response,
     authorizer: Authorizer,
@@ -102,7 +108,10 @@ export class ResourceChangeStream {
     for (const client of this.#clients) client.enqueue(change, this.#options.epoch);
   }
 
-  /** What a client that was here before has missed; undefined where that is not known. */
+  /**
+   * Returns the changes that a reconnecting client missed, or undefined if they cannot be replayed from the ring
+   * buffer.
+   */
   #changesSince(lastEventId: string | undefined): readonly ResourceChange[] | undefined {
     const [, epoch, digits] = /^(.+)-(\d+)$/.exec(lastEventId ?? '') ?? [];
     if (epoch !== this.#options.epoch || digits === undefined) return undefined;
@@ -113,7 +122,7 @@ export class ResourceChangeStream {
   }
 }
 
-/** One connection. What it has not read yet is kept once for each resource: the latest wins. */
+/** One stream connection. It queues at most one unsent event per resource, and a newer event replaces an older one. */
 class StreamClient {
   readonly #response: Response;
   readonly #authorizer: Authorizer;
@@ -160,7 +169,7 @@ class StreamClient {
     this.#write('retry: 1000\n\n');
   }
 
-  /** Whose it is. */
+  /** Name of the authenticated user, if any. */
   get username(): string | undefined {
     return this.#authorizer.name;
   }
@@ -179,7 +188,7 @@ class StreamClient {
     if (!this.#authorizer.canView(kind, namespace)) return;
     const { name: nameFilter, ...filter } = this.#filter;
     if (nameFilter !== undefined && name !== nameFilter) return;
-    // Whether one that is gone would be shown is known by its kind and namespace only.
+    // A deleted resource has no summary, so only the kind and namespace filters can apply to it.
     const scopeFilter = {
       ...(filter.kind === undefined ? {} : { kind: filter.kind }),
       ...(filter.namespace === undefined ? {} : { namespace: filter.namespace }),
@@ -190,7 +199,7 @@ class StreamClient {
         : matchesFilter(summary, filter);
     const data = JSON.stringify({ key, summary: isShown ? summary : undefined, isShown });
     if (!isShown && !matchesFilter({ kind, namespace } as ResourceSummary, scopeFilter)) return;
-    // A newer word takes the place of an older one, at the end of the row: ids only ever grow.
+    // Delete the older event first so that the new one moves to the end of the queue. This keeps event IDs increasing.
     this.#pending.delete(key);
     this.#pending.set(key, `id: ${epoch}-${seq}\nevent: resource\ndata: ${data}\n\n`);
     if (this.#isFlushScheduled) return;

@@ -36,8 +36,8 @@ async function startReadyKeystone(): Promise<void> {
 
 const keystone = '/resources/Keystone/default/keystone';
 
-describe('the API', () => {
-  it('lists machines with the counts of their states', async () => {
+describe('the HTTP API', () => {
+  it('lists the state machines with resource counts per state', async () => {
     await startReadyKeystone();
     const { body } = await requestPath('/api/v1/statemachines');
     const items = body['items'] as { kind: string }[];
@@ -54,14 +54,14 @@ describe('the API', () => {
     );
   });
 
-  it('gives a definition under its hash for ever, and no other', async () => {
+  it('serves a definition as immutable under its hash and returns 404 for other hashes', async () => {
     const { body } = await requestPath('/api/v1/statemachines/keystone');
     const { status, headers } = await requestPath(`/api/v1/statemachines/keystone/definitions/${body['hash']}`);
     expect([status, headers.get('cache-control')]).toEqual([200, 'public, max-age=31536000, immutable']);
     expect((await requestPath('/api/v1/statemachines/keystone/definitions/000')).status).toBe(404);
   });
 
-  it('pages through resources, and says 304 where nothing has changed', async () => {
+  it('paginates resources and returns 304 if nothing changed', async () => {
     await startReadyKeystone();
     const first = await requestPath('/api/v1/resources?limit=2');
     expect(first.body['metadata']).toMatchObject({ total: 3, remainingItemCount: 1 });
@@ -76,7 +76,7 @@ describe('the API', () => {
     expect(await conditionalGetStatus(`${pages.url}/api/v1/resources?limit=2`, etag)).toBe(200);
   });
 
-  it('says why, in the words of the status, with what was read', async () => {
+  it('explains a blocked resource with its status message and the values that the guards read', async () => {
     await cloud.apply('Keystone', 'keystone');
     await cloud.clock.advance(5_000);
     const { body } = await requestPath(`/api/v1${keystone}/why`);
@@ -105,7 +105,7 @@ describe('the API', () => {
     expect(blocks).toEqual([{ kind: 'Keystone', name: 'keystone' }]);
   });
 
-  it('tells history, children and pictures', async () => {
+  it('returns the history, children and diagrams of a resource', async () => {
     await startReadyKeystone();
     const { body } = await requestPath(`/api/v1${keystone}/history`);
     expect((body['items'] as { to: string }[]).map(({ to }) => to)).toEqual([
@@ -130,7 +130,7 @@ describe('the API', () => {
     expect((await requestPath(`/api/v1${keystone}/graph.png`)).status).toBe(404);
   });
 
-  it('tells what was told of a resource and of what belongs to it, as it was told, and of each no more than a page can show', async () => {
+  it('returns the Events of a resource and its owned objects unredacted, and truncates long messages', async () => {
     await startReadyKeystone();
     const { data } = cloud.world.api.get(Builtin.Secret, {
       namespace: 'default',
@@ -148,7 +148,7 @@ describe('the API', () => {
         kind: 'Event',
         metadata: { namespace: 'default', name: `told-${kind.toLowerCase()}` },
         eventTime: new Date(cloud.clock.now() + seconds * 1000).toISOString().replace('Z', '000Z'),
-        reportingController: 'somebody',
+        reportingController: 'other-controller',
         reportingInstance: 'one',
         action: 'Tell',
         reason: 'Spoke',
@@ -158,7 +158,8 @@ describe('the API', () => {
       } as unknown as KubeObject);
     };
     const [api] = cloud.world.api.list(Builtin.Deployment, { labelSelector: 'app.kubernetes.io/name=keystone' }).items;
-    // Who guesses at a password learns nothing by what is shown of the guess.
+    // Event messages are not redacted. Otherwise, a user who can create Events could use the redaction to confirm a
+    // guessed password.
     createEvent(cloud.cr('Keystone', 'keystone')!, 2, `is it ${password}`);
     createEvent(api!, 1, 'on and on '.repeat(1000));
     const { body } = await requestPath('/api/v1/resources/Keystone/default/keystone/events');
@@ -167,7 +168,7 @@ describe('the API', () => {
       type: 'Warning',
       reason: 'Spoke',
       object: 'Keystone/keystone',
-      source: 'somebody',
+      source: 'other-controller',
     });
     expect(items[0]?.['message']).toBe(`is it ${password}`);
     expect(items[1]).toMatchObject({
@@ -178,7 +179,7 @@ describe('the API', () => {
     expect(text).toContain('on and on');
   });
 
-  it('predicts what an image change would do, and writes nothing', async () => {
+  it('previews an image change without writing to the cluster', async () => {
     await startReadyKeystone();
     const before = cloud.world.api.store.version;
     const previewRequest = {
@@ -196,9 +197,14 @@ describe('the API', () => {
   });
 
   it.each([
-    { what: 'another database', of: ['Keystone', 'keystone'], spec: { mariadbRef: 'another' }, field: 'mariadbRef' },
+    {
+      what: 'a different database',
+      of: ['Keystone', 'keystone'],
+      spec: { mariadbRef: 'another' },
+      field: 'mariadbRef',
+    },
     { what: 'a smaller volume', of: ['MariaDB', 'mariadb'], spec: { storage: { size: '1Gi' } }, field: 'storage.size' },
-  ])('does not predict what the API server would refuse: $what', async ({ of: [kind, name], spec, field }) => {
+  ])('rejects a preview that the API server would reject: $what', async ({ of: [kind, name], spec, field }) => {
     await startReadyKeystone();
     const previewRequest = {
       method: 'POST',
@@ -215,12 +221,12 @@ describe('the API', () => {
   });
 
   it.each([
-    ['facts', { steps: { Deployed: 'failed' } }, 200, 'DBSynced'],
-    ['a step that there is not', { steps: { Nothing: 'done' } }, 422, 'Nothing'],
-    ['a value that there is not', { steps: { Deployed: 'perhaps' } }, 400, 'steps.Deployed'],
-    ['a field that there is not', { fact: {} }, 400, 'fact'],
-    ['a spec that may not be', { spec: { replicas: -1 } }, 422, 'spec.replicas'],
-  ])('answers a question about %s', async (_, previewRequest, status, expectedText) => {
+    ['assumed step progress', { steps: { Deployed: 'failed' } }, 200, 'DBSynced'],
+    ['an unknown step', { steps: { Nothing: 'done' } }, 422, 'Nothing'],
+    ['an unknown progress value', { steps: { Deployed: 'perhaps' } }, 400, 'steps.Deployed'],
+    ['an unknown field', { fact: {} }, 400, 'fact'],
+    ['an invalid spec', { spec: { replicas: -1 } }, 422, 'spec.replicas'],
+  ])('responds to a preview request with %s', async (_, previewRequest, status, expectedText) => {
     await startReadyKeystone();
     const response = await requestPath(`/api/v1${keystone}/whatif`, {
       method: 'POST',
@@ -238,7 +244,7 @@ describe('the API', () => {
     ['/api/v1/resources?limit=0', 400, 'limit'],
     ['/api/v1/resources?nonsense=1', 400, 'nonsense'],
     ['/api/v1/resources/Keystone/default/absent', 404, 'default/absent'],
-  ])('says what is wrong with %s', async (path, status, expectedText) => {
+  ])('returns problem details for %s', async (path, status, expectedText) => {
     const response = await requestPath(path);
     expect(response).toMatchObject({
       status,
@@ -247,7 +253,7 @@ describe('the API', () => {
     expect(response.headers.get('content-type')).toContain('application/problem+json');
   });
 
-  it('describes itself: every route answers as the document says', async () => {
+  it('returns responses that match the OpenAPI document', async () => {
     await startReadyKeystone();
     const { body } = await requestPath('/api/v1/openapi.json');
     const paths = Object.keys(body['paths'] as object);
@@ -263,13 +269,13 @@ describe('the API', () => {
       const response = await requestPath(concretePath);
       expect(response.status, path).toBe(200);
       const route = apiRoutes.find((each) => `/api/v1${each.path}` === path);
-      // What the document does not tell is dropped here, and missed.
+      // Parsing strips undocumented fields, so the comparison fails if the response has any.
       if (route?.responseSchema instanceof z.ZodType)
         expect(route.responseSchema.parse(response.body), path).toEqual(response.body);
     }
   });
 
-  it('does not name to anybody who waits for a resource, if they may not see them', async () => {
+  it('omits blocked resources that the user may not see', async () => {
     await cloud.apply('MariaDB', 'mariadb', { storage: { size: '1Gi', storageClassName: 'nothing' } });
     await cloud.apply('Keystone', 'keystone');
     await cloud.clock.advance(10_000);
@@ -279,7 +285,7 @@ describe('the API', () => {
     expect(await blocks()).toEqual([]);
   });
 
-  it('shows nobody what they may not see, and says that it is not there', async () => {
+  it('omits forbidden resources from lists and returns 404 for them', async () => {
     await startReadyKeystone();
     authenticate = () => Promise.resolve({ ...allowAllAuthorizer, canView: (kind) => kind !== 'MariaDB' });
     expect((await requestPath('/api/v1/resources')).body['metadata']).toMatchObject({ total: 2 });
@@ -291,7 +297,7 @@ describe('the API', () => {
   });
 });
 
-describe('the pages', () => {
+describe('the web UI', () => {
   it.each([
     '/',
     '/statemachines',
@@ -302,7 +308,7 @@ describe('the pages', () => {
     keystone,
     `${keystone}?seq=1`,
     `${keystone}/whatif`,
-  ])('%s says what it has to say without a script', async (path) => {
+  ])('renders %s without inline scripts or styles', async (path) => {
     await startReadyKeystone();
     const { status, text, headers } = await requestPath(path);
     expect(status).toBe(200);
@@ -311,7 +317,7 @@ describe('the pages', () => {
     expect(text).toContain('<h1>');
   });
 
-  it('shows text that wants to be markup as text', async () => {
+  it('escapes markup in status messages and query parameters', async () => {
     const xssPayload = '<img src=x onerror=alert(1)>';
     await cloud.apply('Keystone', 'keystone', {}, { annotations: { note: xssPayload } });
     await cloud.admin.mergePatch(
@@ -344,7 +350,7 @@ describe('the pages', () => {
     }
   });
 
-  it('says what would happen in the form as well, and what is wrong with a question', async () => {
+  it('shows the preview result or the input error in the preview form', async () => {
     await startReadyKeystone();
     const previewPage = async (spec: string) =>
       (await requestPath(`${keystone}/whatif?spec=${encodeURIComponent(spec)}`)).text;
@@ -355,7 +361,7 @@ describe('the pages', () => {
     expect(await previewPage('imag: x')).toContain('spec: Unrecognized key');
   });
 
-  it('keeps the question that could not be answered, and names the fields and the image that there are', async () => {
+  it('keeps invalid input in the preview form and lists the spec fields and the current image', async () => {
     await startReadyKeystone();
     const { text } = await requestPath(`${keystone}/whatif?spec=${encodeURIComponent('# try\nimag: x')}`);
     expect(text).toContain('# try\nimag: x</textarea>');
@@ -367,7 +373,7 @@ describe('the pages', () => {
     ['image: quay.io/openstack.kolla/keystone:new', 'Ready DBCreated DBSynced Deployed Bootstrapped Ready'],
     ['release: "2025.2"', 'Ready DBSynced Deployed Bootstrapped Ready'],
     ['deletionPolicy: Delete', 'Ready'],
-  ])('says of %s which way it would go', async (spec, states) => {
+  ])('previews the sequence of states for %s', async (spec, states) => {
     await startReadyKeystone();
     const { text } = await requestPath(`${keystone}/whatif?spec=${encodeURIComponent(spec)}`);
     expect(pageMessageText(text, 'active').match(/\b(Ready|DBCreated|DBSynced|Deployed|Bootstrapped)\b/g)).toEqual(
@@ -375,7 +381,7 @@ describe('the pages', () => {
     );
   });
 
-  it('says what a resource that would stay where it is still waits for', async () => {
+  it('previews what still blocks a resource whose state would not change', async () => {
     await cloud.start();
     await cloud.apply('Keystone', 'keystone');
     await cloud.clock.advance(30_000);
@@ -385,7 +391,7 @@ describe('the pages', () => {
     expect(pageMessageText(text, 'active')).toMatch(mentions('SecretsReady', 'MariaDB/mariadb'));
   });
 
-  it('lets the diagram be saved from above it, under the name of the resource; not where it shows the past', async () => {
+  it('shows download links named after the resource above the diagram, except for a past state', async () => {
     await startReadyKeystone();
     const now = (await requestPath(keystone)).text;
     expect(now).toContain(`href="/api/v1${keystone}/graph.mmd" download="Keystone-keystone.mmd"`);
@@ -393,7 +399,7 @@ describe('the pages', () => {
     expect((await requestPath(`${keystone}?seq=1`)).text).not.toContain(' download=');
   });
 
-  it('the overview tells all of the last hour, and of what is older a few, saying that there is more', async () => {
+  it('shows all activity of the last hour on the overview, and limits older entries with a note', async () => {
     await startReadyKeystone();
     for (let round = 0; round < 4; round += 1) {
       for (const paused of ['true', null]) {
@@ -411,7 +417,7 @@ describe('the pages', () => {
     expect((await requestPath('/')).text).toMatch(/\d+[^<]*<code>kubectl openstack history -A</);
   });
 
-  it('says what is not there', async () => {
+  it('returns 404 for an unknown resource, kind or page', async () => {
     const { status, text } = await requestPath('/resources/Keystone/default/absent');
     expect([status, text.includes('default/absent')]).toEqual([404, true]);
     expect((await requestPath('/statemachines/cinder')).status).toBe(404);

@@ -32,17 +32,17 @@ export interface WebUiOptions {
   readonly view: OperatorView;
   readonly clock: Clock;
   readonly authenticate: RequestAuthenticator;
-  /** With the rights of who asks. */
+  /** Returns a dry-run function that uses the permissions of the requesting user. */
   readonly dryRunFor: (request: Request) => DryRunPatch;
-  /** Who asks has to sign in first. */
+  /** Whether to mount the sign-in page and accept session cookies. */
   readonly requiresSignIn?: boolean;
-  /** Tells this process from others. */
+  /** Unique ID of this process, used in event stream IDs and ETags. */
   readonly epoch: string;
-  /** Where the generated diagrams and the script of the pages lie. */
+  /** Directory with the generated diagrams and the browser script. */
   readonly folder: string;
 }
 
-/** Pages and API on an express application. `close` ends the streams. */
+/** Mounts the web UI and the HTTP API on an Express application. `close` closes all open event streams. */
 export function mountWebUiAndApi(app: Express, options: WebUiOptions): { close: () => void } {
   const { view, clock, authenticate, dryRunFor, epoch, folder } = options;
   const stream = new ResourceChangeStream({ view, clock, epoch });
@@ -124,7 +124,7 @@ export function mountWebUiAndApi(app: Express, options: WebUiOptions): { close: 
   return { close: () => stream.close() };
 }
 
-/** Fields that were given a value; a form sends the empty ones too. */
+/** Returns the query parameters that have a value. An HTML form also submits its empty fields. */
 function getQueryParams(request: Request): Record<string, string> {
   return Object.fromEntries(
     Object.entries(request.query).flatMap(([name, value]) =>
@@ -133,7 +133,7 @@ function getQueryParams(request: Request): Record<string, string> {
   );
 }
 
-/** What would happen, or what is wrong with the question. */
+/** Previews a spec change given as YAML. Returns an error message if the input is invalid. */
 async function previewFromYaml(
   context: WebContext,
   authorizer: Authorizer,
@@ -141,7 +141,7 @@ async function previewFromYaml(
   text: string,
   request: Request,
 ): Promise<ChangePreview | string> {
-  // First: who may not see it has nothing read for him.
+  // Check access first, so that input from an unauthorized user is never parsed.
   const { kind, cr } = requireVisibleResource(context, authorizer, params);
   try {
     const spec = parseSpecYaml(text);
@@ -161,10 +161,10 @@ async function previewFromYaml(
   }
 }
 
-/** The parser takes time by the square of the length. */
+/** The YAML parser takes quadratic time in the input length. */
 const maxYamlLength = 2048;
 
-/** What somebody typed. An alias may stand for itself, or for a thousand of its like: there are none here. */
+/** Parses user input as YAML. Aliases are rejected because they can be circular or expand exponentially. */
 function parseSpecYaml(text: string): unknown {
   if (text.length > maxYamlLength)
     throw new InvalidPreviewError(
@@ -189,7 +189,7 @@ async function sendPage(request: Request, response: Response, page: WebPage, ass
   );
 }
 
-/** Under paths that name their content, so that a browser asks for them once. */
+/** Serves the style sheet and the script under content-hashed paths, so that browsers can cache them indefinitely. */
 function mountAssets(app: Express, folder: string): AssetPaths {
   const serve = (name: string, type: string, text: string): string => {
     const path = `/assets/${createHash('sha256').update(text).digest('hex').slice(0, 12)}/${name}`;

@@ -17,7 +17,7 @@ import type { DryRunPatch, Authorizer } from './access/access.ts';
 import { HttpProblemError } from './api/problem.ts';
 import { StepDiagnosis, diagnoseSteps, TransitionDiagnosis, diagnoseTransitions } from './why.ts';
 
-/** A question: what would happen with this spec, or if these facts were so? */
+/** Input of a preview: spec fields to change, and a lifecycle or step progress to assume. */
 export const PreviewRequest = z.strictObject({
   spec: z.record(z.string(), z.unknown()).optional().describe('Top-level spec fields that replace the current values'),
   lifecycle: z
@@ -31,6 +31,7 @@ export const PreviewRequest = z.strictObject({
 });
 export type PreviewRequest = z.infer<typeof PreviewRequest>;
 
+/** Result of a preview: the transitions, step changes and first API requests that the input would cause. */
 export const ChangePreview = z.object({
   from: z.string(),
   to: z.string(),
@@ -45,12 +46,15 @@ export const ChangePreview = z.object({
 });
 export type ChangePreview = z.infer<typeof ChangePreview>;
 
-/** Thrown where the question makes no sense; says what to ask instead. */
+/** Thrown if a preview request is invalid or not permitted. The message is shown to the user. */
 export class InvalidPreviewError extends Error {}
 
 /**
- * Decides on a copy; nothing is written, nothing is kept. Another spec is one that the API server would take from who asks:
- * it knows rules that the machine does not, such as what can never be changed.
+ * Evaluates the state machine on a copy of the resource without writing anything.
+ *
+ * A changed spec is first sent to the API server as a dry run with the user's permissions, because the server enforces
+ * rules that the state machine does not know, such as immutable fields.
+ * @throws `InvalidPreviewError` if the request is invalid or not permitted.
  */
 export async function previewChange(
   {
@@ -89,7 +93,7 @@ export async function previewChange(
   };
 }
 
-/** The resource with these fields in its spec, as the API server would store it. */
+/** Returns the resource as the API server would store it with the given spec fields. */
 async function dryRunSpecChange(
   dryRun: DryRunPatch,
   kind: KindDefinition,
@@ -99,7 +103,7 @@ async function dryRunSpecChange(
 ): Promise<KubeObject> {
   const before = cr['spec'] ?? {};
   const desired = { ...before, ...fields };
-  // A field that there is not would be dropped by the server without a word.
+  // Validate locally first, because the API server silently prunes unknown fields.
   const parsed = parseCustomResource(kind, { ...cr, spec: desired });
   if (typeof parsed === 'string') throw new InvalidPreviewError(parsed);
   const patch = { metadata: { uid: cr.metadata.uid }, spec: createMergePatch(before, desired) };
@@ -122,8 +126,9 @@ async function dryRunSpecChange(
 }
 
 /**
- * With another Secret the answer tells whether it is there, which keys it has, and whether they are as in the one before;
- * with another resource how that one does. Only who may list them is told.
+ * Throws if the new spec references an object that the user may not list. The preview would otherwise reveal whether a
+ * Secret exists, which keys it has and whether its values match the current Secret. For a custom resource, it would
+ * reveal the status.
  */
 async function assertCanReadNewReferences(
   authorizer: Authorizer,

@@ -11,6 +11,7 @@ import { RootCause, findRootCause, getBlockingObject, ResourceRef, followBlockin
 import { findFailingContainer } from './children.ts';
 import { getStatusMessage, summarizeResource, isBlockedBy, type ResourceSummary } from './instances.ts';
 
+/** The result of one guard clause, with the value that it read and the value that it requires. */
 export const GuardDiagnosis = z.object({
   term: z.string(),
   holds: z.boolean(),
@@ -23,6 +24,10 @@ export const GuardDiagnosis = z.object({
   because: z.string(),
 });
 
+/**
+ * An outgoing transition and the results of its guard clauses. `leads` is `on` toward the next state, `back` to an
+ * earlier step, or `aside` for pausing and deletion.
+ */
 export const TransitionDiagnosis = z.object({
   to: z.string(),
   leads: z.enum(['on', 'back', 'aside']),
@@ -31,6 +36,7 @@ export const TransitionDiagnosis = z.object({
 });
 export type TransitionDiagnosis = z.infer<typeof TransitionDiagnosis>;
 
+/** The progress and health of one step. `by` is the object that determines them. */
 export const StepDiagnosis = z.object({
   name: z.string(),
   is: z.string(),
@@ -40,7 +46,7 @@ export const StepDiagnosis = z.object({
   by: ResourceRef.optional(),
 });
 
-/** Why a resource is where it is: by the very evaluation that decides. */
+/** Explains the current state of a resource. It is derived from the same evaluation that the reconciler uses. */
 export const ResourceDiagnosis = z.object({
   message: z.string().describe('Value of status.waitingFor, or a fixed message if the resource is Ready'),
   state: z.string(),
@@ -56,6 +62,7 @@ export const ResourceDiagnosis = z.object({
 });
 export type ResourceDiagnosis = z.infer<typeof ResourceDiagnosis>;
 
+/** Builds the diagnosis of a resource. If `evaluation` is an error message, the result has no steps or transitions. */
 export function diagnoseResource(
   view: OperatorView,
   authorizer: Authorizer,
@@ -106,7 +113,10 @@ export function diagnoseResource(
   };
 }
 
-/** What to do about a resource; with the container that is in trouble, where its Pod is known. */
+/**
+ * Returns the suggested action for a resource. If a cached Pod blocks the resource, the commands name its failing
+ * container.
+ */
 export function suggestActionForResource(
   view: OperatorView,
   authorizer: Authorizer,
@@ -122,7 +132,7 @@ export function suggestActionForResource(
   return buildSuggestedAction(summary, { container: pod && findFailingContainer(pod) });
 }
 
-/** The steps that matter now: of its life, or of its deletion. */
+/** Returns the status of the deletion steps if the resource is being deleted, and of the regular steps otherwise. */
 export function diagnoseSteps(
   kind: KindDefinition,
   { machineInput }: Pick<ResourceEvaluation, 'machineInput'>,
@@ -140,7 +150,7 @@ export function diagnoseSteps(
   });
 }
 
-/** Every arrow out of the state; none where nobody can look. */
+/** Returns all outgoing transitions of the current state, or an empty list if the resource could not be evaluated. */
 export function diagnoseTransitions(
   kind: KindDefinition,
   evaluation: ResourceEvaluation | string,
@@ -187,7 +197,7 @@ function findBlockedResources(
   );
 }
 
-/** The resource of that name, where there is one that the reader may see. */
+/** Returns the referenced custom resource if it exists and the user may list it. */
 export function findVisibleResource(
   view: OperatorView,
   authorizer: Authorizer,

@@ -4,7 +4,8 @@ import { stableText, visibleText } from '../../test/support/messages.ts';
 import { startTestWebServer, type TestWebServer } from '../../test/support/pages.ts';
 import { allowAllAuthorizer, type Authorizer } from './access/access.ts';
 
-// Holds the wording of the web UI and its API. After you change a message, run `vitest -u` and review the difference.
+// These snapshots record the wording of the web UI and its API. After you change a message, run `vitest -u` and review
+// the difference.
 
 let pages: TestWebServer;
 let authorizer: Authorizer;

@@ -7,7 +7,7 @@ import { resourceTypeOf } from '../scenarios/bench.ts';
 import { applyAll } from './kubectl.ts';
 import { buildCustomResource } from './refusals.ts';
 
-/** Gives the admission policy this list, and waits until the API server goes by it. */
+/** Sets the image allowlist of the admission policy and waits until the API server enforces it. */
 export async function allowImages(client: KubeClient, namespace: string, ...images: readonly string[]): Promise<void> {
   const marker = `${randomUUID()}.example`;
   applyAll(...buildImageAdmissionPolicy(kinds, [...images, marker].join(', ')));

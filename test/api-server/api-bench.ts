@@ -22,7 +22,7 @@ const kindsByResource = new Map(
 
 let namespaceCount = 0;
 
-/** The scenarios' cluster: a real API server and the operator as a process beside it. */
+/** Starts the operator as a local process and returns a harness that runs scenarios on the real API server. */
 export async function startApiServerHarness(
   operator = new OperatorProcess(),
 ): Promise<ScenarioHarness & { operator: OperatorProcess; end(): Promise<void> }> {
@@ -54,7 +54,7 @@ export async function startApiServerHarness(
     clock,
     createNamespace: async (name = `scene-${process.pid}-${(namespaceCount += 1)}`) => {
       const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
-      // What the programs of these Jobs say as they end well: images have no programs here.
+      // The termination messages of these Jobs on success. The simulated nodes do not run containers.
       const annotations = {
         'cell-setup.sim/message': '0c9d4f0e-6f0f-4a55-9d3c-5b2f3f6f1a77',
         'forget-hosts.sim/message': 'none',
@@ -64,7 +64,7 @@ export async function startApiServerHarness(
         kind: 'Namespace',
         metadata: { name, labels, annotations },
       });
-      // Pods are refused until the controller-manager has made the account.
+      // The API server rejects Pods until kube-controller-manager has created the default ServiceAccount.
       for (;;) {
         try {
           await client.get(Builtin.ServiceAccount, { namespace: name, name: 'default' });
@@ -89,7 +89,7 @@ export async function startApiServerHarness(
       const annotations = faultAnnotations(component, fault);
       await client.mergePatch(Builtin.Namespace, { name: namespace }, { metadata: { annotations } });
       if (fault !== undefined) return;
-      // Pods that were made meanwhile have it for themselves.
+      // Pods that were created during the fault have their own copy of its annotations.
       const labelSelector = `app.kubernetes.io/component=${component}`;
       const { items } = await client.list(Builtin.Pod, { namespace, labelSelector });
       await Promise.all(items.map(({ metadata: { name } }) => clearPodFaults(namespace, name)));
@@ -106,7 +106,7 @@ export async function startApiServerHarness(
     },
     installOperator: async () => {
       kubectl('apply', '-k', 'config/');
-      // It runs beside the cluster here.
+      // The test runs the operator as a local process, so its Deployment is not needed.
       kubectl('-n', 'openstack-operator', 'delete', 'deployment', 'openstack-operator', '--wait=true');
       await operator.start();
     },
@@ -123,7 +123,7 @@ function listWrites(namespace: string): string[] {
     .map(({ verb, resource, name }) => `${verb} ${kindsByResource.get(resource) ?? resource}/${name}`);
 }
 
-/** Annotations of the namespace that the simulated nodes obey; null takes one away. */
+/** Returns the namespace annotations that make the simulated nodes inject a fault. Null removes an annotation. */
 function faultAnnotations(component: string, fault: PodFaultSpec | undefined): Record<string, string | null> {
   const annotationKey = (setting: string): string => `${component}.sim/${setting}`;
   return {

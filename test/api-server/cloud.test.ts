@@ -1,4 +1,4 @@
 import { registerControlPlaneScenarios } from '../scenarios/cloud-scenarios.ts';
 import { startApiServerHarness, scenarioSelection } from './api-bench.ts';
 
-registerControlPlaneScenarios('whole clouds on a real kube-apiserver', startApiServerHarness, scenarioSelection);
+registerControlPlaneScenarios('control planes on a real kube-apiserver', startApiServerHarness, scenarioSelection);

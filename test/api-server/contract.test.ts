@@ -6,12 +6,12 @@ import { connectToRealApiServer } from '../sandbox-conformance/target.ts';
 import { readTranscript } from '../sandbox-conformance/transcript.ts';
 import { testClusterEnv } from './operator.ts';
 
-/** The transcripts that the sandbox is held against are what this API server answers, too. */
+/** The real API server, which must still match the transcripts that the sandbox is tested against. */
 const target = connectToRealApiServer(testClusterEnv('KUBECONFIG'));
 
 afterAll(() => target.close());
 
-it('answers as it did when the transcripts were recorded', async () => {
+it('returns the same responses as the recorded transcripts', async () => {
   await withConformanceSetup(target, async () => {
     for (const subject of conformanceSuites) {
       const { failures, requests } = await checkConformance(target, subject, readTranscript(subject.name), false);

@@ -29,7 +29,7 @@ afterAll(async () => {
 const resource = (scene: ScenarioContext, kind: string, spec: object, name = kind.toLowerCase()): KubeObject =>
   buildCustomResource({ kind, spec }, { namespace: scene.namespace, name });
 
-/** What runs, ran or is to run, with its image. */
+/** Returns the JSON spec of every Pod and workload that uses the image. */
 async function workloadSpecsUsingImage(scene: ScenarioContext, image: string): Promise<string[]> {
   const kinds = ['Pod', 'Job', 'Deployment', 'StatefulSet', 'DaemonSet'];
   const all = (await Promise.all(kinds.map((kind) => scene.list(kind)))).flat();
@@ -38,8 +38,8 @@ async function workloadSpecsUsingImage(scene: ScenarioContext, image: string): P
   );
 }
 
-describe('somebody who may write resources of ours, and nothing else', () => {
-  it('is refused an image that is not allowed by the API server: alone, in a control plane, and in a change', async () => {
+describe('a user who can write only OpenStack custom resources', () => {
+  it('cannot set a disallowed image in a standalone resource, in a control plane or in an update', async () => {
     const scene = new ScenarioContext(harness, await harness.createNamespace());
     const creator = await createUserWithPermission(scene, 'create', 'keystones.openstack.k8s.io');
     const controlPlaneCreator = await createUserWithPermission(
@@ -67,7 +67,7 @@ describe('somebody who may write resources of ours, and nothing else', () => {
     await Promise.all([creator, controlPlaneCreator, editor].map((user) => user.close()));
   });
 
-  it('learns neither the password of admin nor that of root by an image of his own that is allowed', async () => {
+  it('cannot obtain the admin or root password through an allowed custom image', async () => {
     const scene = new ScenarioContext(harness, await harness.createNamespace());
     const creator = await createUserWithPermission(scene, 'create', 'placements.openstack.k8s.io');
     await scene.createKeystoneStack();
@@ -81,7 +81,7 @@ describe('somebody who may write resources of ours, and nothing else', () => {
     await creator.close();
   });
 
-  it('has nothing run by any other where the policy is missing, with root on a node or without', async () => {
+  it('cannot run a disallowed image without the admission policy, in privileged or unprivileged Pods', async () => {
     kubectl('delete', '-f', policyFile);
     const scene = new ScenarioContext(harness, await harness.createNamespace());
     const labels = { 'pod-security.kubernetes.io/enforce': 'privileged' };
@@ -94,7 +94,7 @@ describe('somebody who may write resources of ours, and nothing else', () => {
         `${resourceTypeOf(kind).plural}.openstack.k8s.io`,
       );
       const object = resource(scene, kind, { image: `${disallowedPrefix}/${name}:2025.1` });
-      await scene.waitFor('the policy is gone', async () => {
+      await scene.waitFor('the policy is no longer enforced', async () => {
         try {
           await creator.create(resourceTypeOf(kind), object);
           return true;
@@ -106,7 +106,7 @@ describe('somebody who may write resources of ours, and nothing else', () => {
       await creator.close();
     }
     for (const kind of Object.keys(kinds))
-      await scene.waitFor(`${kind} is stopped`, async () => {
+      await scene.waitFor(`${kind} is Stalled`, async () => {
         const { status, reason } = conditionOf(await scene.getOrThrow(kind, kind.toLowerCase()), 'Stalled') ?? {};
         return status === 'True' && reason === 'ImageNotAllowed';
       });

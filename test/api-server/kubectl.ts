@@ -1,17 +1,17 @@
 import { execFileSync } from 'node:child_process';
 import { testClusterEnv } from './operator.ts';
 
-/** What kubectl says, with all rights. */
+/** Runs kubectl as the cluster administrator and returns its standard output. */
 export function kubectl(...args: string[]): string {
   return runKubectl(args);
 }
 
-/** As `kubectl apply`, with all rights. */
+/** Runs `kubectl apply` on the objects as the cluster administrator. */
 export function applyAll(...items: readonly object[]): void {
   runKubectl(['apply', '-f', '-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
 }
 
-/** Those of them that are there. */
+/** Deletes the objects as the cluster administrator. Missing objects are ignored. */
 export function deleteAll(...items: readonly object[]): void {
   runKubectl(['delete', '--ignore-not-found', '-f', '-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
 }

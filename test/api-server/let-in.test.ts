@@ -10,14 +10,14 @@ const podCreationRule = { apiGroups: [''], apiVersions: ['v1'], operations: ['CR
 const selectNamespace = (namespace: string) => ({ matchLabels: { 'kubernetes.io/metadata.name': namespace } });
 
 interface AdmissionFault {
-  /** What lets no Pod into the namespace. */
+  /** Returns the objects that make the API server reject all Pods in the namespace. */
   readonly objects: (namespace: string) => readonly object[];
-  /** In the sentence of whoever waits. */
+  /** Text that the conditions of each blocked resource must contain. */
   readonly expectedMessage: string;
 }
 
 const admissionFaults: Readonly<Record<string, AdmissionFault>> = {
-  'a quota that is used up': {
+  'an exhausted quota': {
     objects: (namespace) => [
       {
         apiVersion: 'v1',
@@ -28,14 +28,14 @@ const admissionFaults: Readonly<Record<string, AdmissionFault>> = {
     ],
     expectedMessage: 'exceeded quota: small, requested: pods=1, used: pods=1, limited: pods=1',
   },
-  'a LimitRange below what it asks for': {
+  'a LimitRange below its memory request': {
     objects: (namespace) => {
       const limits = [{ type: 'Container', max: { memory: '32Mi' } }];
       return [{ apiVersion: 'v1', kind: 'LimitRange', metadata: { name: 'tiny', namespace }, spec: { limits } }];
     },
     expectedMessage: 'must be less than or equal to memory limit of 32Mi',
   },
-  'a policy that wants a label': {
+  'a policy that requires a label': {
     objects: (namespace) => {
       const metadata = { name: `${namespace}-label` };
       const validations = [
@@ -62,7 +62,7 @@ const admissionFaults: Readonly<Record<string, AdmissionFault>> = {
     },
     expectedMessage: 'a Pod needs the label team',
   },
-  'a webhook that is dead': {
+  'an unreachable webhook': {
     objects: (namespace) => {
       const webhook = {
         name: 'dead.example.com',
@@ -82,14 +82,14 @@ const admissionFaults: Readonly<Record<string, AdmissionFault>> = {
   },
 };
 
-/** Which resource waits for a Pod of which sort. */
+/** One custom resource for each type of workload that creates Pods. */
 const blockedResources = [
   { kind: 'Memcached', name: 'memcached', workload: 'Deployment/memcached' },
   { kind: 'MariaDB', name: 'other', workload: 'StatefulSet/other' },
   { kind: 'Keystone', name: 'keystone', workload: 'Job/keystone-db-create' },
 ] as const;
 
-/** Whether a small Pod would be made. */
+/** Returns true if the API server accepts a dry run of a small Pod. */
 async function isPodAdmitted(scene: ScenarioContext): Promise<boolean> {
   const securityContext = {
     allowPrivilegeEscalation: false,
@@ -120,9 +120,9 @@ afterAll(async () => {
   await harness.end();
 });
 
-describe('a Pod that the cluster does not let in', () => {
+describe('a Pod that admission control rejects', () => {
   it.concurrent.each(Object.entries(admissionFaults))(
-    'for %s is told by whoever waits for it, and comes when that ends',
+    'because of %s is reported by its custom resource, and starts when the cause is removed',
     async (_, { objects, expectedMessage }) => {
       const scene = new ScenarioContext(harness, await harness.createNamespace());
       await scene.create('MariaDB', 'mariadb', { spec: {} });
@@ -130,7 +130,7 @@ describe('a Pod that the cluster does not let in', () => {
       const faultObjects = objects(scene.namespace);
       objectsToDelete.push(...faultObjects);
       applyAll(...faultObjects);
-      await scene.waitFor('no Pod is let in', async () => !(await isPodAdmitted(scene)));
+      await scene.waitFor('all Pods are rejected', async () => !(await isPodAdmitted(scene)));
       for (const { kind, name } of blockedResources) await scene.create(kind, name, { spec: {} });
       for (const { kind, name, workload } of blockedResources) {
         await scene.waitForCondition(kind, name, 'Ready', workload, expectedMessage);

@@ -75,7 +75,7 @@ it('rolls out all DaemonSets past a lost node, counts the node, and updates it w
       TIMEOUT_SECONDS,
     );
   const waitForComputeCount = (count: string) =>
-    scene.waitFor(`the control plane has ${count} computes`, async () => {
+    scene.waitFor(`the control plane has ${count} compute nodes`, async () => {
       return valueAtPath(await scene.getOrThrow('OpenStackControlPlane', 'c'), 'status.computes') === count;
     });
 

@@ -19,7 +19,7 @@ afterAll(async () => {
   await harness.end();
 });
 
-/** Takes the images of all Deployments of the namespace from a mirror. */
+/** Installs a policy that rewrites the images of all Deployments in the namespace to use a mirror. */
 function installMirrorPolicy(namespace: string): void {
   const image = 'object.spec.template.spec.containers[0].image';
   const value = `${image}.replace("quay.io/openstack.kolla", "mirror.example/kolla")`;
@@ -47,7 +47,7 @@ function installMirrorPolicy(namespace: string): void {
   );
 }
 
-/** A Deployment as the server would store it. */
+/** Returns a Deployment as the API server would store it. */
 async function dryRunDeployment(): Promise<KubeObject> {
   const labels = { app: 'tried' };
   const containers = [{ name: 'a', image: 'quay.io/openstack.kolla/a' }];
@@ -60,14 +60,14 @@ async function dryRunDeployment(): Promise<KubeObject> {
   );
 }
 
-it('a policy that takes images from a mirror is told and not fought, and nothing of it stays when it goes', async () => {
+it('reports an image-rewriting policy without an update loop, and restores the image when the policy is removed', async () => {
   installMirrorPolicy(scene.namespace);
-  await scene.waitFor('the policy is at work', async () =>
+  await scene.waitFor('the policy is enforced', async () =>
     JSON.stringify(await dryRunDeployment()).includes('mirror.example'),
   );
   await scene.create('Memcached', 'memcached', { spec: {} });
   const stalledCondition = async () => conditionOf(await scene.getOrThrow('Memcached', 'memcached'), 'Stalled');
-  await scene.waitFor('it is told', async () => (await stalledCondition())?.reason === 'Overridden');
+  await scene.waitFor('the override is reported', async () => (await stalledCondition())?.reason === 'Overridden');
   expect((await stalledCondition())?.message).toMatch(/--image-prefix mirror\.example\/kolla(?![\w/])/);
   const countWrites = async (): Promise<number> =>
     (await harness.writes(scene.namespace)).filter((write) => write.endsWith(' Deployment/memcached')).length;

@@ -13,13 +13,13 @@ const namespace = `alone-${process.pid}`;
 const serviceAccount = `system:serviceaccount:${namespace}:openstack-operator`;
 let harness: Awaited<ReturnType<typeof startApiServerHarness>>;
 
-/** As docs/installation/namespace-scoped.md says it: a kustomization with the name of the namespace, and nothing else. */
+/** Follows docs/installation/namespace-scoped.md: applies a kustomization that sets only the namespace. */
 function install(): void {
   const folder = mkdtempSync(join(tmpdir(), 'namespaced-'));
   const resources = [relative(folder, resolve('config/namespaced'))];
   writeFileSync(join(folder, 'kustomization.yaml'), JSON.stringify({ namespace, resources }));
   kubectl('apply', '-k', folder);
-  // It runs beside the cluster here.
+  // The test runs the operator as a local process, so its Deployment is not needed.
   kubectl('-n', namespace, 'delete', 'deployment', 'openstack-operator', '--wait=true');
 }
 
@@ -34,8 +34,8 @@ beforeAll(async () => {
 });
 afterAll(() => harness?.end());
 
-describe('an operator with the Role of one namespace and no other right', () => {
-  it('may read and change nothing elsewhere', () => {
+describe('an operator that has only a Role in one namespace', () => {
+  it('has no permissions outside its namespace', () => {
     const canI = (...args: string[]): string => {
       try {
         return kubectl('auth', 'can-i', ...args, '--as', serviceAccount).trim();
@@ -50,14 +50,17 @@ describe('an operator with the Role of one namespace and no other right', () => 
     expect(canI('get', 'namespaces')).toBe('no');
   });
 
-  it.each(['Delete', 'Retain'])('brings a cloud up, mends it, and with %s lets it go to the last', async (policy) => {
+  it.each(['Delete', 'Retain'])('deploys, repairs and deletes services with deletionPolicy %s', async (policy) => {
     const scene = new ScenarioContext(harness, namespace);
     const [storageClass] = (await scene.list('StorageClass')).map(({ metadata }) => metadata.name);
     const spec = { deletionPolicy: policy };
     const storage = { size: '1Gi', storageClassName: storageClass };
     await scene.createKeystoneStack({ mariadb: { ...spec, storage }, memcached: spec, keystone: spec });
     await scene.delete('Deployment', 'keystone-api');
-    await scene.waitFor('it is there again', async () => (await scene.get('Deployment', 'keystone-api')) !== undefined);
+    await scene.waitFor(
+      'the Deployment is recreated',
+      async () => (await scene.get('Deployment', 'keystone-api')) !== undefined,
+    );
     await scene.waitForReady('Keystone', 'keystone');
     for (const kind of ['Keystone', 'Memcached', 'MariaDB']) await scene.delete(kind, kind.toLowerCase());
     for (const kind of ['Keystone', 'Memcached', 'MariaDB']) await scene.waitForDeletion(kind, kind.toLowerCase());
@@ -68,24 +71,24 @@ describe('an operator with the Role of one namespace and no other right', () => 
       return lists.flat().map(({ kind }) => kind);
     };
     const retainedKinds = policy === 'Delete' ? [] : ['Secret', 'PersistentVolumeClaim'];
-    await scene.waitFor('what is left is data', async () =>
+    await scene.waitFor('only retained data remains', async () =>
       (await remainingKinds()).every((kind) => retainedKinds.includes(kind)),
     );
     expect(new Set(await remainingKinds())).toEqual(new Set(retainedKinds));
     const denied = readOperatorRequests(namespace).filter(({ code }) => code === 403);
-    // Whether these are being deleted: it asks, and goes on without an answer.
+    // The operator checks whether the namespace and the CRDs are being deleted, and continues if access is denied.
     expect(new Set(denied.map(({ verb, resource }) => `${verb} ${resource}`))).toEqual(
       new Set(['get namespaces', 'get customresourcedefinitions']),
     );
   });
 
-  it('goes with its namespace once the finalizers are taken off by hand', async () => {
+  it('is deleted with its namespace after the finalizers are removed manually', async () => {
     const scene = new ScenarioContext(harness, namespace);
     await scene.create('Memcached', 'memcached');
     await scene.waitForReady('Memcached', 'memcached');
     await harness.operator.stop();
     kubectl('delete', 'namespace', namespace, '--wait=false');
-    await scene.waitFor('all of the operator is gone', async () => (await scene.list('Deployment')).length === 0);
+    await scene.waitFor('all Deployments are deleted', async () => (await scene.list('Deployment')).length === 0);
     expect(await scene.get('Memcached', 'memcached')).toBeDefined();
     for (const name of kubectl('get', 'openstack', '-n', namespace, '-o', 'name').trim().split('\n'))
       kubectl('patch', '-n', namespace, name, '--type=merge', '-p', '{"metadata":{"finalizers":null}}');

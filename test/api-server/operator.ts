@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 
-/** Where the suite's set-up put the cluster. */
+/** Returns a setting of the test cluster from the `TEST_*` environment variables that `cluster.ts` sets. */
 export function testClusterEnv(
   variable: 'CLUSTER' | 'KUBECONFIG' | 'KUBECTL' | 'AUDIT_LOG' | 'OPERATOR_KUBECONFIG',
 ): string {
@@ -12,18 +12,18 @@ export function testClusterEnv(
 }
 
 interface OperatorOptions {
-  /** With a Lease it ends when it loses it, and is started again as a kubelet would. */
+  /** Enables leader election. The operator exits if it loses the Lease and is then restarted, as by a kubelet. */
   readonly leaderElect?: boolean;
-  /** Where it lives, with the rights it has there; as installed unless said. */
+  /** The namespace in which the operator is installed. Defaults to the namespace of the standard installation. */
   readonly namespace?: string;
   readonly kubeconfig?: string;
-  /** Besides those that it needs here. */
+  /** Additional command-line flags. */
   readonly flags?: readonly string[];
-  /** The one namespace that it looks after. */
+  /** Restricts the operator to this namespace. */
   readonly watchNamespace?: string;
 }
 
-/** The operator as a process of its own, under its own account. */
+/** Runs the operator as a child process with the credentials of its ServiceAccount. */
 export class OperatorProcess {
   readonly #nodeArgs: readonly string[];
   readonly #options: OperatorOptions;
@@ -31,13 +31,13 @@ export class OperatorProcess {
   #output = '';
   #url = '';
 
-  /** What Node runs, with its flags; by default the source. */
+  /** `nodeArgs` holds the Node flags and the entry point. By default, the operator runs from source. */
   constructor(nodeArgs: readonly string[] = ['src/main.ts'], options: OperatorOptions = {}) {
     this.#nodeArgs = nodeArgs;
     this.#options = options;
   }
 
-  /** Resolves when it serves /readyz. */
+  /** Starts the process and resolves when its HTTP server is listening. */
   async start(): Promise<void> {
     const {
       leaderElect = false,
@@ -77,7 +77,7 @@ export class OperatorProcess {
       });
       child.once('exit', (code, signal) => {
         if (isServing && leaderElect && code === 1) void this.start();
-        else reject(new Error(`the operator ended (${code ?? signal}):\n${this.#output}`));
+        else reject(new Error(`the operator exited (${code ?? signal}):\n${this.#output}`));
       });
     });
   }
@@ -86,7 +86,7 @@ export class OperatorProcess {
     return this.#output;
   }
 
-  /** Where /healthz, /readyz and /metrics are. */
+  /** The base URL of /healthz, /readyz and /metrics. */
   get url(): string {
     return this.#url;
   }
@@ -100,7 +100,7 @@ export class OperatorProcess {
     );
   }
 
-  /** SIGKILL: nothing of it is left to tidy up. */
+  /** Sends SIGKILL, so the operator cannot shut down gracefully. */
   async kill(): Promise<void> {
     await this.#terminate('SIGKILL');
   }
@@ -118,7 +118,7 @@ export class OperatorProcess {
     return this.#readMemoryMiB('VmRSS');
   }
 
-  /** The most that it has been since it was started. */
+  /** Peak resident memory in MiB since the process started. */
   peakResidentMiB(): number {
     return this.#readMemoryMiB('VmHWM');
   }
@@ -148,8 +148,8 @@ export interface AuditedRequest {
 }
 
 /**
- * Every request of the operator, of the one in this namespace, that the API server answered, in order; lists, watches
- * and Leases apart.
+ * Returns the completed requests of the operator that is installed in `namespace`, in audit log order. Omits lists,
+ * watches and requests for Leases.
  */
 export function readOperatorRequests(namespace = 'openstack-operator'): AuditedRequest[] {
   const all: AuditedRequest[] = [];
@@ -159,7 +159,7 @@ export function readOperatorRequests(namespace = 'openstack-operator'): AuditedR
     try {
       entry = JSON.parse(line) as AuditEntry;
     } catch {
-      continue; // The last line may be half written.
+      continue; // The last line may be incomplete.
     }
     if (
       entry.stage !== 'ResponseComplete' ||

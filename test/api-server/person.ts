@@ -9,7 +9,7 @@ import { OperatorProcess, testClusterEnv } from './operator.ts';
 
 const rbacGroup = 'rbac.authorization.k8s.io';
 
-/** Somebody with a certificate of his own, who may do this in the scene's namespace, and nothing else anywhere. */
+/** Creates a user who has only this permission, in the test namespace. Returns a client with the user's certificate. */
 export async function createUserWithPermission(
   scene: ScenarioContext,
   verb: string,
@@ -20,7 +20,7 @@ export async function createUserWithPermission(
   const rules = [{ verbs: [verb], apiGroups: [group.join('.')], resources: [plural] }];
   applyAll(...roleWithBinding(scene.namespace, name, rules, { apiGroup: rbacGroup, kind: 'User', name }));
   const kubeconfig = createUserKubeconfig(testClusterEnv('CLUSTER'), name);
-  // The API server learns of a Role a moment later.
+  // The API server applies a new Role asynchronously.
   await scene.waitFor(`${name} may ${verb} ${resource}`, async () => isAllowed(name, scene, verb, resource));
   return new HttpKubeClient(await loadKubeConfig({ clock, kubeconfig }), { clock });
 }
@@ -29,12 +29,12 @@ function isAllowed(name: string, { namespace }: ScenarioContext, verb: string, r
   try {
     return kubectl('auth', 'can-i', verb, resource, '-n', namespace, '--as', name).startsWith('yes');
   } catch {
-    // It says no by its exit code.
+    // kubectl exits with 1 if the request is not allowed.
     return false;
   }
 }
 
-/** Another operator, installed in this namespace with all the rights that the first one has. */
+/** Installs a second operator in `namespace` with the same permissions as the first. The process is not started. */
 export function installSecondOperator(namespace: string): OperatorProcess {
   const name = 'openstack-operator';
   const account = { kind: 'ServiceAccount', name, namespace };
@@ -55,7 +55,7 @@ export function installSecondOperator(namespace: string): OperatorProcess {
   return new OperatorProcess(undefined, { namespace, kubeconfig });
 }
 
-/** A Role and who has it. */
+/** Returns a Role and a RoleBinding that grants it to `subject`. */
 function roleWithBinding(namespace: string, name: string, rules: readonly object[], subject: object): object[] {
   const common = { apiVersion: `${rbacGroup}/v1`, metadata: { namespace, name } };
   const roleRef = { apiGroup: rbacGroup, kind: 'Role', name };

@@ -39,7 +39,7 @@ function object(kind: string, rest: object = {}, metadata: object = {}): KubeObj
   return { apiVersion: apiVersionOf(resourceTypeOf(kind)), kind, metadata: { ...common, ...metadata }, ...rest };
 }
 
-/** As the operator makes them: all that is refused is this with one thing changed. */
+/** Returns a workload like the ones the operator creates. Each rejected case differs from it in one field. */
 function workload(kind: string, pod: object = {}, container: object = {}, namespace: string = plain): KubeObject {
   const labels = { app: 'a' };
   const securityContext = { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } };
@@ -92,7 +92,7 @@ const eventually = (request: () => Promise<string>) => expect.poll(request, prop
 const secretPath = `${collectionPath('Secret', plain)}/of-another`;
 const resourcePath = `${collectionPath('Memcached', plain)}/of-a-person`;
 
-describe("the admission policy of the operator's account", () => {
+describe("the admission policy for the operator's ServiceAccount", () => {
   beforeAll(() =>
     vi.waitFor(
       async () => expect(await create(operator, object('Secret', {}, { labels: {} }))).toMatch(missingLabel),
@@ -105,10 +105,10 @@ describe("the admission policy of the operator's account", () => {
     ['a Secret', object('Secret', { type: 'Opaque' })],
     ['a Service', object('Service', { spec: { ports: [{ port: 80 }] } })],
     [
-      'a part on nodes that are labelled for it',
+      'a node agent on nodes that are labeled for it',
       workload('DaemonSet', nodeAgentPod(privileged), privilegedContainer, privileged),
     ],
-  ])('lets it make %s', async (_, manifest) => {
+  ])('allows the operator to create %s', async (_, manifest) => {
     expect(await create(operator, manifest)).toBe('allowed');
   });
 
@@ -119,43 +119,39 @@ describe("the admission policy of the operator's account", () => {
   const hostPathPod = { volumes: [{ name: 'a', hostPath: { path: '/a' } }] };
   it.each([
     ['a privileged container', workload('DaemonSet', {}, privilegedContainer), onlyNodeAgents],
-    ['the network of a node', workload('DaemonSet', nodeAgentPod(plain)), onlyNodeAgents],
-    ['a folder of a node', workload('Deployment', hostPathPod), onlyNodeAgents],
+    ['the host network', workload('DaemonSet', nodeAgentPod(plain)), onlyNodeAgents],
+    ['a hostPath volume', workload('Deployment', hostPathPod), onlyNodeAgents],
     [
-      'a part on nodes of another cloud',
+      'a node agent on the nodes of another control plane',
       workload('DaemonSet', nodeAgentPod('another'), {}, privileged),
       onlyNodeAgents,
     ],
     [
-      'a part on nodes that is no DaemonSet',
+      'a node agent that is not a DaemonSet',
       workload('Deployment', nodeAgentPod(privileged), {}, privileged),
       onlyNodeAgents,
     ],
-    ['an account for its Pods', workload('Deployment', { serviceAccountName: 'another' }), noServiceAccount],
+    ['a ServiceAccount for its Pods', workload('Deployment', { serviceAccountName: 'another' }), noServiceAccount],
     ['a token in its Pods', workload('Deployment', { automountServiceAccountToken: true }), noServiceAccount],
-    [
-      'a Secret with the token of an account',
-      object('Secret', tokenSecret, defaultAccountMetadata),
-      deniedBy("'Opaque'"),
-    ],
+    ['a ServiceAccount token Secret', object('Secret', tokenSecret, defaultAccountMetadata), deniedBy("'Opaque'")],
     ['a workload in kube-system', workload('Deployment', {}, {}, 'kube-system'), systemNamespace],
     ['a Secret in kube-system', object('Secret', {}, { namespace: 'kube-system' }), systemNamespace],
     ['a workload in its own namespace', workload('Deployment', {}, {}, 'openstack-operator'), operatorNamespace],
-    ['what has not its label', object('Secret', {}, { labels: {} }), missingLabel],
+    ['an object without the managed-by label', object('Secret', {}, { labels: {} }), missingLabel],
     [
-      'a Service that leads outside',
+      'an ExternalName Service',
       object('Service', { spec: { type: 'ExternalName', externalName: 'a.b' } }),
       deniedBy("'ExternalName'"),
     ],
-    ['a resource that is of no control plane', object('Memcached', { spec: {} }), userResource],
-  ])('refuses %s', async (_, manifest, expectedMessage) => {
+    ['a custom resource that no control plane owns', object('Memcached', { spec: {} }), userResource],
+  ])('rejects %s', async (_, manifest, expectedMessage) => {
     expect(await create(operator, manifest)).toMatch(expectedMessage);
     expect(await create(admin, manifest)).toBe('allowed');
   });
 
   const owner = { apiVersion: 'openstack.k8s.io/v1alpha1', kind: 'OpenStackControlPlane', name: 'none', uid: 'none' };
 
-  it('refuses to change or delete what the operator has not made, until a person has marked it', async () => {
+  it('rejects updates and deletion of an unowned object until a user marks it for adoption', async () => {
     const content = { data: { key: 'eQ==' } };
     expect(await dryRun(operator, 'PATCH', secretPath, content)).toMatch(unownedObject);
     expect(await dryRun(operator, 'DELETE', secretPath)).toMatch(unownedObject);
@@ -165,18 +161,21 @@ describe("the admission policy of the operator's account", () => {
   });
 
   it.each([
-    ['its label', { labels: managedLabels }],
-    ['a word that hands it over', { annotations: { 'openstack.k8s.io/allow-adoption-by': 'Keystone/keystone' } }],
-    ['a proof', { annotations: { 'openstack.k8s.io/signature': 'x' } }],
-    ['an owner', { ownerReferences: [{ ...owner, controller: true }] }],
-    ['an owner that is not there, so that it is deleted', { ownerReferences: [owner] }],
-  ])('lets it make nothing its own by a first write, to do as it likes by a second: %s', async (_, metadata) => {
+    ['the managed-by label', { labels: managedLabels }],
+    [
+      'the allow-adoption-by annotation',
+      { annotations: { 'openstack.k8s.io/allow-adoption-by': 'Keystone/keystone' } },
+    ],
+    ['a signature', { annotations: { 'openstack.k8s.io/signature': 'x' } }],
+    ['a controller reference', { ownerReferences: [{ ...owner, controller: true }] }],
+    ['a reference to a missing owner, which causes garbage collection', { ownerReferences: [owner] }],
+  ])('prevents the operator from taking control of an object by adding %s', async (_, metadata) => {
     expect(await dryRun(operator, 'PATCH', secretPath, { metadata })).toMatch(unownedObject);
     expect(await dryRun(operator, 'PATCH', resourcePath, { metadata })).toMatch(userResource);
     expect(await dryRun(operator, 'PATCH', resourcePath, { metadata, spec: { replicas: 0 } })).toMatch(userResource);
   });
 
-  it('lets it hold and mark a resource of a person, whose spec it leaves alone', async () => {
+  it("allows finalizers and annotations on a user's custom resource, but no spec change or deletion", async () => {
     const metadata = { annotations: { a: 'b' }, finalizers: ['openstack.k8s.io/cleanup'] };
     expect(await dryRun(operator, 'PATCH', resourcePath, { metadata })).toBe('allowed');
     expect(await dryRun(operator, 'PATCH', resourcePath, { spec: { replicas: 0 } })).toMatch(userResource);
@@ -184,14 +183,14 @@ describe("the admission policy of the operator's account", () => {
   });
 });
 
-it('nobody makes a namespace that is sent what is meant for others', async () => {
+it('rejects a namespace named svc, which could intercept traffic to other namespaces', async () => {
   const createNamespace = (name: string) => create(admin, { apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
   expect(await createNamespace('svc')).toMatch(deniedBy("'svc'", 'namespaces'));
   expect(await createNamespace(`svc-${process.pid}`)).toBe('allowed');
 });
 
-describe('the status of a resource', () => {
-  const roleName = 'writes-all-of-ours';
+describe('the status of a custom resource', () => {
+  const roleName = 'openstack-editor';
   beforeAll(() => {
     const rbac = { apiVersion: 'rbac.authorization.k8s.io/v1', metadata: { name: roleName, namespace: plain } };
     const account = (name: string) => ({ kind: 'ServiceAccount', name, namespace: plain });
@@ -208,7 +207,7 @@ describe('the status of a resource', () => {
   const patchStatus = (user: string | undefined, status: object | null): Promise<string> =>
     dryRun(user, 'PATCH', `${resourcePath}/status`, { status });
 
-  it('is written by an operator, and by nobody who merely has all rights on resources of a namespace', async () => {
+  it('can be set by an operator, but not by a user with full access to the custom resources of a namespace', async () => {
     await eventually(() => patchStatus(serviceAccount(plain, 'person'), { state: 'Ready' })).toMatch(
       deniedBy('object.?status', 'status'),
     );
@@ -217,12 +216,12 @@ describe('the status of a resource', () => {
     expect(await patchStatus(admin, { state: 'Ready' })).toBe('allowed');
   });
 
-  it('is never longer than an operator would write it', async () => {
+  it('rejects values that are longer than the operator would write', async () => {
     expect(await patchStatus(admin, { waitingFor: 'x'.repeat(100_000) })).toContain('status.waitingFor: Too long');
   });
 });
 
-describe('the admission policy of an operator that kustomize gave another name', () => {
+describe('the admission policy of an operator that was renamed with kustomize', () => {
   const folder = mkdtempSync(join(tmpdir(), 'overlay-'));
   afterAll(() => rmSync(folder, { recursive: true }));
   const clusterRoleBinding = (account: string, role: string): KubeObject => {
@@ -234,7 +233,7 @@ describe('the admission policy of an operator that kustomize gave another name',
   const createAs = (account: string, manifest: KubeObject): Promise<string> =>
     create(serviceAccount(privileged, account), manifest);
 
-  it('binds its account, and no other that is called so and makes no clouds', async () => {
+  it('applies to the renamed ServiceAccount, but not to a similarly named one without operator permissions', async () => {
     const [renamed, other] = ['site-openstack-operator-two', 'openstack-operator-controller-manager'];
     const bindings = [clusterRoleBinding(renamed, 'openstack-operator'), clusterRoleBinding(other, 'edit')];
     applyAll(...bindings);
@@ -251,7 +250,7 @@ describe('the admission policy of an operator that kustomize gave another name',
     }
   });
 
-  it('is in force: what binds it has the new name, too', () => {
+  it('has bindings that refer to the renamed policies', () => {
     const resources = [relative(realpathSync(folder), join(import.meta.dirname, '..', '..', 'config'))];
     writeFileSync(
       join(folder, 'kustomization.yaml'),

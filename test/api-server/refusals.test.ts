@@ -54,7 +54,7 @@ beforeAll(async () => {
   const kubeconfig = testClusterEnv('KUBECONFIG');
   client = new HttpKubeClient(await loadKubeConfig({ clock: systemClock, kubeconfig }), { clock: systemClock });
   await client.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } });
-  // What an image looks like is asked here, not which may run.
+  // These tests check the format of image references, not the allowlist.
   await allowImages(client, namespace, 'quay.io', 'docker.io', 'registry.example.com:5000');
 });
 
@@ -64,7 +64,7 @@ afterAll(async () => {
   await client.close();
 });
 
-it.each(selectedCases)('$kind › refuses $what, in the words of the sandbox', async (row) => {
+it.each(selectedCases)('$kind › rejects $description with the same message as the sandbox', async (row) => {
   const object = buildCustomResource(row, { namespace });
   const outcome = await captureRejection(() => client.create(getKindDefinition(row).type, object, { dryRun: true }));
   expect(outcome.causes).toContainEqual(expectedValidationCause(row));
@@ -82,17 +82,20 @@ it.each([
   expect(outcome).toEqual(await captureRejection(() => validateInSandbox(object)));
 });
 
-it.each(rejectedUpdateCases)('$kind › refuses $what, in the words of the sandbox', async ({ patch, ...row }) => {
-  const { old, update } = await prepareUpdate(row, patch);
-  const outcome = await captureRejection(update);
-  expect(outcome.causes).toContainEqual(expectedValidationCause(row));
-  expect(outcome).toEqual(
-    await captureRejection(() => validateInSandbox(mergePatch(old, { spec: patch }) as KubeObject, old)),
-  );
-});
+it.each(rejectedUpdateCases)(
+  '$kind › rejects $description with the same message as the sandbox',
+  async ({ patch, ...row }) => {
+    const { old, update } = await prepareUpdate(row, patch);
+    const outcome = await captureRejection(update);
+    expect(outcome.causes).toContainEqual(expectedValidationCause(row));
+    expect(outcome).toEqual(
+      await captureRejection(() => validateInSandbox(mergePatch(old, { spec: patch }) as KubeObject, old)),
+    );
+  },
+);
 
 it.each(acceptedResourceCases)(
-  '$kind › admits $what, stores what the sandbox does, and the operator reads it',
+  '$kind › accepts $description, stores the same spec as the sandbox, and the operator parses it',
   async (row) => {
     const object = buildCustomResource(row, { namespace });
     const { spec } = await client.create(getKindDefinition(row).type, object, { dryRun: true });
@@ -101,13 +104,16 @@ it.each(acceptedResourceCases)(
   },
 );
 
-it.each(acceptedUpdateCases)('$kind › admits $what, and lets other fields change', async ({ patch, ...row }) => {
-  const { update } = await prepareUpdate(row, patch);
-  expect((await update())['spec']).toMatchObject(patch);
-});
+it.each(acceptedUpdateCases)(
+  '$kind › accepts $description and applies the rest of the patch',
+  async ({ patch, ...row }) => {
+    const { update } = await prepareUpdate(row, patch);
+    expect((await update())['spec']).toMatchObject(patch);
+  },
+);
 
 describe.each(kinds.map((kind) => kind.type))('$kind', ({ kind, plural, group }) => {
-  it('is defined as it is written, and what is left out is what the operator takes it for', async () => {
+  it('stores the CRD schema unchanged and applies the same defaults as the operator', async () => {
     const name = `${plural}.${group}`;
     const stored = JSON.parse(kubectl('get', 'crd', name, '-o', 'json')) as KubeObject;
     expect(getCrdSchema(stored)).toEqual(getCrdSchema(getCrdForKind(kind)));
@@ -120,7 +126,7 @@ describe.each(kinds.map((kind) => kind.type))('$kind', ({ kind, plural, group })
     expect(spec).toEqual(getKindDefinition({ kind }).declaration.spec.parse(minimalSpec ?? {}));
   });
 
-  it('explains its deepest field', () => {
+  it('supports kubectl explain for its most deeply nested field', () => {
     const depth = (path: string): number => path.split('.').length;
     const paths = listFieldConstraints(getCrdForKind(kind)).flatMap(({ path, isValueField }) =>
       isValueField ? [path] : [],
@@ -131,7 +137,7 @@ describe.each(kinds.map((kind) => kind.type))('$kind', ({ kind, plural, group })
   });
 });
 
-/** What the row gives, created, and the change of it that is to be tried. */
+/** Creates the resource of a test case. Returns it with a function that sends the update. */
 async function prepareUpdate(
   row: Omit<AcceptedResourceCase, 'description'>,
   patch: object,
@@ -149,7 +155,7 @@ function validateInSandbox(object: KubeObject, old?: KubeObject): KubeObject {
 
 interface Rejection {
   readonly reason: string;
-  /** The words of the message; the fields of an object are looked at in no certain order. */
+  /** The sorted words of the message, because the API server validates fields in no fixed order. */
   readonly words: readonly string[];
   readonly causes: readonly { readonly field: string; readonly message: string }[];
 }
@@ -159,14 +165,14 @@ async function captureRejection(request: () => unknown): Promise<Rejection> {
     await request();
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    // The client says before them what was asked.
+    // The client prefixes the message with the request.
     const message = error.message.replace(/^(create|mergePatch) \S+ \S+: /, '');
     return { reason: error.reason, words: message.split(/[ ,[\]]+/).toSorted(), causes: causesOf(error) };
   }
-  throw new Error('it was admitted');
+  throw new Error('the request was accepted');
 }
 
-/** Field by field, in order; a field that is unknown is named in the message alone. */
+/** Returns the causes sorted by field. Unknown fields appear only in the message, so they are parsed from it. */
 function causesOf({ causes, message }: ApiError): Rejection['causes'] {
   const unknown = [...message.matchAll(/unknown field "(.+?)"/g)].map(([match, field = '']) => ({
     field,

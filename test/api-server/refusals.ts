@@ -15,13 +15,13 @@ import { matchesSchemaPath, listFieldConstraints, getCrdSchema } from './refusal
 import { extraConfigCases } from './refusals/extra-config.ts';
 import { commonInvalidSpecCases, invalidNameCases, sharedFieldCases } from './refusals/shared.ts';
 
-/** A resource that the API server must refuse. */
+/** A custom resource that the API server must reject. */
 export type RejectedResourceCase = InvalidSpecCase & { readonly kind: string };
 
-/** A change that the API server must refuse. */
+/** An update that the API server must reject. */
 export type RejectedUpdateCase = InvalidUpdateCase & { readonly kind: string };
 
-/** A resource that must be admitted, and read by the operator as it is stored. */
+/** A custom resource that the API server must accept and that the operator must parse as it is stored. */
 export interface AcceptedResourceCase {
   readonly description: string;
   readonly kind: string;
@@ -29,13 +29,13 @@ export interface AcceptedResourceCase {
   readonly spec?: object | null;
 }
 
-/** A change that must be admitted. */
+/** An update that the API server must accept. */
 export interface AcceptedUpdateCase extends AcceptedResourceCase {
   readonly spec: object;
   readonly patch: object;
 }
 
-/** The blocks of the control plane, and the kinds whose fields they have. */
+/** Maps each section of the control plane spec to the kind whose fields it embeds. */
 export const controlPlaneSectionKinds: Readonly<Record<string, string>> = {
   mariadb: 'MariaDB',
   rabbitmq: 'RabbitMQ',
@@ -52,16 +52,16 @@ const controlPlaneKind = 'OpenStackControlPlane';
 
 const crdsByKind = new Map(kinds.map((kind) => [kind.type.kind, buildCrd(kind)]));
 
-/** The definition of a kind, always the same object: what is made of it is made once. */
+/** Returns the CRD of a kind. The object is the same on every call, so results derived from it can be cached. */
 export function getCrdForKind(kind: string): KubeObject {
   const found = crdsByKind.get(kind);
-  if (found === undefined) throw new Error(`there is no kind ${kind}`);
+  if (found === undefined) throw new Error(`unknown kind ${kind}`);
   return found;
 }
 
 export function getKindDefinition({ kind }: { readonly kind: string }): KindDefinition {
   const found = kinds.find((candidate) => candidate.type.kind === kind);
-  if (found === undefined) throw new Error(`there is no kind ${kind}`);
+  if (found === undefined) throw new Error(`unknown kind ${kind}`);
   return found;
 }
 
@@ -74,7 +74,7 @@ export function getCelRulesForField(kind: string, field: string): readonly CelRu
   return fieldsWithRules.get(kind)?.find(({ path }) => matchesSchemaPath(field, path))?.rules ?? [];
 }
 
-/** Returns a matcher for the cause that the API server must report for a row. */
+/** Returns a matcher for the cause that the API server must report for a test case. */
 export function expectedValidationCause({
   kind,
   field,
@@ -89,7 +89,7 @@ export function expectedValidationCause({
   };
 }
 
-/** The resource of a row, as it is sent. */
+/** Builds the custom resource that is sent for a test case. */
 export function buildCustomResource(
   { kind, metadata, spec }: Omit<AcceptedResourceCase, 'description'>,
   identity: { readonly name?: string; readonly namespace?: string } = {},
@@ -103,7 +103,10 @@ export function buildCustomResource(
   };
 }
 
-/** What is known of each field of a kind; nothing of one that the tables do not know, which a test then tells. */
+/**
+ * Returns the test cases for each spec field of a kind. A field that is missing from the tables has none, which fails
+ * the coverage test.
+ */
 function fieldCasesOf(kind: string): Record<string, FieldValidationCases> {
   const overrides = validationCasesByKind[kind]?.fields ?? {};
   const casesFor = (name: string): FieldValidationCases => {
@@ -117,27 +120,30 @@ function fieldCasesOf(kind: string): Record<string, FieldValidationCases> {
   return Object.fromEntries(propertyNamesAt(kind, 'spec').map((name) => [name, casesFor(name)]));
 }
 
-/** The files that `extraConfig` of a kind may name. */
+/** Returns the config files that the `extraConfig` of a kind accepts. */
 function configFilesOf(kind: string): readonly [string, ...string[]] {
   const { extraConfig: found } = getCrdSchema(getCrdForKind(kind)).properties?.['spec']?.properties ?? {};
   const [first, ...others] = found?.items?.properties?.['file']?.enum ?? [];
-  if (first === undefined) throw new Error(`extraConfig of ${kind} is of no file`);
+  if (first === undefined) throw new Error(`extraConfig of ${kind} accepts no file`);
   return [first, ...others];
 }
 
-/** Names of the fields of an object. */
+/** Returns the property names of the object at `path` in the schema of a kind. */
 function propertyNamesAt(kind: string, ...path: readonly string[]): string[] {
   const schema = path.reduce((found, name) => found.properties?.[name] ?? {}, getCrdSchema(getCrdForKind(kind)));
   return Object.keys(schema.properties ?? {});
 }
 
-/** A kind's fields as a field of the control plane: the same one deeper, and a mistake each of those it decides itself. */
+/**
+ * Returns the test cases of a kind, nested in its control plane section. Fields that the control plane sets itself must
+ * be rejected as unknown.
+ */
 function sectionCases(name: string, kind: string): FieldValidationCases {
   const sectionFields = propertyNamesAt(controlPlaneKind, 'spec', name);
   const fields = Object.entries(fieldCasesOf(kind));
   const managedFields = fields.filter(([field]) => !sectionFields.includes(field)).map(([field]) => field);
   const inherited = mergeFieldCases(Object.fromEntries(fields.filter(([field]) => sectionFields.includes(field))));
-  // Whether there are clusters is judged by rules of the control plane.
+  // The control plane has its own validation rules for clustering.
   const clusteringFlags = ['galeraEnabled', 'clusterEnabled', 'enableRaftClustering'];
   const appliesToSection = ({ field, spec, expectedError }: InvalidSpecCase): boolean =>
     field !== 'spec' ||
@@ -154,7 +160,7 @@ function sectionCases(name: string, kind: string): FieldValidationCases {
     ...nestSpec(row),
     field: field.replace(/^spec/, `spec.${name}`),
   });
-  // Given here, it would be a second OVN beside the block `ovnNetwork`.
+  // `ovnRef` would conflict with the `ovnNetwork` section by selecting a second OVN.
   const withoutOvnRef = (spec: unknown): object =>
     Object.fromEntries(Object.entries(spec as object).filter(([field]) => field !== 'ovnRef'));
   return {
@@ -163,7 +169,7 @@ function sectionCases(name: string, kind: string): FieldValidationCases {
         .filter(appliesToSection)
         .map(nestInvalidCase),
       ...managedFields.map((field) => ({
-        description: `${name}: ${field}, which the control plane decides`,
+        description: `${name}: ${field}, which the control plane sets`,
         spec: { [name]: { [field]: 'other' } },
         field: `spec.${name}.${field}`,
         expectedError: 'unknown field',
@@ -182,11 +188,11 @@ function sectionCases(name: string, kind: string): FieldValidationCases {
   };
 }
 
-/** All that is known of each kind. */
+/** The test cases of each kind. */
 const casesByKind = kinds.map(({ type: { kind } }) => {
   const { maxNameLength = 32, minimal = {}, invalid = [], valid = [] } = validationCasesByKind[kind] ?? { fields: {} };
   const fieldCases = mergeFieldCases(fieldCasesOf(kind));
-  /** On what the kind demands at least; what is no object stays what it is. */
+  /** Merges the spec of a test case into the kind's minimal spec. A spec that is not an object is left unchanged. */
   const completeCase = <T extends { readonly spec?: object | null }>({ spec, ...row }: T) => ({
     ...row,
     kind,
@@ -204,7 +210,7 @@ export const rejectedUpdateCases: readonly RejectedUpdateCase[] = casesByKind.fl
   fieldCases.invalidUpdates.map((row) => ({ ...row, kind, spec: { ...minimal, ...row.spec } })),
 );
 
-/** The rows of a kind together give every field there is. */
+/** Valid custom resources. Together, the cases of a kind set every supported field. */
 export const acceptedResourceCases: readonly AcceptedResourceCase[] = casesByKind.flatMap(
   ({ kind, fieldCases, longestName, valid, completeCase }) => {
     const isSpecOptional = getCrdSchema(getCrdForKind(kind)).required?.includes('spec') !== true;
@@ -214,7 +220,7 @@ export const acceptedResourceCases: readonly AcceptedResourceCase[] = casesByKin
       ...names.map((name) => ({ description: `the name ${name}`, metadata: { name }, spec: {} })),
       { description: 'an empty spec', spec: {} },
       { description: 'every field', spec: fieldCases.typical as object },
-      { description: 'every bound met', spec: fieldCases.boundary as object },
+      { description: 'every field at its limit', spec: fieldCases.boundary as object },
       ...fieldCases.valid,
       ...valid,
     ].map(completeCase);
@@ -225,7 +231,7 @@ export const acceptedUpdateCases: readonly AcceptedUpdateCase[] = casesByKind.fl
   fieldCases.validUpdates.map((row) => ({ ...row, kind, spec: { ...minimal, ...row.spec } })),
 );
 
-/** Fields for which this version takes no value: no admitted resource has them. */
+/** Fields that this version does not support. No accepted test case sets them. */
 export const unsupportedSpecFields: readonly { readonly kind: string; readonly path: string }[] = casesByKind.flatMap(
   ({ kind, fieldCases }) => fieldCases.unsupportedPaths.map((path) => ({ kind, path: `spec.${path}` })),
 );

@@ -10,7 +10,7 @@ import { OperatorProcess, readOperatorRequests } from './operator.ts';
 
 let cluster: RealCluster;
 
-// A cluster of its own: what else is on it goes back in time as well.
+// This file uses a dedicated cluster, because restoring etcd also reverts the objects of other tests.
 beforeAll(() => {
   cluster = startRealCluster('test-rewind', { nodes: 1 });
   process.env['TEST_KUBECONFIG'] = cluster.kubeconfig;
@@ -25,9 +25,9 @@ const cases = [
   { restart: 'etcd', leaderElect: true },
 ] as const;
 
-describe('etcd that is put back to a copy under a running operator', () => {
+describe('an etcd restore while the operator is running', () => {
   it.each(cases)(
-    'is noticed, and what is wished then comes about by itself: started anew $restart, a Lease $leaderElect',
+    'is detected, and later spec changes are reconciled (restart: $restart, leader election: $leaderElect)',
     async ({ restart, leaderElect }) => {
       const harness = await startApiServerHarness(new OperatorProcess(['src/main.ts'], { leaderElect }));
       try {
@@ -43,14 +43,14 @@ describe('etcd that is put back to a copy under a running operator', () => {
           metadata: { annotations: { [Annotation.rotate]: 'db-password=undone' } },
         });
         await scene.create('Memcached', 'undone');
-        await scene.waitFor('the password is another', async () => (await passwordOf(scene)) !== originalPassword);
+        await scene.waitFor('the password is rotated', async () => (await passwordOf(scene)) !== originalPassword);
         await scene.waitForReady('Keystone', 'keystone');
         await scene.waitForReady('Memcached', 'undone');
         await advanceRevision(scene, 1_000);
 
         await snapshot.restore(restart);
         if (restart === 'etcd') {
-          await scene.waitFor('health tells what to do', async () =>
+          await scene.waitFor('/healthz reports the required action', async () =>
             (await fetchHealth(harness.operator)).includes('kube-apiserver'),
           );
           await expectRestoreCounted(harness.operator);
@@ -65,10 +65,10 @@ describe('etcd that is put back to a copy under a running operator', () => {
           spec: { replicas: 3 },
           metadata: { annotations: { [Annotation.rotate]: 'db-password=again' } },
         });
-        await scene.waitFor('the password is another', async () => (await passwordOf(scene)) !== originalPassword);
+        await scene.waitFor('the password is rotated', async () => (await passwordOf(scene)) !== originalPassword);
         await scene.waitForReady('Keystone', 'keystone');
         expect((await scene.getOrThrow('Deployment', 'keystone-api'))['spec']).toMatchObject({ replicas: 3 });
-        await scene.waitFor('health is well', async () => (await fetchHealth(harness.operator)).startsWith('200 '));
+        await scene.waitFor('/healthz succeeds', async () => (await fetchHealth(harness.operator)).startsWith('200 '));
         expect(await scene.get('Memcached', 'undone')).toBeUndefined();
         if (restart === 'everything') await expectRestoreCounted(harness.operator);
       } finally {
@@ -78,7 +78,7 @@ describe('etcd that is put back to a copy under a running operator', () => {
   );
 });
 
-/** The connections of before are gone, and one does not know it until it is used. */
+/** Retries until a request succeeds. The restart broke the pooled connections, which fail only on their next use. */
 async function waitForApiServer({ client }: ScenarioHarness): Promise<void> {
   for (;;) {
     try {
@@ -94,7 +94,7 @@ async function passwordOf(scene: ScenarioContext): Promise<unknown> {
   return (await scene.getOrThrow('Secret', 'keystone-db-password'))['data'];
 }
 
-/** So many changes of the cluster that have nothing to do with us. */
+/** Advances the etcd revision with this many writes to an unrelated ConfigMap. */
 async function advanceRevision(scene: ScenarioContext, changes: number): Promise<void> {
   const metadata = { name: 'time', namespace: scene.namespace };
   await scene.harness.client.create(Builtin.ConfigMap, { apiVersion: 'v1', kind: 'ConfigMap', metadata });
@@ -110,5 +110,5 @@ async function expectRestoreCounted(operator: OperatorProcess): Promise<void> {
 
 async function fetchHealth(operator: OperatorProcess): Promise<string> {
   const response = await fetch(`${operator.url}/healthz`).catch(() => undefined);
-  return response === undefined ? 'no answer' : `${response.status} ${await response.text()}`;
+  return response === undefined ? 'no response' : `${response.status} ${await response.text()}`;
 }

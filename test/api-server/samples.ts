@@ -1,9 +1,9 @@
 import type { Random } from '../../src/kube/ports.ts';
 
-/** A random schema of a CustomResourceDefinition, and random values that mostly keep it. */
+/** A random CRD schema with random values, most of which are valid. */
 export interface SchemaSample {
   readonly schema: Schema;
-  /** A value to begin with, and one to change it to. */
+  /** Pairs of an initial value and an updated value. */
   readonly values: readonly (readonly [first: unknown, second: unknown])[];
 }
 
@@ -19,7 +19,7 @@ export function generateSchemaSample(random: Random, pairCount: number): SchemaS
   return { schema, values };
 }
 
-/** Everything is allowed: what objects are made with before the schema above is theirs. */
+/** A schema that accepts any value. Tests use it to store objects before a strict schema is installed. */
 export const permissiveSchema: Schema = { 'x-kubernetes-preserve-unknown-fields': true };
 
 interface RandomPicker {
@@ -35,7 +35,7 @@ function createPicker(random: Random): RandomPicker {
     chance: (probability) => random.fraction() < probability,
     oneOf: (choices) => {
       const choice = choices[upTo(choices.length - 1)];
-      if (choice === undefined) throw new Error('nothing to draw from');
+      if (choice === undefined) throw new Error('the list of choices is empty');
       return choice;
     },
   };
@@ -203,7 +203,7 @@ function randomSchema(picker: RandomPicker, depth: number, isPlain: boolean): Sc
   }
 }
 
-/** Only of such fields can the sandbox's rules speak. */
+/** The sandbox evaluates CEL rules only on fields that have a single type. */
 function hasSingleType(schema: Schema | undefined): boolean {
   return (
     schema?.['type'] !== undefined &&
@@ -272,7 +272,7 @@ function randomValue(schema: Schema, picker: RandomPicker): unknown {
   }
 }
 
-/** Mostly as it was. */
+/** Returns a copy of the value with a few random changes. */
 function mutateValue(value: unknown, schema: Schema, picker: RandomPicker): unknown {
   if (picker.chance(0.15)) return randomValue(schema, picker);
   if (Array.isArray(value)) {

@@ -10,7 +10,7 @@ import { firstSeed } from '../support/tier.ts';
 import { testClusterEnv } from './operator.ts';
 import { permissiveSchema, type SchemaSample, generateSchemaSample } from './samples.ts';
 
-/** Random schemas and objects: the sandbox must say of each what a real API server says, word for word. */
+/** The resource type for random schemas. The sandbox must validate each object exactly as a real API server does. */
 const type: ResourceType = {
   group: 'samples.example.com',
   version: 'v1',
@@ -32,7 +32,7 @@ beforeAll(async () => {
       const found = /127\.0\.0\.1:\d+/.exec(chunk.toString())?.[0];
       if (found !== undefined) resolve(`http://${found}`);
     });
-    proxy.once('exit', (code) => reject(new Error(`kubectl proxy ended (${code})`)));
+    proxy.once('exit', (code) => reject(new Error(`kubectl proxy exited (${code})`)));
   });
   const created = await send('POST', crdsPath, strictCrd);
   if (created.code !== 201) throw new Error(created.body.message);
@@ -44,7 +44,7 @@ afterAll(async () => {
   proxy.kill();
 });
 
-it('says of new objects what a real API server says', async () => {
+it('validates new objects like a real API server', async () => {
   for (const [object, schema] of buildObjects('new', ([first]) => first)) {
     for (const fieldValidation of ['Strict', 'Ignore'] as const) {
       const realResponse = await send('POST', `${objectsPath}?dryRun=All&fieldValidation=${fieldValidation}`, object);
@@ -56,7 +56,7 @@ it('says of new objects what a real API server says', async () => {
   }
 });
 
-it('says of changes to objects that were let in by another schema what a real API server says', async () => {
+it('validates updates of objects stored under an earlier schema like a real API server', async () => {
   await replaceCrd(buildCrd(samples.map(() => permissiveSchema)), 'Lax');
   const first = buildObjects('old', ([before]) => before);
   const updated = buildObjects('old', ([, after]) => after);
@@ -73,7 +73,7 @@ it('says of changes to objects that were let in by another schema what a real AP
   }
 });
 
-/** Those that the sandbox emulates; it refuses the definition of others. */
+/** Generates samples whose schemas the sandbox supports. It rejects the CRDs of all others. */
 function generateSamples(count: number): SchemaSample[] {
   const random = seededRandom(firstSeed);
   const supported: SchemaSample[] = [];
@@ -148,7 +148,10 @@ async function replaceCrd(next: KubeObject, schema: 'Strict' | 'Lax'): Promise<v
   await waitForSchema(schema);
 }
 
-/** The server takes a new schema up some time after it has accepted it; `[]` keeps the lax one only. */
+/**
+ * Waits until the API server enforces the schema, which happens some time after it accepts the CRD. The probe sets a
+ * string field to `[]`, which only the lax schema allows.
+ */
 async function waitForSchema(schema: 'Strict' | 'Lax'): Promise<void> {
   const index = samples.findIndex((sample) => sample.schema['type'] === 'string');
   const object = {
@@ -165,7 +168,9 @@ async function waitForSchema(schema: 'Strict' | 'Lax'): Promise<void> {
 
 interface Outcome {
   readonly code: number;
-  /** What is stored, or what is said; the fields of an object are looked at in no certain order. */
+  /**
+   * The stored spec, or the parts of the error message. They are sorted because fields are validated in no fixed order.
+   */
   readonly content: unknown;
   readonly causes?: unknown;
 }

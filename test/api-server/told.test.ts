@@ -11,28 +11,28 @@ import { testClusterEnv } from './operator.ts';
 interface PodFault {
   readonly kind: string;
   readonly reason: string;
-  /** Data that the message must include, besides the name of the Pod. */
+  /** Text that the message must include in addition to the name of the Pod. */
   readonly messageParts: (node: string) => readonly string[];
-  /** What is written on its Pod. */
+  /** The Pod annotations that inject the fault. */
   readonly annotations: Readonly<Record<string, string>>;
-  /** And then it is deleted. */
+  /** If true, the test deletes the Pod after it injects the fault. */
   readonly isDeleted?: boolean;
 }
 
 const podFaults: Readonly<Record<string, PodFault>> = {
-  'does not answer': {
+  'fails its readiness probe': {
     kind: 'MariaDB',
     reason: 'Degraded',
     messageParts: (node) => [node],
     annotations: { 'sim/never-ready': 'true' },
   },
-  'ends again and again': {
+  'keeps crashing': {
     kind: 'Memcached',
     reason: 'CrashLoopBackOff',
     messageParts: () => ['173', 'no room'],
     annotations: { 'sim/crash': 'true', 'sim/exit-code': '173', 'sim/log': 'no room' },
   },
-  'was to go and does not': {
+  'is stuck terminating': {
     kind: 'RabbitMQ',
     reason: 'PodStuckTerminating',
     messageParts: (node) => [node],
@@ -45,9 +45,9 @@ let harness: Awaited<ReturnType<typeof startApiServerHarness>>;
 beforeAll(async () => void (harness = await startApiServerHarness()));
 afterAll(() => harness.end());
 
-describe('of a resource that was Ready, a Pod that', () => {
+describe('for a resource that was Ready, a Pod that', () => {
   it.concurrent.each(Object.entries(podFaults))(
-    '%s is told everywhere, and afterwards from when to when',
+    '%s is reported by kubectl, the plugin and Events, and its outage has a start and end time',
     async (_, { kind, reason, messageParts, annotations, isDeleted = false }) => {
       const { namespace } = new ScenarioContext(harness, await harness.createNamespace());
       const scene = new ScenarioContext(harness, namespace);
@@ -61,9 +61,12 @@ describe('of a resource that was Ready, a Pod that', () => {
       const faultStartMs = Date.now();
       await harness.client.mergePatch(Builtin.Pod, ref, { metadata: { annotations } });
       const isReady = async () => conditionOf(await scene.getOrThrow('Pod', ref.name), 'Ready')?.status === 'True';
-      await scene.waitFor('it is not ready', async () => !(await isReady()));
+      await scene.waitFor('the Pod is not ready', async () => !(await isReady()));
       if (isDeleted) kubectl('-n', namespace, 'delete', 'pod', ref.name, '--grace-period=1', '--wait=false');
-      await scene.waitFor('an outage for this reason', async () => (await status()).outages?.at(-1)?.reason === reason);
+      await scene.waitFor(
+        'an outage with this reason is recorded',
+        async () => (await status()).outages?.at(-1)?.reason === reason,
+      );
       expect(await status()).toMatchObject({ state: 'Degraded', cause: { kind: 'Pod', name: ref.name, reason } });
       const events = (): string =>
         kubectl('-n', namespace, 'get', 'events', '-o', 'custom-columns=:type,:note,:message');
@@ -98,7 +101,7 @@ describe('of a resource that was Ready, a Pod that', () => {
       expect(await openstack('history', '-o', 'wide')).toMatch(
         new RegExp(`${outage?.startTime} +${outage?.endTime} .*Pod/${ref.name}`),
       );
-      await scene.waitFor('its end is an Event', async () =>
+      await scene.waitFor('an Event reports the recovery', async () =>
         (await scene.list('Event')).some(
           (event) => event['reason'] === 'Ready' && String(event['note']).includes(`Pod/${ref.name}`),
         ),

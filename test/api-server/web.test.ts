@@ -25,7 +25,10 @@ let server: HttpServer;
 let close: () => void;
 const tokens: Record<string, string> = {};
 
-/** Pages and API as the operator's own user serves them, asked by ServiceAccounts with rights of their own. */
+/**
+ * Serves the web UI and API as the operator's ServiceAccount. The clients are ServiceAccounts with different
+ * permissions.
+ */
 beforeAll(async () => {
   for (const namespace of ['web-one', 'web-two']) {
     kubectl('create', 'namespace', namespace);
@@ -67,10 +70,10 @@ beforeAll(async () => {
     '--role=web-events',
     '--serviceaccount=web-one:reader',
   );
-  kubectl('create', 'serviceaccount', 'nobody', '-n', 'web-one');
+  kubectl('create', 'serviceaccount', 'unprivileged', '-n', 'web-one');
   tokens['one'] = kubectl('create', 'token', 'reader', '-n', 'web-one').trim();
   tokens['all'] = kubectl('create', 'token', 'reader', '-n', 'web-two').trim();
-  tokens['none'] = kubectl('create', 'token', 'nobody', '-n', 'web-one').trim();
+  tokens['none'] = kubectl('create', 'token', 'unprivileged', '-n', 'web-one').trim();
   const access = await loadKubeConfig({ clock: systemClock, kubeconfig: testClusterEnv('OPERATOR_KUBECONFIG') });
   client = new HttpKubeClient(access, { clock: systemClock, userAgent: 'web-test' });
   operator = await createOperator({
@@ -118,8 +121,8 @@ async function get(path: string, user?: string) {
   return { status: response.status, text: await response.text() };
 }
 
-describe('the web view on a real API server', () => {
-  it('lets nobody in without a token that the API server knows', async () => {
+describe('the web UI on a real API server', () => {
+  it('rejects requests without a valid token', async () => {
     expect((await get('/api/v1/resources')).status).toBe(401);
     expect((await get('/api/v1/resources', `${tokens['one']}x`)).status).toBe(401);
     expect((await get('/')).status).toBe(303);
@@ -129,11 +132,11 @@ describe('the web view on a real API server', () => {
     ['one', ['web-one']],
     ['all', ['web-one', 'web-two']],
     ['none', []],
-  ])('shows %s what it may list: %j', async (user, visibleNamespaces) => {
+  ])('shows user %s only the namespaces that it may list: %j', async (user, visibleNamespaces) => {
     const { items } = JSON.parse((await get('/api/v1/resources?q=cache', user)).text) as {
       items: { namespace: string }[];
     };
-    // Other suites have resources on this cluster too.
+    // Other test files also have resources on this cluster.
     const testNamespaces = items.map(({ namespace }) => namespace).filter((name) => name.startsWith('web-'));
     expect(testNamespaces).toEqual(visibleNamespaces);
     const { counts } = JSON.parse((await get('/api/v1/statemachines/Memcached', user)).text) as {
@@ -152,19 +155,19 @@ describe('the web view on a real API server', () => {
       if (!(visibleNamespaces as string[]).includes('web-two')) expect(text).not.toContain('web-two');
   });
 
-  it('tells what was told of a resource, asked by what its Events are about', async () => {
+  it('returns the Events that refer to a resource', async () => {
     const uid = kubectl('get', 'memcached', 'cache', '-n', 'web-one', '-o', 'jsonpath={.metadata.uid}');
     const event = {
       apiVersion: 'events.k8s.io/v1',
       kind: 'Event',
-      metadata: { name: 'told', namespace: 'web-one' },
+      metadata: { name: 'test-event', namespace: 'web-one' },
       eventTime: new Date().toISOString().replace('Z', '000Z'),
-      reportingController: 'somebody',
+      reportingController: 'test-controller',
       reportingInstance: 'one',
-      action: 'Tell',
-      reason: 'Spoke',
+      action: 'Test',
+      reason: 'TestReason',
       type: 'Warning',
-      note: 'something was said',
+      note: 'test message',
       regarding: {
         apiVersion: 'openstack.k8s.io/v1alpha1',
         kind: 'Memcached',
@@ -178,9 +181,9 @@ describe('the web view on a real API server', () => {
     });
     const { status, text } = await get('/api/v1/resources/Memcached/web-one/cache/events', 'one');
     expect(status, text).toBe(200);
-    expect(JSON.parse(text)).toMatchObject({ items: [{ object: 'Memcached/cache', message: 'something was said' }] });
+    expect(JSON.parse(text)).toMatchObject({ items: [{ object: 'Memcached/cache', message: 'test message' }] });
     expect((await get('/api/v1/resources/Memcached/web-one/cache/events', 'none')).status).toBe(404);
-    // May list Memcacheds everywhere, and Events nowhere.
+    // This user can list Memcached resources in all namespaces, but cannot list Events.
     const hidden = await get('/api/v1/resources/Memcached/web-one/cache/events', 'all');
     expect(JSON.parse(hidden.text)).toEqual({ items: [], hidden: ['Event'] });
   });

@@ -14,7 +14,7 @@ beforeAll(async () => (harness = await startApiServerHarness()));
 afterAll(() => harness?.end());
 
 describe.concurrent('an object that a user with only the create permission added', () => {
-  it('is used for nothing and stays as it is, is told, and when it goes all comes up', async () => {
+  it('is reported as a conflict, is never used or modified, and blocks deployment until it is deleted', async () => {
     const scene = new ScenarioContext(harness, await harness.createNamespace());
     const creator = await createUserWithPermission(scene, 'create', 'secrets');
     const pvcCreator = await createUserWithPermission(scene, 'create', 'persistentvolumeclaims');
@@ -45,12 +45,12 @@ describe.concurrent('an object that a user with only the create permission added
         remaining = remaining.filter((each) => each !== found);
       }
       await scene.waitFor(
-        `${kind} is stopped by nothing`,
+        `${kind} is no longer Stalled`,
         async () => conditionOf(await getCustomResource(scene, kind), 'Stalled')?.status === 'False',
       );
     }
     for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await scene.waitForReady(kind, kind.toLowerCase());
-    // The record that was forged says that two of them have run.
+    // The forged checkpoint claims that two of these Jobs have already run.
     expect(Object.keys(await scene.jobUids()).toSorted()).toEqual([
       'keystone-bootstrap',
       'keystone-db-create',
@@ -60,12 +60,12 @@ describe.concurrent('an object that a user with only the create permission added
     await Promise.all([creator.close(), pvcCreator.close()]);
   });
 
-  it('is taken over where somebody who may change the resource names that very object, and only there', async () => {
+  it('is adopted only if the custom resource lists its UID and the object allows adoption', async () => {
     const scene = new ScenarioContext(harness, await harness.createNamespace());
     const creator = await createUserWithPermission(scene, 'create', 'secrets');
     const pvcCreator = await createUserWithPermission(scene, 'create', 'persistentvolumeclaims');
     const editor = await createUserWithPermission(scene, 'patch', 'mariadbs.openstack.k8s.io');
-    const secret = forgedSecret('MariaDB', 'root-password', { password: 'of the cloud before' }, scene);
+    const secret = forgedSecret('MariaDB', 'root-password', { password: 'previous password' }, scene);
     delete secret.metadata.annotations?.[Annotation.record];
     const root = await creator.create(Builtin.Secret, secret);
     const metadata = forgedMetadata('MariaDB', 'server', scene, 'data-mariadb-0');
@@ -82,7 +82,8 @@ describe.concurrent('an object that a user with only the create permission added
     await waitForNameConflict(scene, 'MariaDB', [root]);
     for (const user of [creator, pvcCreator])
       await expect(adopt(user, adoptionEntry(root, root))).rejects.toMatchObject({ reason: 'Forbidden' });
-    // Nor may who changes the resource alone: somebody who may change the object hands it over.
+    // Permission to edit the custom resource is not enough. A user who can edit the object must also allow the
+    // adoption.
     await adopt(editor, adoptionEntry(root, root), adoptionEntry(volume, root));
     await expectUntouched(scene, [root, volume]);
     const allowAdoption = { metadata: { annotations: { [Annotation.allowAdoptionBy]: 'MariaDB/mariadb' } } };
@@ -103,7 +104,7 @@ describe.concurrent('an object that a user with only the create permission added
     await Promise.all([creator, pvcCreator, editor].map((user) => user.close()));
   });
 
-  it('is in the way as much where it does not even look like ours', async () => {
+  it("also causes a conflict if it has none of the operator's labels or annotations", async () => {
     const scene = new ScenarioContext(harness, await harness.createNamespace());
     const creator = await createUserWithPermission(scene, 'create', 'services');
     const metadata = { namespace: scene.namespace, name: 'memcached' };
@@ -125,14 +126,14 @@ describe.concurrent('an object that a user with only the create permission added
 });
 
 describe('an operator in another namespace', () => {
-  it('keeps off what the first one manages, says so, and writes nothing else', async () => {
+  it('skips the resources of the first operator and writes only Events for them', async () => {
     const scene = new ScenarioContext(harness, await harness.createNamespace());
     await scene.createKeystoneStack();
     const namespace = `second-${scene.namespace}`;
     const second = installSecondOperator(namespace);
     await second.start();
     try {
-      await scene.waitFor('it has told of each', async () => {
+      await scene.waitFor('each resource has an OtherOperator Event', async () => {
         const events = (await scene.list('Event')).filter(({ reason }) => reason === 'OtherOperator');
         return ['MariaDB', 'Memcached', 'Keystone'].every((kind) =>
           events.some(({ regarding }) => (regarding as { kind: string }).kind === kind),
@@ -142,7 +143,7 @@ describe('an operator in another namespace', () => {
       await scene.waitForReady('Keystone', 'keystone');
       await scene.delete('Deployment', 'keystone-api');
       await scene.waitFor(
-        'it is there again',
+        'the Deployment is recreated',
         async () => (await scene.get('Deployment', 'keystone-api')) !== undefined,
       );
       await scene.waitForReady('Keystone', 'keystone');
@@ -160,7 +161,7 @@ describe('an operator in another namespace', () => {
 
 const forgedSignature = '00000000:00000000000000000000000000000000';
 
-/** As somebody makes it who has read how ours look. */
+/** Returns metadata that imitates the operator's labels and annotations, with an invalid signature. */
 function forgedMetadata(
   kind: string,
   component: string,
@@ -208,30 +209,38 @@ function getCustomResource(scene: ScenarioContext, kind: string): Promise<KubeOb
   return scene.getOrThrow(kind, kind.toLowerCase());
 }
 
-/** Waits until the resource is stopped by one of these, as a conflict, and says how to adopt that one. */
+/**
+ * Waits until the resource is Stalled by a name conflict with one of the objects and its message explains how to adopt
+ * it. Returns that object.
+ */
 async function waitForNameConflict(
   scene: ScenarioContext,
   kind: string,
   objects: readonly KubeObject[],
 ): Promise<KubeObject> {
   let found: KubeObject | undefined;
-  await scene.waitFor(`${kind} tells of ${objects.map(({ metadata }) => metadata.name).join(' or ')}`, async () => {
-    const cr = await getCustomResource(scene, kind);
-    const { status, reason, message = '' } = conditionOf(cr, 'Stalled') ?? {};
-    const isConflict = status === 'True' && reason === 'NameConflict';
-    found = objects.find(
-      (each) =>
-        isConflict &&
-        message.includes(Annotation.adopt) &&
-        message.includes(`${each.kind}/${each.metadata.name}=${each.metadata.uid}`),
-    );
-    return found !== undefined && conditionOf(cr, 'Ready')?.reason === 'NameConflict';
-  });
-  if (found === undefined) throw new Error(`${kind} told of nothing`);
+  await scene.waitFor(
+    `${kind} reports a conflict with ${objects.map(({ metadata }) => metadata.name).join(' or ')}`,
+    async () => {
+      const cr = await getCustomResource(scene, kind);
+      const { status, reason, message = '' } = conditionOf(cr, 'Stalled') ?? {};
+      const isConflict = status === 'True' && reason === 'NameConflict';
+      found = objects.find(
+        (each) =>
+          isConflict &&
+          message.includes(Annotation.adopt) &&
+          message.includes(`${each.kind}/${each.metadata.name}=${each.metadata.uid}`),
+      );
+      return found !== undefined && conditionOf(cr, 'Ready')?.reason === 'NameConflict';
+    },
+  );
+  if (found === undefined) throw new Error(`${kind} reported no conflict`);
   return found;
 }
 
-/** The operator has written to none of them, no Pod names one, and nobody has changed what was written. */
+/**
+ * Asserts that the objects are unchanged, that the operator has not written to them, and that no Pod refers to them.
+ */
 async function expectUntouched(scene: ScenarioContext, objects: readonly KubeObject[]): Promise<void> {
   const pods = JSON.stringify(await scene.list('Pod'));
   const writes = readOperatorRequests().filter(
@@ -240,11 +249,11 @@ async function expectUntouched(scene: ScenarioContext, objects: readonly KubeObj
   for (const before of objects) {
     const { name } = before.metadata;
     const current = await scene.getOrThrow(before.kind, name);
-    // Claims and Services are filled in by Kubernetes.
+    // Kubernetes fills in fields of PVCs and Services, so only Secrets are compared in full.
     if (before.kind === 'Secret') expect(current).toEqual(before);
     expect([current.metadata.labels, current.metadata.uid]).toEqual([before.metadata.labels, before.metadata.uid]);
     expect(current.metadata.annotations ?? {}).toMatchObject(before.metadata.annotations ?? {});
-    // A Pod does not name the Services it is reached by.
+    // Pods do not refer to Services by name, so this check does not apply to them.
     if (before.kind !== 'Service') expect(pods).not.toContain(`"${name}"`);
     expect(
       writes.filter((write) => write.name === name && write.resource === resourceTypeOf(before.kind).plural),
@@ -252,7 +261,7 @@ async function expectUntouched(scene: ScenarioContext, objects: readonly KubeObj
   }
 }
 
-/** The workloads that the operator has made for a resource so far, also those that are gone. */
+/** Returns the operator's writes to the workloads of a resource, including workloads that no longer exist. */
 function listWorkloadWrites({ namespace }: ScenarioContext, kind: string): string[] {
   const workloads = ['statefulsets', 'deployments', 'jobs'];
   return readOperatorRequests()

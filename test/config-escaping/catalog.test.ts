@@ -9,7 +9,7 @@ import { runSubprocess } from './program.ts';
 
 import { renderJobContainer, type ResourceFixture } from './written.ts';
 
-/** Jobs that write into Keystone: run as the Pod runs them, by what OpenStack itself speaks to Keystone with. */
+/** These tests run the Keystone catalog Jobs with the Pod's command and with OpenStack's real client libraries. */
 const python = process.env['TEST_PYTHON'] ?? '';
 const hostilePassword = `'; -- "\\' \\" $x %(y)s # ü 😀 \t\``;
 const adminPassword = `${hostilePassword}\n`;
@@ -38,7 +38,7 @@ async function runJob(fixture: ResourceFixture, id: string) {
   return runSubprocess(command, '', env);
 }
 
-describe('the entry of a service', () => {
+describe('the catalog entry of a service', () => {
   const buildFixture = (password = 'pw', adminSecretValue = adminPassword): ResourceFixture => ({
     kind: placement,
     name: 'placement',
@@ -58,7 +58,7 @@ describe('the entry of a service', () => {
 
   // detects-mutation: catalog-entries-duplicated
   // detects-mutation: service-user-without-role
-  it('is one user with its role, one service, and one endpoint for each interface, however often it is made', async () => {
+  it('has one user with its role, one service and one endpoint per interface after repeated runs', async () => {
     for (const _ of ['first', 'again', 'and again'])
       expect(await runEndpointCreate(hostilePassword)).toMatchObject({ code: 0, stderr: '' });
     expect(keystone.users.map(({ name }) => name)).toEqual(['admin', 'placement']);
@@ -82,14 +82,14 @@ describe('the entry of a service', () => {
     ]);
   });
 
-  it('lets the service log in as itself, with the new password after a rotation and with that only', async () => {
+  it('replaces the password of the service user after a rotation', async () => {
     for (const password of ['old', hostilePassword]) {
       expect(await runEndpointCreate(password)).toMatchObject({ code: 0 });
       expect(keystone.users.find(({ name }) => name === 'placement')?.['password']).toBe(password);
     }
   });
 
-  it('is put right where somebody changed it, and freed of what is there twice', async () => {
+  it('reverts manual changes and removes duplicate endpoints', async () => {
     await runEndpointCreate();
     const placementService = keystone.services.find(({ type }) => type === 'placement')!;
     placementService['enabled'] = false;
@@ -109,29 +109,29 @@ describe('the entry of a service', () => {
   // detects-mutation: catalog-errors-ignored
   it.each([
     {
-      what: 'the password of admin is another',
+      what: 'the admin password is wrong',
       adminSecretValue: 'x',
       injectFault: () => {},
       data: ['requires authentication'],
     },
     {
-      what: 'the project of services is missing',
+      what: 'the service project is missing',
       injectFault: () => keystone.projects.pop(),
       data: ['project', 'service'],
     },
     { what: 'a role is missing', injectFault: () => keystone.roles.splice(0), data: ['role', 'service'] },
     {
-      what: 'another resource has the entry',
+      what: 'another resource owns the entry',
       injectFault: () =>
         keystone.services.push({ id: 's', type: 'placement', description: 'openstack-operator: A ns/other' }),
       data: ['placement', 'A ns/other'],
     },
     {
-      what: 'there are two of the service',
+      what: 'two services have the same type',
       injectFault: () => ['1', '2'].map((id) => keystone.services.push({ id, type: 'placement' })),
       data: ['type=placement', '2'],
     },
-  ])('ends with an error where $what', async ({ adminSecretValue, injectFault, data }) => {
+  ])('fails when $what', async ({ adminSecretValue, injectFault, data }) => {
     injectFault();
     const { code, stderr } = await runJob(buildFixture('pw', adminSecretValue), 'endpoint-create');
     expect(code, stderr).toBe(1);
@@ -140,7 +140,7 @@ describe('the entry of a service', () => {
     expect(keystone.endpoints).toHaveLength(2);
   });
 
-  it('goes with its user when it is removed, and nothing else does', async () => {
+  it('removes only the service, its endpoints and its user', async () => {
     await runEndpointCreate();
     for (const _ of ['first', 'again'])
       expect(await runJob(buildFixture(), 'endpoint-remove')).toMatchObject({ code: 0 });
@@ -150,8 +150,8 @@ describe('the entry of a service', () => {
   });
 });
 
-describe('the second service of one type', () => {
-  it('takes nothing away of the first when it is removed', async () => {
+describe('a second service of the same type', () => {
+  it('leaves the entry of the first service unchanged when it is removed', async () => {
     const fixture: ResourceFixture = {
       kind: placement,
       name: 'other',
@@ -173,7 +173,7 @@ describe('the second service of one type', () => {
   });
 });
 
-describe('the bootstrap of Keystone', () => {
+describe('the Keystone bootstrap Job', () => {
   const fixture: ResourceFixture = {
     kind: keystoneKind,
     name: 'keystone',
@@ -197,7 +197,7 @@ urllib.request.urlopen(urllib.request.Request("http://${keystone.address}/bootst
   });
 
   // detects-mutation: service-project-not-created
-  it('leaves the project in which the users of the services are, and one identity service, however often it runs', async () => {
+  it('creates the service project and one identity service, and is idempotent', async () => {
     for (const _ of ['first', 'again'])
       expect(await runJob(fixture, 'bootstrap')).toMatchObject({ code: 0, stderr: '' });
     expect(keystone.projects.map(({ name }) => name)).toEqual(['admin', 'service']);
@@ -205,7 +205,7 @@ urllib.request.urlopen(urllib.request.Request("http://${keystone.address}/bootst
     expect(keystone.users[0]?.['password']).toBe(adminPassword);
   });
 
-  it('moves the endpoints to another URL, which keystone-manage leaves as they are', async () => {
+  it('updates the endpoint URLs, which keystone-manage leaves unchanged', async () => {
     keystone.bootstrap(adminPassword, 'http://old/v3', 'RegionOne');
     expect(await runJob(fixture, 'bootstrap')).toMatchObject({ code: 0 });
     expect(keystone.endpoints.map((endpoint) => endpoint['url'])).toEqual([url(), url()]);

@@ -10,7 +10,7 @@ import { FakeKeystoneServer } from './keystone.ts';
 import { pythonPathForRelease } from './listed.ts';
 import { runSubprocess } from './program.ts';
 
-/** The password of each cloud, as a client finds it, and a token of the last one. */
+/** Prints the password that openstacksdk reads for each clouds.yaml entry, and a token for the last entry. */
 const program = `import json, sys
 from openstack.config import OpenStackConfig
 from openstack.connection import Connection
@@ -24,14 +24,14 @@ const folder = mkdtempSync(join(tmpdir(), 'clouds-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 it.each(Object.keys(supportedReleases))(
-  'the client of %s finds in a clouds.yaml any password, in a cloud of any name, and logs in',
+  'the %s client reads any password and any cloud name from clouds.yaml and authenticates',
   async (release) => {
     const values = [
       ...hostileValues.map(({ value }) => value),
       ...randomUnicodeValues,
       `'; -- "\\' \\" $x %(y)s {0} # ü 😀 \t\``,
     ];
-    // The operator takes no empty one.
+    // The operator rejects empty passwords.
     const passwords = values.filter((value) => value !== '' && value.isWellFormed());
     const names = ['cloud', 'no', 'null', '12', '1.5', '1e3', '0x1f', '0o7', '2001-12-14'];
     const keystone = await new FakeKeystoneServer().start();

@@ -7,7 +7,7 @@ import { runSubprocess } from './program.ts';
 
 const python = process.env['TEST_PYTHON'] ?? '';
 
-it('a program that collects garbage seldom is called, speaks and ends as by itself, and still collects', async () => {
+it('relaxed garbage collection preserves the arguments, output and exit code, and still collects cycles', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'values-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const manage = join(folder, 'some-manage');

@@ -11,12 +11,12 @@ import { runSubprocess } from './program.ts';
 interface Service {
   readonly id: string;
   readonly host: string;
-  /** How it is at each look; the last one stays. */
+  /** The state that each successive list request returns. The last state repeats. */
   readonly states: string[];
   readonly hasServers?: boolean;
 }
 
-/** The list of services as Nova's API has it, in memory. */
+/** The compute services of the fake Nova API. */
 let services: Service[];
 let nova: Server;
 let keystone: FakeKeystoneServer;
@@ -65,22 +65,22 @@ time.monotonic = lambda: sum(slept)
 async function runDeregisterJob(...hosts: string[]) {
   const script = deregisterComputeHostsScript
     .replaceAll('/etc/nova/service-password', join(folder, 'password'))
-    .replaceAll('/dev/termination-log', join(folder, 'said'));
+    .replaceAll('/dev/termination-log', join(folder, 'termination-log'));
   writeFileSync(join(folder, 'password'), 'pw');
-  writeFileSync(join(folder, 'said'), '');
+  writeFileSync(join(folder, 'termination-log'), '');
   const { port } = nova.address() as AddressInfo;
   const result = await runSubprocess([process.env['TEST_PYTHON'] ?? '', '-c', virtualTime + script], '', {
     AUTH_URL: `http://${keystone.address}/v3`,
     NOVA_URL: `http://127.0.0.1:${port}/v2.1`,
     HOSTS: hosts.join(' '),
   });
-  return { ...result, said: readFileSync(join(folder, 'said'), 'utf8') };
+  return { ...result, said: readFileSync(join(folder, 'termination-log'), 'utf8') };
 }
 
 const remainingHosts = (): string[] => services.map(({ host }) => host);
 
-describe('the Job that has Nova forget computes', () => {
-  it('takes those away that it is told, once they no longer report, and no other', async () => {
+describe('the Job that deregisters Nova compute services', () => {
+  it('deletes only the listed services, after they stop reporting', async () => {
     services = [
       { id: '1', host: 'one', states: ['down'] },
       { id: '2', host: 'two', states: ['up', 'up', 'down'] },
@@ -89,7 +89,7 @@ describe('the Job that has Nova forget computes', () => {
     expect(remainingHosts()).toEqual(['one']);
   });
 
-  it('leaves one with servers and one that reports on, and says so', async () => {
+  it('keeps and reports services that have instances or are still up', async () => {
     services = [
       { id: '1', host: 'one', states: ['down'], hasServers: true },
       { id: '2', host: 'two.example', states: ['up'] },
@@ -103,7 +103,7 @@ describe('the Job that has Nova forget computes', () => {
     expect(remainingHosts()).toEqual(['one', 'two.example']);
   });
 
-  it('fails where Nova cannot say how one is', async () => {
+  it('fails when the state of a service is unknown', async () => {
     services = [{ id: '1', host: 'compute-1', states: ['unknown'] }];
     const { code, stderr } = await runDeregisterJob('compute-1');
     expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringContaining('compute-1') });

@@ -8,7 +8,7 @@ import { hostileValues, isRejectedByEncoding, randomUnicodeValues } from './host
 import { parseWithPython } from './program.ts';
 import { renderConfigFiles } from './written.ts';
 
-/** Values in an ini file, as oslo.config reads it. */
+/** These tests check that oslo.config reads values from an INI file unchanged. */
 const folder = mkdtempSync(join(tmpdir(), 'values-'));
 const encodable = hostileValues.filter((row) => !isRejectedByEncoding(row, 'ini'));
 const values = [...encodable.map(({ value }) => value), ...randomUnicodeValues];
@@ -32,7 +32,7 @@ it.each([
     neighborValues: ['1', 'true'],
   },
   {
-    what: 'a transport_url of a Secret',
+    what: 'a transport_url from a Secret',
     sections: () => iniTemplate({ DEFAULT: { transport_url: secret }, other: { x: 'y' } }),
     options: [
       ['DEFAULT', 'transport_url'],
@@ -40,7 +40,7 @@ it.each([
     ],
     neighborValues: ['y'],
   },
-])('$what comes out as it went in, and so do its neighbours', async ({ sections, options, neighborValues = [] }) => {
+])('$what and the adjacent options are read unchanged', async ({ sections, options, neighborValues = [] }) => {
   const files = values.map((value, index) => [
     writeConfigFile(
       `${index}.conf`,
@@ -53,7 +53,7 @@ it.each([
     expect(results[index], JSON.stringify(value)).toEqual([value, ...neighborValues]);
 });
 
-it('extraConfig comes out as it went in: every value that the API admits', async () => {
+it('every extraConfig value that the API accepts is read unchanged', async () => {
   const setting = (value: string) => ({ file: 'keystone.conf', section: 'cors', key: 'x', value });
   const accepted = values.filter((value) => value.length <= 1024);
   const rendered = await Promise.all(accepted.map((value) => renderKeystoneConfig([setting(value)])));
@@ -70,7 +70,7 @@ it('extraConfig comes out as it went in: every value that the API admits', async
 });
 
 const nameOfLength = (rest: string, length: number): string => `Z${rest.repeat(length)}`.slice(0, length);
-it('an option that may stand several times has each of its values, in their order', async () => {
+it('a multi-valued option keeps all its values in order', async () => {
   const options = [
     { section: 'pci', key: 'alias', values: ['{ "name": "a" }', "'$x'", '{ "name": "b" }'] },
     { section: 'oslo_messaging_notifications', key: 'driver', values: ['log', 'messagingv2'] },
@@ -88,7 +88,7 @@ it('an option that may stand several times has each of its values, in their orde
 const sections = ['s', 'DEFAULT', 'cors.x', 'cinder:one', 'a-b_c.d:e', nameOfLength('.:-_9z', 64), 's'.repeat(64)];
 const keys = ['a', 'a_b', 'a.b', 'Ab9', nameOfLength('._9z', 64), 'x'.repeat(64)];
 
-it('extraConfig may have sections and options as long and as strange as the API admits', async () => {
+it('extraConfig supports the longest and most unusual section and option names that the API accepts', async () => {
   const all = sections.flatMap((section) => keys.map((key) => ({ section, key })));
   const extraConfig = all.map((each, index) => ({ file: 'keystone.conf', ...each, value: `${index}` }));
   const path = writeConfigFile('names.conf', await renderKeystoneConfig(extraConfig));
@@ -98,23 +98,23 @@ it('extraConfig may have sections and options as long and as strange as the API 
 
 it.each([
   {
-    what: 'a section in other capitals is the same one',
+    what: 'section names are case-insensitive',
     section: 'Fernet_Tokens',
     key: 'x_y',
     read: ['fernet_tokens', 'x_y'],
   },
   {
-    what: 'the later of two values is the one that counts',
+    what: 'the last value of a repeated option wins',
     section: 'Token',
     key: 'provider',
     read: ['token', 'provider'],
   },
-])('$what to oslo.config, which the rules on extraConfig rely on', async ({ section, key, read }) => {
+])('$what in oslo.config, as extraConfig validation assumes', async ({ section, key, read }) => {
   const path = writeConfigFile('capitals.conf', `[token]\nprovider = fernet\n[${section}]\n${key} = theirs\n`);
   expect(await parseWithPython<unknown>('option', [[path, [read]]])).toEqual([['theirs']]);
 });
 
-it('an option with a dash is never read by oslo.config, so the API refuses it', async () => {
+it('the API rejects an option name with a hyphen, because oslo.config ignores it', async () => {
   const path = writeConfigFile('dash.conf', '[DEFAULT]\nlog-file = x\n');
   const [result] = await parseWithPython<unknown>('option', [[path, [['DEFAULT', 'log_file']]]]);
   expect(result).toEqual([null]);

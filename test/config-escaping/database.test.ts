@@ -6,8 +6,10 @@ import { MariaDBTestServer } from './server.ts';
 import { renderConfigFiles, renderJobContainer, type ResourceFixture } from './written.ts';
 
 /**
- * The password of a service's database user: written into SQL, run by MariaDB's client as the Job runs it; written into
- * keystone.conf, read by oslo.config, and used by SQLAlchemy and PyMySQL to log in.
+ * The results of logging in with the right password and with a wrong one.
+ *
+ * These tests follow the password of a service's database user along both paths. The Job passes it in SQL to the
+ * MariaDB client. The service reads it from keystone.conf with oslo.config and logs in with SQLAlchemy and PyMySQL.
  */
 interface LoginResult {
   readonly right: unknown;
@@ -34,27 +36,27 @@ beforeAll(async () => {
 afterAll(() => server.stop());
 
 it.each(encodable.map(({ description }, index) => ({ what: description, index })))(
-  '$what: opens its own database only',
+  '$what: gives access to only its own database',
   ({ index }) => {
     expectLogin(index);
   },
 );
 
-it(`lets each of ${randomAsciiPasswords.length} random passwords open its own database only`, () => {
+it(`gives each of ${randomAsciiPasswords.length} random passwords access to only its own database`, () => {
   for (let index = encodable.length; index < values.length; index++) expectLogin(index);
 });
 
-it('is the whole password: one that is longer by a character opens nothing', () => {
+it('rejects a password with one extra character', () => {
   for (const { wrong } of logins) expect(wrong).toMatch(/^\(1045, "Access denied for user/);
 });
 
-it('makes no user and no database but the one that was asked for', async () => {
+it('creates only the requested users and databases', async () => {
   const users = await server.query("SELECT User FROM mysql.global_priv WHERE User LIKE 'v%' ORDER BY User");
   expect(users).toEqual(values.map((_, index) => `v${index}__keystone`).sort());
   expect(await server.query("SHOW DATABASES LIKE 'v%'")).toEqual(users);
 });
 
-it('is another one after a rotation, and the old one opens nothing', async () => {
+it('accepts the new password and rejects the old one after a rotation', async () => {
   const rotated = values.slice(0, 40).toReversed();
   await runJob(
     rotated.map((value, index) => buildFixture(index, value)),
@@ -67,7 +69,7 @@ it('is another one after a rotation, and the old one opens nothing', async () =>
   for (const [index, { right }] of after.entries()) expect(right).toEqual(expectedSession(index));
 });
 
-it('does not keep its database from being dropped, and no other goes with it', async () => {
+it('drops only the requested database and user', async () => {
   for (const [index, value] of values.slice(0, 10).entries())
     await runJob([buildFixture(index, value)], 'db-drop', 'drop.sql');
   const remaining = values
@@ -86,10 +88,13 @@ function buildFixture(index: number, value: string): ResourceFixture {
   return { kind: keystone, name, spec: { database: { secretName: 'mine' } }, secrets };
 }
 
-/** The Job with its own command; the files of many in one, so that a value that breaks out shows in its neighbours. */
+/**
+ * Runs the Job's real command on the concatenated SQL files of all fixtures. A value that escapes its quotes then
+ * breaks the statements that follow it.
+ */
 async function runJob(fixtures: readonly ResourceFixture[], id: 'db-create' | 'db-drop', file: string): Promise<void> {
   const [first] = fixtures;
-  if (first === undefined) throw new Error('a Job of nobody');
+  if (first === undefined) throw new Error('at least one fixture is required');
   const texts = await Promise.all(
     fixtures.map(async (fixture) => (await renderConfigFiles(fixture, server.rewriteForHost))[file] ?? ''),
   );
@@ -99,7 +104,7 @@ async function runJob(fixtures: readonly ResourceFixture[], id: 'db-create' | 'd
   expect({ code, stdout, stderr }, JSON.stringify(first.secrets)).toEqual({ code: 0, stdout: '', stderr: '' });
 }
 
-/** What each says when it logs in as its keystone.conf tells. */
+/** Logs in with the connection URL in each rendered keystone.conf. */
 async function tryLogins(passwords: readonly string[], suffix = ''): Promise<LoginResult[]> {
   const files = await Promise.all(
     passwords.map((value, index) => renderConfigFiles(buildFixture(index, value), server.rewriteForHost)),

@@ -10,7 +10,7 @@ beforeAll(async () => {
 });
 afterAll(() => server.stop());
 
-/** By which TLS a client that trusts this authority is answered. */
+/** Queries the negotiated TLS version with a client that trusts the CA at `caPath`. */
 async function queryTlsVersion(caPath: string) {
   const client = server.clientCommand('admin.cnf');
   return runSubprocess([
@@ -22,7 +22,7 @@ async function queryTlsVersion(caPath: string) {
   ]);
 }
 
-it('is spoken with clients that trust the authority of this server, and with no others', async () => {
+it('only clients that trust the CA of the server can connect over TLS', async () => {
   expect(await queryTlsVersion(join(server.folder, 'etc', 'ca.crt'))).toMatchObject({
     code: 0,
     stdout: 'Ssl_version\tTLSv1.3\n',

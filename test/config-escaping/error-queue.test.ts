@@ -2,13 +2,16 @@ import { expect, it } from 'vitest';
 import { opensslErrorWorkaroundScript } from '../../src/machines/parts/tls/error-queue.ts';
 import { runSubprocess } from './program.ts';
 
-/** A file that is not there leaves an error in the queue; a socket that was never connected is not to meet it. */
+/**
+ * Opens a missing file, which leaves an error in OpenSSL's error queue. Then uses an unconnected socket and prints
+ * whether the error is still queued.
+ */
 const program = `
 import eventlet
 eventlet.monkey_patch()
 import _ssl, ctypes, socket, ssl
 library = ctypes.CDLL(getattr(_ssl, "__file__", None))
-unused = ssl.create_default_context().wrap_socket(socket.socket(), server_hostname="nobody")
+unused = ssl.create_default_context().wrap_socket(socket.socket(), server_hostname="unused")
 for call in (unused.read, lambda: unused.write(b"")):
     library.BIO_new_file(b"/nowhere", b"r")
     try:
@@ -20,7 +23,7 @@ for call in (unused.read, lambda: unused.write(b"")):
 it.each([
   { prelude: opensslErrorWorkaroundScript, queue: 'empty' },
   { prelude: '', queue: 'left' },
-])('the error queue of OpenSSL as a socket of eventlet is used: $queue', async ({ prelude, queue }) => {
+])('the OpenSSL error queue after using an eventlet socket: $queue', async ({ prelude, queue }) => {
   const { stdout, stderr } = await runSubprocess([process.env['TEST_PYTHON'] ?? '', '-'], prelude + program);
   expect(stdout, stderr).toBe(`${queue}\n${queue}\n`);
 });

@@ -13,13 +13,19 @@ import { runSubprocess } from './program.ts';
 import { MariaDBTestServer } from './server.ts';
 import { renderJobContainer } from './written.ts';
 
-/** Which databases the user of a service opens, on one MariaDB with others whose names are as close as names can be. */
+/**
+ * These tests check which databases each service user can access when services with very similar names share one
+ * MariaDB.
+ */
 const databasesByKind: Readonly<Record<string, readonly string[]>> = {
   Keystone: [],
   Nova: ['nova_api', 'nova', 'nova_cell0'],
 };
 const namePart = fc.string({ unit: fc.constantFrom(...'ax'), minLength: 1, maxLength: 2 });
-/** `a-x`, and the same with another character where MariaDB has a `_`. */
+/**
+ * Pairs of names such as `a-x` and `a0x`. They differ only where the database name has `_`, which is a wildcard in
+ * grants.
+ */
 const similarNamePairs = fc.array(namePart, { minLength: 2, maxLength: 4 }).chain((parts) =>
   fc.tuple(
     fc.constant(parts.join('-')),
@@ -55,14 +61,14 @@ beforeAll(async () => {
 });
 afterAll(() => server.stop());
 
-it('was open to others before: names are as close as they have to be', async () => {
+it('the test names are similar enough that wildcard grants expose other databases', async () => {
   const visible = await Promise.all(others.map((service) => visibleDatabases(service)));
   expect(
     visible.filter((databases, index) => databases.length > (others[index]?.names.length ?? 0)).length,
   ).toBeGreaterThan(10);
 });
 
-it('is its own only, for every service, once any one of them was made', async () => {
+it('restricts every service to its own databases after any one db-create Job runs', async () => {
   await runDbCreate([first]);
   await expectOnlyOwnDatabases(allServices);
 });
@@ -73,14 +79,14 @@ it('stays exact after a wildcard grant is repeated', async () => {
   await expectOnlyOwnDatabases(allServices);
 });
 
-it('leaves alone what a person has granted', async () => {
+it('keeps grants that an administrator created', async () => {
   expect(await server.query("SELECT Db FROM mysql.db WHERE User = 'person' ORDER BY Db")).toEqual([
     'a_x__nova',
     'nova_%',
   ]);
 });
 
-it('is all that goes when a service goes', async () => {
+it('removes only the grants of a deleted service', async () => {
   const [deleted, remaining] = [
     allServices.filter((_, index) => index % 2 === 0),
     allServices.filter((_, index) => index % 2 === 1),
@@ -95,7 +101,7 @@ function databaseFor(kind: string, name: string): ServiceDatabase {
   return getServiceDatabase(createRenderContext({ kind, name, spec: { database: {} } }), databasesByKind[kind]);
 }
 
-/** By the Job that makes a database, with its own command; the files of many in one. */
+/** Runs the real `db-create` command on the concatenated SQL files of all databases. */
 async function runDbCreate(databases: readonly ServiceDatabase[]): Promise<void> {
   server.writeConfigFile(
     'database.sql',
@@ -124,7 +130,7 @@ async function expectOnlyOwnDatabases(services: readonly ServiceDatabase[]): Pro
   expect(visible).toEqual(services.map(({ user, names: own }) => [user, own.toSorted()]));
 }
 
-/** What it may open, as MariaDB itself tells it. */
+/** Returns the databases that `SHOW DATABASES` lists for the user. */
 async function visibleDatabases({ user }: ServiceDatabase): Promise<string[]> {
   const login = [...server.clientCommand('admin.cnf'), `--user=${user}`, '--password=pw', '--skip-column-names'];
   const { stdout, stderr } = await runSubprocess([...login, '-e', 'SHOW DATABASES']);

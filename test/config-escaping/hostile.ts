@@ -11,41 +11,42 @@ export interface HostileValue {
 const lineBreakEncodings = { as: ['ini', 'sql', 'option'] } as const;
 const asciiOnlyEncodings = { as: ['sql', 'option'] } as const;
 
+/** Values that are likely to break quoting or escaping in a configuration file, URL or SQL statement. */
 export const hostileValues: readonly HostileValue[] = [
   { description: 'letters and digits', value: 'Abc123' },
   { description: 'single quotes', value: `'it''s'` },
   { description: 'one single quote', value: `'` },
   { description: 'double quotes', value: `"say ""x"""` },
   { description: 'one double quote', value: `"` },
-  { description: 'a pair of quotes around it', value: `'"x"'` },
+  { description: 'surrounding quotes', value: `'"x"'` },
   { description: 'backslashes', value: String.raw`\a\\b\\\c` },
-  { description: 'a backslash at its end', value: 'x\\' },
+  { description: 'a trailing backslash', value: 'x\\' },
   { description: 'a backslash before a quote', value: `\\' \\"` },
-  { description: 'escapes of an option file', value: String.raw`\s\t\n\r\b\"\'` },
+  { description: 'option file escapes', value: String.raw`\s\t\n\r\b\"\'` },
   { description: 'dollars', value: '$ $$ $$$ $a $1' },
   { description: 'an escaped dollar', value: String.raw`\$ \\$ \$x \\\$$` },
   { description: 'a substitution', value: '${x} $x $database.connection ${DEFAULT.debug}' },
   { description: 'backticks', value: '`id` ``' },
   { description: 'percent signs', value: '% %% %s %(x)s %41 %zz %' },
-  { description: 'a comment of an ini file', value: '# x ; y' },
-  { description: 'a comment at its end', value: 'x # y' },
-  { description: 'comments of SQL', value: '-- x /* y */ /*! z */' },
-  { description: 'an open comment of SQL', value: '/*' },
-  { description: 'the end of a statement', value: `'; DROP DATABASE mysql; -- ` },
-  { description: 'commands of the client', value: String.raw`\g \G \c \q \. /etc/passwd \! id` },
-  { description: 'another delimiter', value: 'delimiter //' },
-  { description: 'a file to be read', value: 'source /etc/passwd;' },
-  { description: 'blanks around it', value: '  x\t ' },
-  { description: 'only blanks', value: '   ' },
+  { description: 'an INI comment', value: '# x ; y' },
+  { description: 'a trailing comment', value: 'x # y' },
+  { description: 'SQL comments', value: '-- x /* y */ /*! z */' },
+  { description: 'an unterminated SQL comment', value: '/*' },
+  { description: 'an SQL injection', value: `'; DROP DATABASE mysql; -- ` },
+  { description: 'MariaDB client commands', value: String.raw`\g \G \c \q \. /etc/passwd \! id` },
+  { description: 'a delimiter command', value: 'delimiter //' },
+  { description: 'a source command', value: 'source /etc/passwd;' },
+  { description: 'surrounding whitespace', value: '  x\t ' },
+  { description: 'only whitespace', value: '   ' },
   { description: 'a section', value: '[section]' },
   { description: 'an assignment', value: '= a = b : c' },
-  { description: 'characters that are not seen', value: '\x01\b\t\v\f\x1a\x1b\x7f' },
-  { description: 'the parts of a URL', value: 'a:b@c/d?e=f&g#h[i]!j*(k),l+m' },
+  { description: 'control characters', value: '\x01\b\t\v\f\x1a\x1b\x7f' },
+  { description: 'URL delimiters', value: 'a:b@c/d?e=f&g#h[i]!j*(k),l+m' },
   { description: 'a path', value: '../../etc/passwd' },
-  { description: 'a path of another system', value: String.raw`C:\new\table "x"` },
-  { description: 'a pattern of file names', value: '~/*?{a,b}[!c] -rf' },
+  { description: 'a Windows path', value: String.raw`C:\new\table "x"` },
+  { description: 'a glob pattern', value: '~/*?{a,b}[!c] -rf' },
   { description: 'tags', value: '<b>&amp;</b>' },
-  { description: 'a name of JavaScript', value: '__proto__' },
+  { description: 'a special JavaScript property name', value: '__proto__' },
   {
     description: 'all of printable ASCII',
     value: Array.from({ length: 95 }, (_, i) => String.fromCharCode(32 + i)).join(''),
@@ -77,6 +78,7 @@ export const hostileValues: readonly HostileValue[] = [
   },
 ];
 
+/** Returns true if at least one of the encodings must reject the value. */
 export function isRejectedByEncoding({ rejected }: HostileValue, ...encodings: SecretValueRef['encoding'][]): boolean {
   return encodings.some((encoding) => rejected?.as.includes(encoding) === true);
 }
@@ -90,13 +92,13 @@ const unicodeFragment = fc.oneof(
   fc.string({ unit: 'binary', minLength: 1, maxLength: 1 }).filter((c) => !/[\r\n\0]/.test(c)),
 );
 
-/** The same random values each time: of ASCII, none empty, none with a line break. */
+/** Random non-empty ASCII strings without line breaks. The seed is fixed. */
 export const randomAsciiPasswords = fc.sample(fc.string({ unit: asciiFragment, minLength: 1, maxLength: 40 }), {
   seed: 1,
   numRuns: 100,
 });
 
-/** The same of all characters; the empty one, too. */
+/** Random Unicode strings without line breaks, including the empty string. The seed is fixed. */
 export const randomUnicodeValues = fc.sample(fc.string({ unit: unicodeFragment, maxLength: 40 }), {
   seed: 1,
   numRuns: 500,

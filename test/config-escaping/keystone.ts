@@ -4,14 +4,14 @@ import { text } from 'node:stream/consumers';
 
 type Entry = Record<string, unknown> & { readonly id: string };
 
-/** Code, body, token. */
+/** The HTTP status code, the response body and the `X-Subject-Token` header. */
 type Reply = readonly [number, object?, string?];
 
 const errorBody = (text: string) => ({ error: { message: text } });
 
 /**
- * Keystone's API as far as Jobs use it, in memory. As in Keystone a user or a project of the same name is refused, while
- * a service or an endpoint that is made twice is there twice.
+ * An in-memory implementation of the part of the Keystone API that the Jobs use. Like Keystone, it rejects duplicate
+ * user and project names but allows duplicate services and endpoints.
  */
 export class FakeKeystoneServer {
   readonly users: Entry[] = [];
@@ -19,7 +19,7 @@ export class FakeKeystoneServer {
   readonly roles: Entry[] = [];
   readonly services: Entry[] = [];
   readonly endpoints: Entry[] = [];
-  /** project/user/role, by name. */
+  /** Role assignments in the form `project/user/role`, using names instead of IDs. */
   readonly grants = new Set<string>();
   readonly #server = createServer((request, response) => {
     const reply = this.#handle(request).catch((error: unknown): Reply => [400, errorBody(String(error))]);
@@ -36,7 +36,7 @@ export class FakeKeystoneServer {
     return this;
   }
 
-  /** What `keystone-manage bootstrap` leaves behind, also where it ran before. */
+  /** Creates the same objects as `keystone-manage bootstrap`. Existing objects are reused. */
   bootstrap(password: string, url: string, region: string): void {
     const findOrAdd = (entries: Entry[], body: Record<string, unknown>): Entry =>
       entries.find(({ name }) => name === body['name']) ?? this.#add(entries, body);
@@ -115,7 +115,7 @@ export class FakeKeystoneServer {
     return [204];
   }
 
-  /** A token of the project, for whoever has the password and a role there. */
+  /** Issues a project-scoped token if the password is correct and the user has a role in the project. */
   #issueToken(body: unknown): Reply {
     const { auth } = body as {
       auth: {

@@ -16,7 +16,7 @@ beforeAll(async () => {
       );
 }, 1_200_000);
 
-it('the list of options is that of the packages, and of what becomes of each in extraConfig', async () => {
+it('options.txt lists every package option and whether extraConfig accepts it', async () => {
   const namesPerFile = [...optionsByFile.values()].map((fileOptions) => new Set(fileOptions.map(qualifiedName)));
   const options = [...optionsByFile].flatMap(([file, fileOptions], index) =>
     fileOptions.flatMap((option): ServiceOption[] => {
@@ -30,7 +30,7 @@ it('the list of options is that of the packages, and of what becomes of each in 
   await expect(formatOptionVerdicts(options)).toMatchFileSnapshot('options.txt');
 });
 
-it('nothing that a service itself calls secret is admitted', () => {
+it('extraConfig rejects every option that a service marks as secret', () => {
   const secrets = [...optionsByFile].flatMap(([file, fileOptions]) =>
     fileOptions.flatMap(([section, key, isSecret]): ServiceOption[] => (isSecret ? [[file, section, key]] : [])),
   );
@@ -38,7 +38,7 @@ it('nothing that a service itself calls secret is admitted', () => {
   expect(formatOptionVerdicts(secrets).match(/.* admitted: .*/g)).toBeNull();
 });
 
-it('no default of what is refused is made of what is admitted, which would decide it after all', () => {
+it('no rejected option can be set indirectly through an accepted option that its default references', () => {
   const violations = [...optionsByFile].flatMap(([file, fileOptions]) => {
     const known = new Set(fileOptions.map(qualifiedName));
     const rejected = fileOptions.filter(
@@ -53,7 +53,7 @@ it('no default of what is refused is made of what is admitted, which would decid
   expect(violations).toEqual([]);
 });
 
-it('extraConfig takes several values for those options that the services read so', () => {
+it('extraConfig accepts multiple values for exactly the multi-valued options', () => {
   for (const [file, fileOptions] of optionsByFile) {
     const names = optionNamesForFile(file, multiValuedOptions);
     const accepted = fileOptions.filter(
@@ -66,7 +66,7 @@ it('extraConfig takes several values for those options that the services read so
 
 const qualifiedName = ([section, key]: PackageOptionList[number]): string => `${section}/${key}`;
 
-/** Each option once, with all that any release says of it. */
+/** Merges the option lists of two releases. Each option appears once, with the flags and references of both. */
 function mergeOptions(existing: PackageOptionList, additional: PackageOptionList): PackageOptionList {
   const merged = new Map(existing.map((option) => [option.slice(0, 2).join('/'), option]));
   for (const option of additional) {

@@ -3,7 +3,7 @@ import { renderTemplate, type SecretValueRef, type SecretTemplate } from '../../
 import { hostileValues, isRejectedByEncoding, randomUnicodeValues } from './hostile.ts';
 import { parseWithPython } from './program.ts';
 
-/** Values inside URLs and JSON, and in the environment. */
+/** These tests cover values in URLs, JSON strings and environment variables. */
 const encodableValues = (as: SecretValueRef['encoding']): string[] => [
   ...hostileValues.filter((row) => !isRejectedByEncoding(row, as)).map(({ value }) => value),
   ...randomUnicodeValues,
@@ -13,7 +13,7 @@ const embedValue = (as: SecretValueRef['encoding'], before: string, after: strin
   return renderTemplate(text, () => value);
 };
 
-it('a password in a URL is read by SQLAlchemy and by oslo.messaging as it is, line breaks and all', async () => {
+it('SQLAlchemy and oslo.messaging read a password in a URL unchanged, including line breaks', async () => {
   const values = encodableValues('url');
   const urls = values.map((value) => [embedValue('url', 'rabbit://user:', '@host.ns.svc:5672/home', value)]);
   const results = await parseWithPython<{ sqlalchemy: unknown; messaging: unknown }>('url', urls);
@@ -23,7 +23,7 @@ it('a password in a URL is read by SQLAlchemy and by oslo.messaging as it is, li
   }
 });
 
-it('a value between double quotes of JSON is read by a JSON parser as it is, line breaks and all', async () => {
+it('JSON parsers read a value in a JSON string unchanged, including line breaks', async () => {
   const values = encodableValues('json');
   const texts = values.map((value) => embedValue('json', '{"users":[{"password":"', '","tags":[]}]}', value));
   const expected = values.map((password) => ({ users: [{ password, tags: [] }] }));
@@ -36,7 +36,7 @@ it('a value between double quotes of JSON is read by a JSON parser as it is, lin
   ).toEqual(expected);
 });
 
-it('the password of admin in the environment is read by Python as it is, even where no locale is set', async () => {
+it('Python reads the admin password from the environment unchanged, even without a locale', async () => {
   const values = encodableValues('json').filter((value) => !value.includes('\0'));
   const env = Object.fromEntries(values.map((value, index) => [`OS_BOOTSTRAP_PASSWORD_${index}`, value]));
   expect(

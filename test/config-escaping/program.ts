@@ -7,7 +7,7 @@ interface ProcessResult {
   readonly stderr: string;
 }
 
-/** A program as in a container that says nothing of its locale. */
+/** Runs a command in the C locale, like a container that sets no locale. Returns the exit code and the output. */
 export async function runSubprocess(
   command: readonly string[],
   input = '',
@@ -18,7 +18,7 @@ export async function runSubprocess(
   const collected = { stdout: '', stderr: '' };
   child.stdout.setEncoding('utf8').on('data', (chunk: string) => (collected.stdout += chunk));
   child.stderr.setEncoding('utf8').on('data', (chunk: string) => (collected.stderr += chunk));
-  child.stdin.on('error', () => {}); // It may end before it has read all; its exit code tells.
+  child.stdin.on('error', () => {}); // The process may exit before it reads all input. The exit code reports the failure.
   child.stdin.end(input);
   const code = await new Promise<number | null>((resolve, reject) => {
     child.once('error', reject);
@@ -27,7 +27,7 @@ export async function runSubprocess(
   return { code, ...collected };
 }
 
-/** Asks reader.py many questions of one sort at once; each is a list of arguments. */
+/** Calls the function named `parser` in reader.py once per argument list, all in one Python process. */
 export async function parseWithPython<Parsed>(
   parser: string,
   argumentLists: readonly unknown[][],
@@ -37,6 +37,6 @@ export async function parseWithPython<Parsed>(
   if (python === undefined) throw new Error('TEST_PYTHON is not set. Run this test with `npm run test:integration`.');
   const reader = join(import.meta.dirname, 'reader.py');
   const { code, stdout, stderr } = await runSubprocess([python, reader, parser], JSON.stringify(argumentLists), env);
-  if (code !== 0) throw new Error(`reader.py ${parser} ended with ${code}: ${stderr}`);
+  if (code !== 0) throw new Error(`reader.py ${parser} exited with code ${code}: ${stderr}`);
   return JSON.parse(stdout) as Parsed[];
 }

@@ -7,28 +7,34 @@ import { keystone } from '../../src/machines/keystone.ts';
 import { createTestEffectContext, ownedObject, defaultNamespaceRef } from '../support/hands.ts';
 import { hostileValues } from './hostile.ts';
 
-/** What cannot be carried: said with the name of the Secret, and nothing is written, not even the file before it. */
+/**
+ * Values that cannot be encoded. The error must name the Secret, and no file may be written, not even a valid earlier
+ * one.
+ */
 const rows = hostileValues.flatMap(({ description, value, rejected }) =>
   (rejected?.as ?? []).map((as) => ({ what: description, value, as })),
 );
 
-it.each(rows.filter(({ value }) => value.isWellFormed()))('$what is refused as $encoding', async ({ value, as }) => {
-  await expectRejected(as, Buffer.from(value));
-});
+it.each(rows.filter(({ value }) => value.isWellFormed()))(
+  'the $encoding encoding rejects $what',
+  async ({ value, as }) => {
+    await expectRejected(as, Buffer.from(value));
+  },
+);
 
 it.each([
-  { what: 'half a character', bytes: Buffer.from([0xed, 0xa0, 0xbd]) },
+  { what: 'an unpaired surrogate', bytes: Buffer.from([0xed, 0xa0, 0xbd]) },
   { what: 'Latin-1', bytes: Buffer.from('pässwort', 'latin1') },
-  { what: 'bytes of no text', bytes: Buffer.from([0x00, 0xff, 0xfe, 0x80]) },
-])('$what in a Secret is refused wherever it would stand', async ({ bytes }) => {
+  { what: 'binary data', bytes: Buffer.from([0x00, 0xff, 0xfe, 0x80]) },
+])('every encoding rejects $what in a Secret', async ({ bytes }) => {
   for (const as of ['url', 'ini', 'sql', 'option', 'json'] as const) await expectRejected(as, bytes);
 });
 
 it.each(hostileValues.filter(({ rejected }) => rejected?.as.includes('ini')))(
-  '$what is refused as a value of extraConfig',
+  'extraConfig rejects $what as a value',
   ({ value }) => {
     const extraConfig = [{ file: 'keystone.conf', section: 'DEFAULT', key: 'x', value }];
-    // No half of a character can come from an API server: what is no text in JSON is replaced there.
+    // The API server never returns an unpaired surrogate, because it replaces invalid Unicode in JSON.
     if (value.isWellFormed())
       expect(keystone.declaration.spec.safeParse({ extraConfig }).error?.issues).toMatchObject([
         { path: ['extraConfig', 0, 'value'] },

@@ -4,7 +4,7 @@ import { listWsgiApplications, renderSamples, type RenderedSamples } from '../su
 import { type PackageOptionList, listPackageOptions, type OsloOptionName, pythonPathForRelease } from './listed.ts';
 import { runSubprocess } from './program.ts';
 
-/** Kolla installs these besides the services. */
+/** Programs that Kolla installs in addition to the service packages. */
 const kollaPrograms = new Set(['python3', 'uwsgi']);
 
 /** The package that reads each file. */
@@ -18,7 +18,7 @@ const packageByConfigFile: Readonly<Record<string, string>> = {
   'barbican.conf': 'barbican',
 };
 
-/** What the services read below /etc, and has to be in their images. */
+/** Files under /etc that the services read, and that their images must therefore contain. */
 const requiredEtcFiles = [
   'nova/api-paste.ini',
   'neutron/api-paste.ini',
@@ -27,20 +27,20 @@ const requiredEtcFiles = [
   ...['nova', 'neutron'].map((name) => `${name}/rootwrap.conf`),
 ];
 
-/** What no list of a package has, though it is read: why. */
-const unlistedOptions: readonly (readonly [option: string, why: string])[] = [
-  ['service_user/region_name', 'an option of keystoneauth1, of whoever is asked'],
-  ['manila/endpoint_override', 'an option of keystoneauth1, of whoever is asked'],
-  ['os_glance_staging_store/filesystem_store_datadir', 'a section that Glance makes for itself'],
-  ['os_glance_tasks_store/filesystem_store_datadir', 'a section that Glance makes for itself'],
+/** Options that the services read but that no package lists, each with the reason. */
+const unlistedOptions: readonly (readonly [option: string, reason: string])[] = [
+  ['service_user/region_name', 'a keystoneauth1 option for the called service'],
+  ['manila/endpoint_override', 'a keystoneauth1 option for the called service'],
+  ['os_glance_staging_store/filesystem_store_datadir', 'a section that Glance registers at runtime'],
+  ['os_glance_tasks_store/filesystem_store_datadir', 'a section that Glance registers at runtime'],
 ];
 
-/** Releases by the names that Nova calls them. */
+/** Maps the release code names that Nova uses to version numbers. */
 const versionByCodename: Readonly<Record<string, string>> = { Caracal: '2024.1', Epoxy: '2025.1', Gazpacho: '2026.1' };
 
 interface ReleaseReport {
   readonly missing: readonly string[];
-  /** Package → the places that are set in files of ours. */
+  /** For each generated configuration file, the package that reads it and the options that it sets. */
   readonly written: readonly (readonly [string, readonly OsloOptionName[]])[];
   readonly python: string;
   readonly oldest: string;
@@ -58,11 +58,11 @@ describe.each(Object.entries(supportedReleases))('OpenStack %s', (name, release)
     report = JSON.parse(stdout) as ReleaseReport;
   });
 
-  it('has every program, application and file that the Pods of all kinds start with', () => {
+  it('provides every executable, WSGI application and file that the Pods need to start', () => {
     expect(report.missing).toEqual([]);
   });
 
-  it('knows every option that is written, but for those that it lists nowhere', async () => {
+  it('declares every option that the operator sets, except the known unlisted options', async () => {
     const known = new Map<string, Set<string>>();
     for (const service of new Set(Object.values(packageByConfigFile)))
       known.set(service, qualifiedNames(await listPackageOptions(name, service)));
@@ -72,7 +72,7 @@ describe.each(Object.entries(supportedReleases))('OpenStack %s', (name, release)
     expect([...new Set(unknown)].toSorted()).toEqual(unlistedOptions.map(([option]) => option).toSorted());
   });
 
-  it('is as the table says', () => {
+  it('matches the Python version and the oldest compute release in the release table', () => {
     expect(report.python).toBe(release.minPythonVersion);
     expect(versionByCodename[report.oldest]).toBe(release.oldestComputeRelease);
   });

@@ -7,8 +7,8 @@ import { mariadbFixture, MariaDBTestServer } from './server.ts';
 import { renderConfigFiles } from './written.ts';
 
 /**
- * The password of root: written into init.sql, which a starting server reads, and into the option files that its client
- * reads. The accounts of all values stand in the init.sql of one start, each under a name of its own.
+ * The MariaDB root password is written to init.sql, which the server reads at startup, and to the client option files.
+ * These tests create one account per value in a single init.sql, so the server starts only once.
  */
 const encodable = hostileValues.filter((row) => !isRejectedByEncoding(row, 'sql', 'option'));
 const values = [...encodable.map(({ value }) => value), ...randomAsciiPasswords];
@@ -37,19 +37,19 @@ it(`logs in with each of ${randomAsciiPasswords.length} random passwords`, async
   }
 });
 
-it('is needed: another one is denied', async () => {
+it('rejects a wrong password', async () => {
   for (let index = 0; index < encodable.length; index++)
     expect(await login(index, `${values[index]?.slice(0, 1000)}x`)).toContain('Access denied');
 });
 
-it('leaves no statement of init.sql unread, and no account besides', async () => {
+it('runs every statement in init.sql and creates no extra accounts', async () => {
   expect(server.log).not.toMatch(/\[ERROR\]|syntax/);
   const accounts = await server.query("SELECT CONCAT(User, '@', Host) FROM mysql.global_priv ORDER BY 1");
   const testAccounts = values.map((_, index) => `r${index}@%`);
   expect(accounts.sort()).toEqual([...testAccounts, 'mariadb.sys@localhost', 'root@%', localAccount].sort());
 });
 
-it('is refused where it is long: the client would take the end of it for an option of its own', async () => {
+it('rejects a long password, because the client would parse its tail as a separate option', async () => {
   const value = `${'x'.repeat(4082)}init-command=DROP`;
   const longFile = server.writeConfigFile('long.cnf', `[client]\npassword = "${value}"\n`);
   const { stdout } = await runSubprocess(['mariadb', `--defaults-file=${longFile}`, '--print-defaults']);
@@ -57,7 +57,7 @@ it('is refused where it is long: the client would take the end of it for an opti
   await expect(renderFilesForAccount(0, value)).rejects.toThrow(TerminalError);
 });
 
-it('is another one after a restart with another Secret, over the socket and over the network', async () => {
+it('uses the new password after a restart with a changed Secret, and keeps socket access', async () => {
   const oldFile = server.writeConfigFile(
     'old.cnf',
     (await renderConfigFiles(mariadbFixture('mariadb', hostilePassword), server.rewriteForHost))['admin.cnf'] ?? '',
@@ -74,7 +74,7 @@ it('is another one after a restart with another Secret, over the socket and over
   }
 });
 
-/** The files of one MariaDB, with root under another name. */
+/** Renders the MariaDB configuration files with the root account renamed to `r<index>`. */
 function renderFilesForAccount(
   index: number,
   value: string,

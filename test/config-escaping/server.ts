@@ -12,7 +12,7 @@ import { renderConfigFiles, type ResourceFixture, type HostPathRewriter } from '
 type InitStatements = (server: MariaDBTestServer) => Promise<string>;
 const noStatements: InitStatements = () => Promise.resolve('');
 
-/** A MariaDB of its own, made, set up and started by the files that the Pod has; it listens on loopback. */
+/** A dedicated MariaDB process on the loopback interface. The same files as in the Pod initialize and start it. */
 export class MariaDBTestServer {
   readonly folder = mkdtempSync(join(tmpdir(), 'values-'));
   #port = 0;
@@ -29,7 +29,7 @@ export class MariaDBTestServer {
     return server;
   }
 
-  /** Where things of the containers lie here. */
+  /** Replaces container paths, users and addresses with their local equivalents. */
   readonly rewriteForHost: HostPathRewriter = (text) =>
     text
       // Clients connect to 127.0.0.1, which the certificate does not name.
@@ -43,13 +43,15 @@ export class MariaDBTestServer {
       .replaceAll('mariadb.ns.svc', '127.0.0.1')
       .replaceAll('3306', String(this.#port));
 
-  /** As after a rotation: with another root password. `more` stands before what init.sql has. */
+  /**
+   * Restarts the server with a new root password, as a rotation does. `extraStatements` run before those in init.sql.
+   */
   async restart(password: string, extraStatements: InitStatements = noStatements): Promise<void> {
     await this.#terminate();
     const files = await renderConfigFiles(mariadbFixture('mariadb', password), this.rewriteForHost);
     files['init.sql'] = (await extraStatements(this)) + (files['init.sql'] ?? '');
     if (process.getuid?.() === 0) files['my.cnf'] += 'user = root\n';
-    files['my.cnf'] += 'innodb_flush_log_at_trx_commit = 0\n'; // Only a crash of the machine could tell.
+    files['my.cnf'] += 'innodb_flush_log_at_trx_commit = 0\n'; // This matters only if the host crashes.
     for (const [file, text] of Object.entries(files)) this.writeConfigFile(file, text);
     const log = openSync(join(this.folder, 'log'), 'a');
     const env = { PATH: `${process.env['PATH']}:/usr/sbin`, LC_ALL: 'C' };
@@ -59,7 +61,7 @@ export class MariaDBTestServer {
       detached: true,
     });
     this.#child = child;
-    // As in a container, what it has started ends with it.
+    // Child processes must exit with the main process, as they do in a container.
     const killProcessGroup = (): void => {
       process.off('exit', killProcessGroup);
       spawnSync('bash', ['-c', `kill -KILL -- -${child.pid}`]);
@@ -76,14 +78,14 @@ export class MariaDBTestServer {
     for (const file of ['local.cnf', 'init.sql', 'admin.cnf']) this.writeConfigFile(file, files[file] ?? '');
   }
 
-  /** The path of a new file among those of the containers. */
+  /** Writes a file to the configuration directory of the server and returns its path. */
   writeConfigFile(file: string, text: string): string {
     const path = join(this.folder, 'etc', file);
     writeFileSync(path, text, { mode: 0o600 });
     return path;
   }
 
-  /** What a query of root answers, a line a row. */
+  /** Runs a statement as root and returns one string per row. */
   async query(statement: string): Promise<string[]> {
     const { code, stdout, stderr } = await runSubprocess([
       ...this.clientCommand('admin.cnf'),
@@ -114,7 +116,7 @@ export class MariaDBTestServer {
       const { code, stderr } = await runSubprocess([...this.clientCommand('local.cnf'), '-e', 'SELECT 1']);
       if (code === 0) return;
       if (this.#child?.exitCode !== null || Date.now() > deadline) {
-        const message = `MariaDB does not answer: ${stderr}\n${this.log.slice(-4000)}`;
+        const message = `MariaDB is not responding: ${stderr}\n${this.log.slice(-4000)}`;
         await this.stop();
         throw new Error(message);
       }
@@ -131,6 +133,7 @@ export class MariaDBTestServer {
   }
 }
 
+/** Returns a MariaDB resource with the Secrets for its root password and its TLS certificate. */
 export function mariadbFixture(name: string, password: string): ResourceFixture {
   return {
     kind: mariadb,

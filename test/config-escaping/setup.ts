@@ -1,6 +1,8 @@
 import { execFileSync } from 'node:child_process';
 
-/** Installs what is missing (as root), and tells the tests where the Python is; what cannot be had fails the suite. */
+/**
+ * Installs missing dependencies, which needs root, and sets `TEST_PYTHON`. The suite fails if an installation fails.
+ */
 export default function setup(): void {
   execFileSync('bash', ['cluster/deps.sh', 'values'], { stdio: 'inherit' });
   const output = execFileSync('bash', ['cluster/python.sh'], { stdio: ['ignore', 'pipe', 'inherit'] });

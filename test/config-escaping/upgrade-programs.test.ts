@@ -14,7 +14,7 @@ import { runSubprocess } from './program.ts';
 import { MariaDBTestServer } from './server.ts';
 import { prepareSchemaJob } from './schema-job.ts';
 
-/* Programs of the operator that depend on OpenStack's code, run with the packages of each release. */
+/** These tests run the operator's scripts that depend on OpenStack code against the packages of each release. */
 
 const names = Object.keys(supportedReleases);
 const upgrades = names.slice(1).map((to, index) => ({ from: names[index] ?? '', to }));

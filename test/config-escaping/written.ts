@@ -9,7 +9,7 @@ import type { RenderContext } from '../../src/machines/engine/scope.ts';
 import { createTestEffectContext } from '../support/hands.ts';
 import { digest, buildLiveObject, readyMariaDbWithStatus, createRenderContext } from '../support/scope.ts';
 
-/** A resource, and the values of the Secrets that it reads: Secret → key → value. */
+/** A custom resource and the Secrets that it reads. `secrets` maps each Secret name to its keys and values. */
 export interface ResourceFixture {
   readonly kind: KindDefinition;
   readonly name: string;
@@ -17,19 +17,19 @@ export interface ResourceFixture {
   readonly secrets: Readonly<Record<string, Readonly<Record<string, string | Uint8Array>>>>;
 }
 
-/** Where a thing of the container lies here: applied to what is ours, never to a value of a Secret. */
+/** Replaces container paths and addresses with local ones. It is applied to template text, never to Secret values. */
 export type HostPathRewriter = (text: string) => string;
 
 const ctx = createTestEffectContext();
 
-/** The configuration files as they are written: by the kind's own declaration and by the effect that writes them. */
+/** Renders the configuration files of a resource with the kind's real declaration and the real effect. */
 export async function renderConfigFiles(
   fixture: ResourceFixture,
   rewriteForHost: HostPathRewriter = (text) => text,
 ): Promise<Record<string, string>> {
   const { action } = findManagedResource(fixture.kind, 'config').observe(buildRenderContext(fixture));
   if (action?.verb !== 'create')
-    throw new Error(`${fixture.kind.declaration.kind}/${fixture.name}: nothing is written`);
+    throw new Error(`${fixture.kind.declaration.kind}/${fixture.name}: no configuration Secret is created`);
   const files = Object.fromEntries(
     Object.entries(action.files ?? {}).map(([file, text]) => [
       file,
@@ -48,7 +48,10 @@ export async function renderConfigFiles(
   );
 }
 
-/** What a Job's container runs, its environment, and what it reads of the files that are mounted one by one: path → text. */
+/**
+ * Returns the command and environment of a Job's container, and its mounted Secret files as `[path, text]` pairs.
+ * `files` lists the `subPath` mounts and `directoryFiles` lists the directory mounts.
+ */
 export async function renderJobContainer(
   fixture: ResourceFixture,
   id: string,
@@ -57,7 +60,7 @@ export async function renderJobContainer(
 ) {
   const resource = findManagedResource(fixture.kind, id);
   const objects = [...secretObjects(fixture), buildLiveObject(Builtin.Secret, `${fixture.name}-config`)];
-  // To be undone, a thing must have been done.
+  // A cleanup Job runs only if the checkpoint records the Job that it undoes.
   const storedCheckpoint =
     resource.undoes === undefined ? checkpoint : { dataID: 'd1', jobs: { [resource.undoes]: {} } };
   const { action, message } = resource.observe(buildRenderContext(fixture, { objects, checkpoint: storedCheckpoint }));
@@ -67,7 +70,7 @@ export async function renderJobContainer(
   const secrets = { ...fixture.secrets, [`${fixture.name}-config`]: await renderConfigFiles(fixture, rewriteForHost) };
   const readSecretValue = (secret: string, key: string): string => {
     const value = secrets[secret]?.[key];
-    if (value === undefined) throw new Error(`${id} reads '${key}' of Secret/${secret}, which is not there`);
+    if (value === undefined) throw new Error(`${id} reads '${key}' of Secret/${secret}, which does not exist`);
     return Buffer.from(value).toString();
   };
   const files = () =>
@@ -95,7 +98,7 @@ export async function renderJobContainer(
 
 function findManagedResource(kind: KindDefinition, id: string): ManagedResource<unknown> {
   const found = [...kind.managedResources, ...(kind.plan.cleanUp ?? [])].find((resource) => resource.id === id);
-  if (found === undefined) throw new Error(`${kind.declaration.kind} has no child '${id}'`);
+  if (found === undefined) throw new Error(`${kind.declaration.kind} has no managed resource '${id}'`);
   return found;
 }
 

@@ -20,23 +20,24 @@ afterAll(() => harness.close());
 
 type Channels = Readonly<Record<string, (output: DiagnosticOutput, faultCase: FaultTestCase) => string>>;
 
-/** What each channel says while a fault lasts: the object that is the cause, and what is wrong with it. */
+/** The output of each diagnostic channel during a fault. It must name the causing object and describe the problem. */
 const channelsDuringFault: Channels = {
   'kubectl get': ({ columns }) => String(columns['Waiting-For']),
   'kubectl openstack status': ({ status }, { kind }) => linesWith(status, `${kind}/`),
-  'kubectl openstack why, of it': ({ why }) => why,
-  'kubectl openstack why, of all': ({ whyAll }) => whyAll,
-  'kubectl openstack why, of the cloud that it is part of': ({ whyControlPlane }) => whyControlPlane,
-  'its page': ({ page }) => page,
-  'a Warning among its Events': ({ events }) => formatLines(events.filter(({ level }) => level === 'Warning')),
+  'kubectl openstack why RESOURCE': ({ why }) => why,
+  'kubectl openstack why without arguments': ({ whyAll }) => whyAll,
+  'kubectl openstack why CONTROL_PLANE': ({ whyControlPlane }) => whyControlPlane,
+  'the web UI': ({ page }) => page,
+  'a Warning Event': ({ events }) => formatLines(events.filter(({ level }) => level === 'Warning')),
   'a warning in the log': ({ log }) => formatLines(log.filter(({ level }) => level === 'warn')),
 };
 
-/** What each says once it is over: the object, and from when to when. */
+/** The output of each diagnostic channel after recovery. It must name the object and the start and end times. */
 const channelsAfterFault: Channels = {
   'kubectl openstack history': ({ history }) => history,
-  'its page': ({ page }) => page,
-  'its Events, the last of them Normal': ({ events }) => (events.at(-1)?.level === 'Normal' ? formatLines(events) : ''),
+  'the web UI': ({ page }) => page,
+  'the Events, the last of which is Normal': ({ events }) =>
+    events.at(-1)?.level === 'Normal' ? formatLines(events) : '',
   'the log': ({ log }) => formatLines(log),
 };
 
@@ -50,7 +51,7 @@ describe.each(faultTestCases)('$fault of $component', (faultCase) => {
   beforeAll(async () => {
     const { clock, world } = harness.cloud;
     expect(harness.isAllReady()).toBe(true);
-    // What comes again within minutes is the same outage.
+    // Outages that recur within a few minutes are merged, so wait to keep this one separate.
     await clock.advance(15 * 60_000);
     harness.startCapture();
     times.startedAt = clock.now();
@@ -75,7 +76,7 @@ describe.each(faultTestCases)('$fault of $component', (faultCase) => {
     afterFault = await harness.collectDiagnostics(kind);
   });
 
-  it('is the cause in the status', () => {
+  it('is reported as the cause in the status', () => {
     expect(duringFault.cause).toMatchObject({ reason });
     expect(`${duringFault.cause?.kind}/${duringFault.cause?.name}`).toMatch(new RegExp(`^${object}`));
     expect(Date.parse(duringFault.cause?.since ?? '')).toBeLessThan(times.endedAt);
@@ -85,18 +86,18 @@ describe.each(faultTestCases)('$fault of $component', (faultCase) => {
     expect(withoutGeneratedValues(String(duringFault.columns['Waiting-For']))).toMatchSnapshot();
   });
 
-  it('is never Ready while it lasts, and Available exactly while a Pod answers', () => {
+  it('keeps Ready false during the fault, and Available true exactly while a Pod is ready', () => {
     expect(duringFault.columns).toMatchObject({ Ready: 'False', State: fallbackState ?? 'Degraded' });
     expect(violations).toEqual([]);
   });
 
-  it.each(Object.keys(channelsDuringFault))('is told by %s', (name) => {
+  it.each(Object.keys(channelsDuringFault))('is reported by %s', (name) => {
     const text = channelsDuringFault[name]?.(duringFault, faultCase);
     expect(text).toContain(object);
     expect(text).toContain(expectedText ?? duringFault.columns['Waiting-For']);
   });
 
-  it('is the one outage that is listed afterwards, unless a step was to be done again', () => {
+  it('is the only outage listed after recovery, unless a step had to run again', () => {
     const outages = afterFault.outages.map(({ kind, name, reason, startTime = '', endTime = '' }) => ({
       what: `${kind}/${name} ${reason}`,
       from: Date.parse(startTime),
@@ -108,23 +109,26 @@ describe.each(faultTestCases)('$fault of $component', (faultCase) => {
     );
   });
 
-  it.each(Object.keys(channelsAfterFault))('is told afterwards, from when to when, by %s', (name) => {
-    const text = channelsAfterFault[name]?.(afterFault, faultCase) ?? '';
-    expect(text).toContain(object);
-    const timestamps = [...text.matchAll(/(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)/g)].map(([, day, time]) =>
-      Date.parse(`${day}T${time}Z`),
-    );
-    expect(timestamps).toEqual(expect.arrayContaining([near(times.startedAt), near(times.recoveredAt)]));
-  });
+  it.each(Object.keys(channelsAfterFault))(
+    'is reported after recovery, with its start and end times, by %s',
+    (name) => {
+      const text = channelsAfterFault[name]?.(afterFault, faultCase) ?? '';
+      expect(text).toContain(object);
+      const timestamps = [...text.matchAll(/(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)/g)].map(([, day, time]) =>
+        Date.parse(`${day}T${time}Z`),
+      );
+      expect(timestamps).toEqual(expect.arrayContaining([near(times.startedAt), near(times.recoveredAt)]));
+    },
+  );
 
-  it('is counted by the metrics, there and back', () => {
+  it('is counted in the transition metrics, both leaving and returning to Ready', () => {
     const ownTransitions = afterFault.transitions.filter((transition) => transition.startsWith(`${kind} `));
     expect(ownTransitions[0]).toBe(`${kind} Ready ${fallbackState ?? 'Degraded'}`);
     expect(ownTransitions.at(-1)).toMatch(/ Ready$/);
   });
 });
 
-it.each(operatorOnlyFaults)('%s, from which the operator alone suffers, is no news of any resource', async (fault) => {
+it.each(operatorOnlyFaults)('%s affects only the operator and is not reported on any resource', async (fault) => {
   const { clock, world } = harness.cloud;
   await clock.advance(15 * 60_000);
   harness.startCapture();
@@ -138,7 +142,7 @@ it.each(operatorOnlyFaults)('%s, from which the operator alone suffers, is no ne
   }
 });
 
-/** Within some seconds: an outage is seen, and noted, a little later. */
+/** Matches a time within 15 seconds, because the operator observes and records an outage with a short delay. */
 function near(time: number): number {
   return expect.toSatisfy(
     (found: number) => Math.abs(found - time) <= 15_000,

@@ -1,21 +1,24 @@
-/** A fault that strikes one service of a cloud that was Ready, and what has to be said of it: written by hand. */
+/** A fault that affects one service of a Ready control plane, and the manually written diagnosis to expect. */
 export interface FaultTestCase {
-  /** As the sandbox is asked for it; `cordon` keeps new Pods off every node. */
+  /** The name of the sandbox fault, or `cordon`, which marks every node unschedulable. */
   readonly fault: string;
-  /** `INSTANCE-COMPONENT`: whose Pods it strikes. */
+  /** Selects the affected Pods, in the form `INSTANCE-COMPONENT`. */
   readonly component: string;
-  /** It strikes only what begins anew. */
+  /** Set if the fault affects only new Pods. The test triggers it by deleting the Pods or by changing the image. */
   readonly trigger?: 'another Pod' | 'another image';
-  /** The kind of the resource that suffers. */
+  /** The kind of the affected custom resource. */
   readonly kind: string;
-  /** `Kind/name` of the object that is the cause, or how that begins. */
+  /** `Kind/name` of the causing object, or a prefix of it. */
   readonly object: string;
   readonly reason: string;
   /** Data that every channel must include. By default, every channel must repeat the whole status message. */
   readonly expectedText?: string;
-  /** Where its machine goes back to, since a step of it is to be done again: that is in the history, and no outage. */
+  /**
+   * The state that the state machine returns to when a step must run again. This appears in the history, not as an
+   * outage.
+   */
   readonly fallbackState?: string;
-  /** How long it lasts, where four minutes do not show it. */
+  /** How long the fault lasts. Defaults to 4 minutes. */
   readonly durationMinutes?: number;
 }
 
@@ -122,7 +125,10 @@ export const faultTestCases: readonly FaultTestCase[] = [
   },
 ];
 
-/** What the operator itself suffers from, and nobody who uses the cloud: no outage, no Event, no warning about a resource. */
+/**
+ * Faults that affect the operator but not OpenStack users. They must cause no outage, Event or warning about a
+ * resource.
+ */
 export const operatorOnlyFaults: readonly string[] = [
   'slow',
   'api-409',

@@ -12,26 +12,26 @@ import { conditionOf, isReady, namespace, createTestCluster, type TestCluster } 
 import { startTestWebServer } from '../support/pages.ts';
 import type { FaultTestCase } from './faults.ts';
 
-/** What each channel says of one resource. */
+/** The output of every diagnostic channel for one custom resource. */
 export interface DiagnosticOutput {
-  /** `kubectl get`, by the name of the column. */
+  /** The `kubectl get` output, keyed by column name. */
   readonly columns: Readonly<Record<string, unknown>>;
   readonly cause: NotReadyCause | undefined;
-  /** Those that went on since `listen`. */
+  /** Outages that were active at any time since `startCapture`. */
   readonly outages: readonly Outage[];
   readonly ready: string;
   readonly available: string;
-  /** `kubectl openstack`, by its command. */
+  /** This field and the next four hold the output of `kubectl openstack` subcommands. */
   readonly why: string;
   readonly whyAll: string;
   readonly whyControlPlane: string;
   readonly status: string;
   readonly history: string;
   readonly page: string;
-  /** Both since `listen`, the oldest first. */
+  /** Events and log entries since `startCapture`, oldest first. */
   readonly events: readonly LogEntry[];
   readonly log: readonly LogEntry[];
-  /** Arrows that metrics count, as `Keystone Ready Degraded`. */
+  /** The transitions that the metrics counted, in the form `Keystone Ready Degraded`. */
   readonly transitions: readonly string[];
 }
 
@@ -46,7 +46,7 @@ export interface LogEntry {
 
 export type DiagnosticsHarness = Awaited<ReturnType<typeof startDiagnosticsHarness>>;
 
-/** A whole cloud that is Ready, with all the ways to ask how it does. */
+/** Creates a simulated control plane with an operator, and gives access to every diagnostic channel. */
 export async function startDiagnosticsHarness() {
   const nodes = ['one', 'two', 'three'].map((name) => ({ name }));
   const cloud = await createTestCluster({ nodes, delays: 'real-looking' });
@@ -82,7 +82,7 @@ export async function startDiagnosticsHarness() {
     cloud,
     resources,
     isAllReady,
-    /** What is told from now on is news. */
+    /** Discards earlier output, so that `collectDiagnostics` returns only what happens from now on. */
     startCapture: (): void => {
       [lines, transitions, captureStart] = [[], [], clock.now()];
     },
@@ -131,6 +131,7 @@ interface Event extends KubeObject {
   readonly regarding?: { readonly uid?: string };
 }
 
+/** Returns the custom resource of a kind in the test control plane. Throws if it does not exist. */
 export function getResourceByKind(cloud: TestCluster, kind: string): KubeObject {
   const names: Readonly<Record<string, string>> = { OpenStackControlPlane: 'cloud', OVNNetwork: 'cloud-ovn' };
   const found = cloud.cr(kind, names[kind] ?? `cloud-${kind.toLowerCase()}`);
@@ -138,7 +139,7 @@ export function getResourceByKind(cloud: TestCluster, kind: string): KubeObject 
   return found;
 }
 
-/** Begins it; returns what ends it. */
+/** Starts and triggers the fault. Returns a function that stops it. */
 export async function injectFault({ cloud }: DiagnosticsHarness, faultCase: FaultTestCase): Promise<() => void> {
   const { admin, world } = cloud;
   const pods = listAffectedPods(world, faultCase);
@@ -166,7 +167,7 @@ interface PodSpec {
   readonly containers: readonly { readonly image: string }[];
 }
 
-/** Pods of the component that a trouble strikes. */
+/** Returns the Pods of the component that the fault affects. */
 export function listAffectedPods(world: SimulatedCluster, { component }: FaultTestCase): readonly KubeObject[] {
   return world.api.store.list(Builtin.Pod).filter(({ metadata: { labels = {} } }) => {
     const { 'app.kubernetes.io/instance': instance, 'app.kubernetes.io/component': podComponent } = labels;
@@ -174,7 +175,7 @@ export function listAffectedPods(world: SimulatedCluster, { component }: FaultTe
   });
 }
 
-/** What is no fault of the sandbox, since anybody can do it. */
+/** Faults that use the ordinary Kubernetes API and therefore need no sandbox support. */
 function manualFaults({ api }: SimulatedCluster): Readonly<Record<string, () => () => void>> {
   const cordon = (unschedulable: boolean): void => {
     for (const { metadata } of api.store.list(Builtin.Node))
@@ -183,7 +184,7 @@ function manualFaults({ api }: SimulatedCluster): Readonly<Record<string, () => 
   return { cordon: () => (cordon(true), () => cordon(false)) };
 }
 
-/** As somebody reads it. */
+/** Reduces HTML to the text that is visible in a browser. */
 function plainText(html: string): string {
   return html
     .replace(/<style[\s\S]*?<\/style>|<script[\s\S]*?<\/script>|<details>[\s\S]*?<\/details>/g, '')

@@ -6,7 +6,7 @@ import type { KubeObject } from '../../src/kube/object.ts';
 import { toolCacheDir } from '../support/tools.ts';
 import { chartPath, helmReleaseName, runHelm } from './helm.ts';
 
-describe('the chart installs what kustomize installs', () => {
+describe('the chart renders the same objects as kustomize', () => {
   it.each([
     { scope: 'Cluster', folders: ['crds/', 'config/'], namespace: 'openstack-operator', args: [] },
     { scope: 'Namespace', folders: ['crds/', 'config/namespaced/'], namespace: 'cloud', args: ['--namespace=cloud'] },
@@ -21,7 +21,7 @@ describe('the chart installs what kustomize installs', () => {
       const { spec } = (object['spec'] as { template: { spec: PodSpec } }).template;
       const [container] = spec.containers;
       const defaultFlags = ['--distro=ubuntu-noble', '--image-prefix=quay.io/openstack.kolla'];
-      // Of its own Pod, where kustomize cannot know the namespace.
+      // The kustomize manifests read the namespace from the Pod at run time. Helm renders it directly.
       container.args = [...container.args.filter((arg) => !arg.includes('$(NAMESPACE)')), ...args, ...defaultFlags];
       container.env = container.env.filter(({ name }) => name !== 'NAMESPACE');
     }
@@ -29,7 +29,7 @@ describe('the chart installs what kustomize installs', () => {
   });
 });
 
-it('refuses values that it does not know, and says which', () => {
+it('rejects unknown or invalid values and names them in the error', () => {
   expect(() => runHelm('template', helmReleaseName, chartPath, '--set', 'replica=3')).toThrow(/replica/);
   expect(() => runHelm('template', helmReleaseName, chartPath, '--set', 'clouds.release=epoxy')).toThrow(/release/);
 });

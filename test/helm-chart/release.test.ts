@@ -73,7 +73,7 @@ describe('a release on a cluster', () => {
     expect(controlPlaneUid()).toBe(originalUid);
   });
 
-  it('serves each of several namespaces by an operator that has no right in the others', () => {
+  it('installs one operator per namespace, without permissions in the other namespaces', () => {
     const canReadSecrets = (operatorNamespace: string, targetNamespace: string): string => {
       const account = `--as=system:serviceaccount:${operatorNamespace}:openstack-operator`;
       const args = [
@@ -87,7 +87,7 @@ describe('a release on a cluster', () => {
         '-n',
         targetNamespace,
       ];
-      // kubectl exits with 1 if the answer is no.
+      // kubectl exits with 1 if the request is not allowed.
       return String(spawnSync(cluster.kubectl, args).stdout).trim();
     };
     for (const namespace of ['one', 'another']) {

@@ -7,10 +7,10 @@ import { buildKubectlPlugin } from '../../scripts/plugin.ts';
 import { version } from '../../src/version.ts';
 import { SandboxProcess, kubectlTimeoutFlag } from './sandbox.ts';
 
-it('a newcomer sees a whole cloud come up, and which of its services holds it and why', async () => {
+it('shows a control plane starting up, including which service blocks it and why', async () => {
   const sandbox = await SandboxProcess.startWithControlPlane('--fault', 'image-missing:cloud-neutron-server');
   const kubectl = (...args: string[]): Promise<string> => sandbox.kubectl(...args);
-  // As it is released: one file, with nothing beside it.
+  // Build the plugin as it is released: a single file without dependencies.
   const folder = mkdtempSync(join(tmpdir(), 'plugin-'));
   await buildKubectlPlugin(join(folder, 'kubectl-openstack'));
   const env = { PATH: `${folder}:${process.env['PATH']}` };
@@ -19,14 +19,16 @@ it('a newcomer sees a whole cloud come up, and which of its services holds it an
     expect(await plugin('--version')).toBe(`${version}\n`);
     expect(await plugin('graph', 'oscp/cloud', '-o', 'svg')).toContain('</svg>');
     const waitingFor = (): Promise<string> => kubectl('get', 'oscp', 'cloud', '-o', 'jsonpath={.status.waitingFor}');
-    await sandbox.waitFor('Neutron holds it', async () => /Neutron.*ImagePullBackOff/.test(await waitingFor()));
-    // All but Neutron, in the eyes of the control plane, which hears of each of them later than we do.
+    await sandbox.waitFor('Neutron blocks the control plane', async () =>
+      /Neutron.*ImagePullBackOff/.test(await waitingFor()),
+    );
+    // Wait for the control plane's own count, which lags behind the statuses of its services.
     await sandbox.waitFor('eight of nine are Ready', async () => / 8\/9\b/.test(await kubectl('get', 'oscp')));
     expect(await kubectl('get', 'oscp')).toMatch(
       /^NAME +READY +AVAILABLE +STATE +WAITING-FOR +RELEASE +SERVICES +COMPUTE-NODES/,
     );
     let why = '';
-    await sandbox.waitFor('the plugin says the same', async () => {
+    await sandbox.waitFor('the plugin reports the same cause', async () => {
       why = await plugin('why', 'oscp/cloud');
       return why.split('\n')[1] === (await waitingFor());
     });
@@ -40,15 +42,17 @@ it('a newcomer sees a whole cloud come up, and which of its services holds it an
     expect(JSON.parse(await plugin('status', '-o', 'json'))).toMatchObject({
       items: Array.from({ length: 10 }, () => ({ ready: 'True' })),
     });
-    await sandbox.waitFor('it counts them all', async () => / 9\/9\b/.test(await kubectl('get', 'oscp')));
-    await sandbox.waitFor('it says so', () => /\d s {2}[^\d/\n]*\b10\b.*Ready/.test(sandbox.output));
+    await sandbox.waitFor('all nine services are Ready', async () => / 9\/9\b/.test(await kubectl('get', 'oscp')));
+    await sandbox.waitFor('the sandbox logs that all resources are Ready', () =>
+      /\d s {2}[^\d/\n]*\b10\b.*Ready/.test(sandbox.output),
+    );
   } finally {
     rmSync(folder, { recursive: true });
     expect(await sandbox.stop()).toBe(0);
   }
 });
 
-it('the plugin says which Node it needs, where that is older', async () => {
+it('the plugin reports the required Node version when it runs on an older one', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'plugin-'));
   const file = join(folder, 'kubectl-openstack');
   await buildKubectlPlugin(file);

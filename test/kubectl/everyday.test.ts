@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { SandboxProcess, kubectlTimeoutFlag } from './sandbox.ts';
 
-/** What a person does with kubectl, in order, on one sandbox. */
+/** The tests in this file share one sandbox and must run in order. */
 let sandbox: SandboxProcess;
 const folder = mkdtempSync(join(tmpdir(), 'kubectl-test-'));
 const file = join(folder, 'cache.yaml');
@@ -14,7 +14,7 @@ const plugin = (...args: string[]): Promise<string> => sandbox.kubectlWithEnv(en
 const manifest = (spec: string): string =>
   `apiVersion: openstack.k8s.io/v1alpha1\nkind: Memcached\nmetadata: {name: cache}\nspec: ${spec}\n`;
 
-/** `kubectl create` … `typed` …: kubectl sends these in protobuf. */
+/** Subcommands of `kubectl create` with their arguments. kubectl sends these objects as protobuf. */
 const createCommands = [
   ['namespace'],
   ['secret generic', '--from-literal=password=a b'],
@@ -36,7 +36,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-it('gets: columns, wide, all, yaml, names', async () => {
+it('supports get with default, wide, YAML and name output', async () => {
   expect(await kubectl('get', 'keystone')).toMatch(
     /^NAME +READY +AVAILABLE +STATE +WAITING-FOR +AGE\nkeystone +True +True +Ready +\d\w+\n$/,
   );
@@ -47,7 +47,7 @@ it('gets: columns, wide, all, yaml, names', async () => {
   expect(await kubectl('get', 'nothing')).toContain(`the server doesn't have a resource type "nothing"`);
 });
 
-it('describes, with conditions and Events', async () => {
+it('supports describe, including conditions and Events', async () => {
   const output = await kubectl('describe', 'keystone', 'keystone');
   expect(output).toMatch(/^ +Normal +Ready /m);
   expect(output).toMatch(/Type: +Ready/);
@@ -55,7 +55,7 @@ it('describes, with conditions and Events', async () => {
   expect(await kubectl('events')).toContain('Keystone/keystone');
 });
 
-it('has the plugin: kubectl openstack, with its exit codes', async () => {
+it('runs the kubectl openstack plugin and propagates its exit code', async () => {
   expect(JSON.parse(await plugin('status', '-o', 'json'))).toMatchObject({
     items: Array.from({ length: 3 }, () => ({ ready: 'True' })),
   });
@@ -67,7 +67,7 @@ it('has the plugin: kubectl openstack, with its exit codes', async () => {
   expect(await plugin('why', 'keystone/missing')).toMatch(/error: .*missing/);
 });
 
-it('explains', async () => {
+it('supports explain and api-resources', async () => {
   const path = '{.spec.versions[0].schema.openAPIV3Schema.properties.spec.properties.mariadbRef.description}';
   const description = await kubectl('get', 'crd', 'keystones.openstack.k8s.io', '-o', `jsonpath=${path}`);
   expect(description).toContain('MariaDB');
@@ -75,14 +75,14 @@ it('explains', async () => {
   expect(await kubectl('api-resources', '--api-group', 'openstack.k8s.io')).toContain('memcacheds');
 });
 
-it('refuses a field that is not there, and a value that may not be', async () => {
+it('rejects an unknown field and an invalid value', async () => {
   writeFileSync(file, manifest('{replica: 1}'));
   expect(await kubectl('apply', '-f', file)).toContain('strict decoding error: unknown field "spec.replica"');
   writeFileSync(file, manifest('{replicas: 5}'));
   expect(await kubectl('apply', '-f', file)).toMatch(/"cache" is invalid: spec: .*replicas/);
 });
 
-it('applies, by the client and by the server, and tells conflicts', async () => {
+it('supports client-side and server-side apply, and reports conflicts', async () => {
   writeFileSync(file, manifest('{replicas: 1}'));
   expect(await kubectl('apply', '-f', file)).toContain('created');
   expect(await kubectl('apply', '-f', file)).toContain('unchanged');
@@ -102,7 +102,7 @@ it('applies, by the client and by the server, and tells conflicts', async () => 
   ).toContain('serverside-applied');
 });
 
-it('edits, labels, annotates, patches and scales', async () => {
+it('supports edit, label, annotate, patch and scale', async () => {
   const editor = join(folder, 'editor.sh');
   writeFileSync(editor, '#!/bin/sh\nsed -i "s/replicas: 1/replicas: 0/" "$1"\n');
   chmodSync(editor, 0o755);
@@ -115,23 +115,23 @@ it('edits, labels, annotates, patches and scales', async () => {
   );
   expect(await kubectl('get', 'memcached', '-l', 'team=x', '-o', 'name')).toBe('memcached.openstack.k8s.io/cache\n');
   expect(await kubectl('scale', 'deployment', 'keystone-api', '--replicas', '3')).toContain('scaled');
-  await sandbox.waitFor('the replicas of the spec are back', async () => {
+  await sandbox.waitFor('the replica count is reverted', async () => {
     return (await kubectl('get', 'deployment', 'keystone-api', '-o', 'jsonpath={.spec.replicas}')) === '1';
   });
   expect(await kubectl('rollout', 'status', 'deployment/keystone-api', kubectlTimeoutFlag)).toContain(
     'successfully rolled out',
   );
   expect(await kubectl('scale', 'keystone', 'keystone', '--replicas', '2')).toContain('scaled');
-  await sandbox.waitFor('there are two, of which one may be evicted at a time', async () => {
+  await sandbox.waitFor('the PDB allows one of the two replicas to be evicted', async () => {
     return (await kubectl('get', 'pdb', 'keystone-api', '-o', 'jsonpath={.spec.maxUnavailable}')) === '1';
   });
   expect(await kubectl('scale', 'keystone', 'keystone', '--replicas', '1')).toContain('scaled');
 });
 
-it('watches, and deletes', async () => {
+it('supports watch and delete', async () => {
   const watch = sandbox.spawnKubectl('get', 'memcached', '-w');
   try {
-    await sandbox.waitFor('the watch shows what there is', () => /^cache +/m.test(watch.output()));
+    await sandbox.waitFor('the watch prints the initial state', () => /^cache +/m.test(watch.output()));
     const before = watch.output().length;
     expect(await kubectl('delete', 'memcached', 'cache', kubectlTimeoutFlag)).toContain('deleted');
     expect(await kubectl('get', 'memcached', 'cache')).toContain('"cache" not found');
@@ -141,7 +141,7 @@ it('watches, and deletes', async () => {
   }
 });
 
-it('creates what is typed first, the same as from a file', async () => {
+it('creates the same objects from kubectl create subcommands as from files', async () => {
   for (const [subcommand = '', ...args] of createCommands) {
     const kind = subcommand.split(' ');
     const file = join(folder, 'typed.json');
@@ -152,7 +152,7 @@ it('creates what is typed first, the same as from a file', async () => {
   }
 });
 
-it('applies a List, and refuses an unknown field in it', async () => {
+it('applies a List and rejects an unknown field in it', async () => {
   const list = (data: string): string =>
     `apiVersion: v1\nkind: List\nitems: [{apiVersion: v1, kind: ConfigMap, metadata: {name: of-list}, ${data}: {a: b}}]\n`;
   const file = join(folder, 'list.yaml');
@@ -165,7 +165,7 @@ it('applies a List, and refuses an unknown field in it', async () => {
   expect(await kubectl('delete', '-f', file)).toContain('deleted');
 });
 
-it('says who one is, and what it does not do', async () => {
+it('supports auth commands and reports unsupported features', async () => {
   expect(await kubectl('auth', 'can-i', 'create', 'keystones')).toBe('yes\n');
   expect(await kubectl('auth', 'whoami')).toContain('sandbox');
   expect(await kubectl('top', 'pods')).toContain('Metrics API not available');
@@ -173,11 +173,14 @@ it('says who one is, and what it does not do', async () => {
   expect(await kubectl('get', 'cronjobs')).toMatch(/error: .*cronjobs\.batch/s);
 });
 
-it('lists what a deleted resource has left, and takes it away when told', async () => {
+it('lists the retained objects of a deleted resource and deletes them after confirmation', async () => {
   const retained = (...args: string[]): Promise<string> => plugin('retained', ...args);
   expect(JSON.parse(await retained('-o', 'json'))).toEqual({ items: [] });
   expect(await kubectl('delete', 'keystone', 'keystone', kubectlTimeoutFlag)).toContain('deleted');
-  await sandbox.waitFor('nothing has it in use', async () => !/(Deployment|Pod|Job)\//.test(await retained()));
+  await sandbox.waitFor(
+    'no workload uses the retained objects',
+    async () => !/(Deployment|Pod|Job)\//.test(await retained()),
+  );
   expect(await retained()).toMatch(/^Keystone\/keystone +Secret\/keystone-fernet-keys +88 B/m);
   expect(await retained('--delete', 'keystone/keystone')).toMatch(/error: .*--yes/);
   expect(await kubectl('get', 'secrets', '-o', 'name')).toContain('secret/keystone-fernet-keys');
@@ -187,7 +190,7 @@ it('lists what a deleted resource has left, and takes it away when told', async 
   await sandbox.waitForAllReady();
 });
 
-it('puts together what a bug report needs', async () => {
+it('prints a support bundle', async () => {
   const output = await plugin('support-bundle');
   expect(output).toContain('$ kubectl openstack status -n openstack -o wide\n');
   expect(output).toMatch(/✓ Keystone\/keystone +Ready/);
@@ -201,7 +204,7 @@ it('drains a node, restarts a rollout, and deletes all Pods', async () => {
   expect(await kubectl('drain', node, '--ignore-daemonsets', '--delete-emptydir-data', kubectlTimeoutFlag)).toContain(
     'drained',
   );
-  await sandbox.waitFor('it is seen why nothing starts', async () =>
+  await sandbox.waitFor('an Event reports that Pods are unschedulable', async () =>
     (await kubectl('events')).includes('0/1 nodes are available: 1 node(s) were unschedulable.'),
   );
   expect(await kubectl('uncordon', node)).toContain('uncordoned');

@@ -22,7 +22,7 @@ const toleratedFaults = [...table.matchAll(/^\| (`[^|]*`) +\| [^|]* +\|$/gm)].fl
 const sample = new Set(['image-missing:api', 'node-lost:sandbox-node']);
 const isSelected = (fault: string): boolean => isNightly || sample.has(fault);
 
-it('is of every fault that there is', async () => {
+it('documents every fault that the sandbox supports', async () => {
   const sandbox = await SandboxProcess.start();
   try {
     const { known } = (await (await fetch(`${sandbox.url}/sandbox/faults`)).json()) as { known: object };
@@ -36,7 +36,7 @@ it('is of every fault that there is', async () => {
 });
 
 it.concurrent.each(reportedFaults.filter(({ fault }) => isSelected(fault)))(
-  '$fault is seen, and heals',
+  '$fault is reported, and the resource recovers when it is removed',
   async ({ fault, kind, reason, object, data }) => {
     const needsRunningPods = /^(volume|node)/.test(fault);
     const sandbox = await SandboxProcess.start(...(needsRunningPods ? [] : ['--fault', fault]));
@@ -53,8 +53,8 @@ it.concurrent.each(reportedFaults.filter(({ fault }) => isSelected(fault)))(
         const output = await sandbox.kubectl('get', name, '-o', cause);
         return output.startsWith(`${reason} ${object}`) && output.includes(data);
       });
-      // The words change as it goes on: the list has those of the moment.
-      await sandbox.waitFor('the list says the same', async () => {
+      // The message changes over time, so it is read again for each comparison.
+      await sandbox.waitFor('kubectl get shows the same message', async () => {
         const message = await waitingFor();
         return message !== '' && (await sandbox.kubectl('get', 'openstack')).includes(message.slice(0, 60));
       });
@@ -62,7 +62,7 @@ it.concurrent.each(reportedFaults.filter(({ fault }) => isSelected(fault)))(
       const uidsBefore = new Map(await succeededJobs(sandbox));
       await sandbox.sendFaultRequest('DELETE', fault);
       await sandbox.waitForAllReady();
-      // A Job that had succeeded is the same one still.
+      // Jobs that had already succeeded must not be recreated.
       for (const [job, uid] of await succeededJobs(sandbox))
         if (uidsBefore.has(job)) expect(uid, job).toBe(uidsBefore.get(job));
     } finally {
@@ -71,12 +71,12 @@ it.concurrent.each(reportedFaults.filter(({ fault }) => isSelected(fault)))(
   },
 );
 
-it.concurrent.each(toleratedFaults.filter(isSelected))('%s is worked around', async (fault) => {
+it.concurrent.each(toleratedFaults.filter(isSelected))('%s is tolerated', async (fault) => {
   const sandbox = await SandboxProcess.start('--fault', fault);
   try {
     const deadline = Date.now() + 20_000;
     await sandbox.waitFor(
-      'it has worked with it for a while',
+      'the operator has run with the fault for a while',
       async () => Date.now() > deadline || (await sandbox.isAllReady()),
     );
     await sandbox.sendFaultRequest('DELETE', fault);
@@ -86,7 +86,7 @@ it.concurrent.each(toleratedFaults.filter(isSelected))('%s is worked around', as
   }
 });
 
-/** Jobs that have succeeded, and which they are. */
+/** Returns the name and UID of each Job that has succeeded. */
 async function succeededJobs(sandbox: SandboxProcess): Promise<[string, string][]> {
   const path = '{range .items[?(@.status.succeeded==1)]}{.metadata.name} {.metadata.uid}{"\\n"}{end}';
   const lines = (await sandbox.kubectl('get', 'jobs', '-o', `jsonpath=${path}`)).trim().split('\n');

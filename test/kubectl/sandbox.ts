@@ -9,19 +9,19 @@ import { toolCacheDir } from '../support/tools.ts';
 
 export const kubectlPath = process.env['KUBECTL'] ?? join(toolCacheDir, 'bin', 'kubectl');
 
-/** Stops a wait whose condition never becomes true. */
+/** The timeout for any wait on a condition. */
 const waitLimitMs = 200_000;
 
 /** The same limit as a kubectl flag. */
 export const kubectlTimeoutFlag = `--timeout=${waitLimitMs}ms`;
 
-/** Kinds alone, by the names that one writes first. */
+/** Arguments that apply the standalone MariaDB, Memcached and Keystone samples. */
 const standaloneSampleArgs = ['mariadb', 'memcached', 'keystone'].flatMap((kind) => ['--file', `samples/${kind}.yaml`]);
 
-/** `npm start` as a user has it, and the real kubectl beside it. */
+/** Runs the sandbox as a child process, as `npm start` does, and runs the real kubectl against it. */
 export class SandboxProcess {
   readonly #child: ChildProcess;
-  /** How many resources there will be. */
+  /** The number of custom resources that exist once the samples are fully deployed. */
   readonly #resourceCount: number;
   #output = '';
 
@@ -33,18 +33,19 @@ export class SandboxProcess {
     child.stderr?.on('data', appendOutput);
   }
 
-  /** With a MariaDB, a Memcached and a Keystone; resolves when they are applied. */
+  /** Starts a sandbox with a MariaDB, a Memcached and a Keystone. Resolves when they are applied. */
   static start(...args: string[]): Promise<SandboxProcess> {
     return SandboxProcess.#start([...standaloneSampleArgs, ...args], 3, 3);
   }
 
-  /** With what `npm start` applies: a whole control plane, of nine services. */
+  /** Starts a sandbox with the default sample of `npm start`, a control plane with nine services. */
   static startWithControlPlane(...args: string[]): Promise<SandboxProcess> {
     return SandboxProcess.#start(args, 1, 10);
   }
 
   static async #start(args: readonly string[], appliedCount: number, resourceCount: number): Promise<SandboxProcess> {
-    if (!existsSync(kubectlPath)) throw new Error(`there is no ${kubectlPath}; cluster/build.sh cluster makes it`);
+    if (!existsSync(kubectlPath))
+      throw new Error(`${kubectlPath} does not exist; build it with cluster/build.sh cluster`);
     const nodeArgs = ['src/main.ts', '--sandbox', '--speed', '10', ...args];
     const sandbox = new SandboxProcess(
       spawn(process.execPath, nodeArgs, { stdio: ['ignore', 'pipe', 'pipe'] }),
@@ -70,7 +71,7 @@ export class SandboxProcess {
     return /http:\/\/[\d.]+:\d+/.exec(this.#output)?.[0] ?? '';
   }
 
-  /** What kubectl prints; what it says on stderr too where it fails, after `error: `. */
+  /** Runs kubectl and returns its standard output. If it fails, `error: ` and its standard error are appended. */
   kubectl(...args: string[]): Promise<string> {
     return this.kubectlWithEnv({}, ...args);
   }
@@ -84,7 +85,7 @@ export class SandboxProcess {
     });
   }
 
-  /** A kubectl that goes on until it is ended: what it has printed so far, and its end. */
+  /** Starts a long-running kubectl command. Returns functions that read its output so far and stop it. */
   spawnKubectl(...args: string[]): { readonly output: () => string; readonly stop: () => void } {
     const env = { ...process.env, KUBECONFIG: this.kubeconfig };
     const child = spawn(kubectlPath, args, { env, stdio: ['ignore', 'pipe', 'ignore'] });
@@ -99,7 +100,7 @@ export class SandboxProcess {
   }
 
   async waitForAllReady(): Promise<void> {
-    await this.waitFor('all is Ready', () => this.isAllReady());
+    await this.waitFor('all resources are Ready', () => this.isAllReady());
   }
 
   /** Queries the API directly, because starting kubectl for each poll costs more CPU than the sandbox itself. */
@@ -113,19 +114,19 @@ export class SandboxProcess {
     return ready === this.#resourceCount;
   }
 
-  /** Throws with what is to be seen when it does not come true in time. */
+  /** Polls until the predicate is true. On timeout, throws an error with the resource list and the sandbox log. */
   async waitFor(description: string, predicate: () => boolean | Promise<boolean>): Promise<void> {
     const deadline = Date.now() + waitLimitMs;
     while (!(await predicate())) {
       if (Date.now() > deadline || this.#child.exitCode !== null) {
         const resources = this.kubeconfig === '' ? '' : await this.kubectl('get', 'openstack');
-        throw new Error(`it never came that ${description}:\n${resources}\n${this.#output.slice(-4000)}`);
+        throw new Error(`gave up waiting until ${description}:\n${resources}\n${this.#output.slice(-4000)}`);
       }
       await sleep(500);
     }
   }
 
-  /** Ctrl-C; resolves with the exit code. */
+  /** Sends SIGINT, like Ctrl-C, and resolves with the exit code. */
   async stop(): Promise<number | null> {
     if (this.#child.exitCode !== null) return this.#child.exitCode;
     const exited = new Promise<number | null>((resolve) => this.#child.once('exit', resolve));
@@ -133,7 +134,7 @@ export class SandboxProcess {
     return exited;
   }
 
-  /** What it leaves behind; nothing, once it has stopped. */
+  /** Lists the temporary directory, port and process if they still exist. The list must be empty after `stop`. */
   async leftovers(): Promise<string[]> {
     const isListening = await fetch(`${this.url}/version`).then(
       () => true,

@@ -7,7 +7,10 @@ import { isReady, namespace, createTestCluster } from '../support/cloud.ts';
 
 const types = ['Secret', 'Service', 'PersistentVolumeClaim', 'Deployment', 'StatefulSet', 'DaemonSet', 'Job'] as const;
 
-/** Everything that the operator makes for a cloud, with its parts on nodes; of Secrets no content. */
+/**
+ * Returns the workloads, Services, PVCs and Secrets that the operator creates for a control plane with node agents.
+ * Secret data is omitted.
+ */
 export async function collectManagedResources(): Promise<KubeObject[]> {
   const cloud = await createTestCluster();
   const privileged = { metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } } };
@@ -35,7 +38,9 @@ export async function collectManagedResources(): Promise<KubeObject[]> {
   return lists.flatMap(({ items }) => items).map(toManifest);
 }
 
-/** As a person would have written it. */
+/**
+ * Removes the status, the data and the server-generated metadata, so that the object resembles a handwritten manifest.
+ */
 function toManifest({ status: _, data: __, ...object }: KubeObject): KubeObject {
   const { name, labels, annotations } = object.metadata;
   return {

@@ -1,8 +1,8 @@
-/** Why what a scanner finds stays as it is. */
+/** A scanner finding that is intentionally not fixed. */
 interface AcceptedFinding {
-  /** As the scanner calls them, with or without what it says. */
+  /** Check IDs as the scanner reports them, optionally followed by the message. */
   readonly checks: readonly string[];
-  /** Objects; `Job/*` for all of a kind, `*` for all. */
+  /** The affected objects. `Job/*` matches all Jobs, and `*` matches all objects. */
   readonly objects: readonly string[];
   readonly reason: string;
 }
@@ -16,7 +16,7 @@ const nodeAgents = [
   'DaemonSet/cloud-ovn-ovs',
 ];
 const privileged = nodeAgents.filter((name) => !name.endsWith('ovn-controller'));
-/** Those that run several Pods. */
+/** Deployments that have several replicas. */
 const replicated = [
   'Deployment/cloud-keystone-api',
   'Deployment/cloud-neutron-server',
@@ -34,12 +34,12 @@ export const acceptedScanFindings: readonly AcceptedFinding[] = [
     checks: ['pod-networkpolicy', 'CKV2_K8S_6'],
     objects: ['*'],
     reason:
-      'not done yet: who may reach a cloud is known to its owner alone, who can write one by the labels of its Pods',
+      'Only the owner of a control plane knows which clients need access. The owner can write a policy that selects the Pod labels.',
   },
   {
     checks: ['container-resources: CPU limit is not set', 'CKV_K8S_11'],
     objects: ['*'],
-    reason: 'a limit withholds what the node has to spare; who wants one writes it in `resources`',
+    reason: 'A CPU limit throttles Pods even if the node has spare capacity. Users can set one in `resources`.',
   },
   {
     checks: ['container-resources: Memory limit is not set', 'CKV_K8S_13'],
@@ -49,64 +49,67 @@ export const acceptedScanFindings: readonly AcceptedFinding[] = [
       'StatefulSet/cloud-ovn-nb-db',
       'StatefulSet/cloud-ovn-sb-db',
     ],
-    reason: 'its `resources` say none',
+    reason: 'The `resources` of the sample set no memory limit for these workloads.',
   },
   {
     checks: ['container-resources: Memory limit is not set', 'CKV_K8S_13'],
     objects: ['Job/*'],
-    reason: 'one that is killed for its memory leaves a schema half changed',
+    reason: 'A Job that is OOM-killed can leave a database schema partially migrated.',
   },
   {
     checks: ['container-resources: Memory limit is not set', 'CKV_K8S_13'],
     objects: nodeAgents,
-    reason: 'another template would stop the network of every node, and restart what holds its servers',
+    reason:
+      'Changing the Pod template would interrupt networking on every node and restart the containers that manage its instances.',
   },
   {
     checks: ['container-ephemeral-storage-request-and-limit'],
     objects: ['*'],
-    reason: 'what they write beside their volumes is small, and a limit evicts',
+    reason: 'The Pods write little data outside their volumes, and exceeding a limit causes eviction.',
   },
   {
     checks: ['container-image-pull-policy', 'CKV_K8S_15'],
     objects: ['*'],
-    reason: 'a Pod has to start anew while the registry is away',
+    reason: 'Pods must be able to restart while the registry is unavailable.',
   },
   {
     checks: ['CKV_K8S_43'],
     objects: ['*'],
     reason:
-      '`image` takes a digest; the default is the tag of a release, for no digest is the same in a mirror that builds its own',
+      '`image` accepts a digest. The default is a release tag, because a mirror that builds its own images has different digests.',
   },
   {
     checks: ['deployment-has-host-podantiaffinity'],
     objects: [operator],
-    reason: 'its Pods are kept apart by topologySpreadConstraints',
+    reason: 'The Pods are spread with topologySpreadConstraints.',
   },
   {
     checks: ['deployment-has-poddisruptionbudget'],
     objects: replicated,
-    reason: 'not done yet: who drains several nodes at once waits for each to be Ready',
+    reason: 'Not implemented yet. An administrator who drains several nodes must wait for readiness after each one.',
   },
   {
     checks: ['deployment-replicas'],
     objects: ['Deployment/cloud-glance-api', 'Deployment/cloud-memcached', 'Deployment/barbican-api'],
     reason:
-      'Glance has a volume that one Pod can mount, this version knows one Memcached, and `replicas` of Barbican is its user’s',
+      'Only one Pod can mount the Glance volume, this version supports one Memcached replica, and the user sets the replicas of Barbican.',
   },
   {
     checks: ['deployment-strategy'],
     objects: ['Deployment/cloud-glance-api'],
-    reason: 'a second Pod could not mount its volume beside the first',
+    reason: 'A second Pod could not mount the volume while the first is running.',
   },
   {
     checks: ['pod-probes-identical'],
     objects: ['*'],
-    reason: 'they ask the same with another patience: a Pod is left out long before it is started anew',
+    reason:
+      'The probes use the same check with different thresholds, so a Pod becomes unready long before it is restarted.',
   },
   {
     checks: ['service-targets-pod'],
     objects: ['Service/cloud-nova-compute'],
-    reason: 'it gives names to computes that only pretend, and a cloud with real ones has none',
+    reason:
+      'The Service provides DNS names for fake-driver compute Pods, which a control plane with real compute nodes does not have.',
   },
   {
     checks: ['CKV_K8S_8'],
@@ -118,22 +121,23 @@ export const acceptedScanFindings: readonly AcceptedFinding[] = [
       'DaemonSet/cloud-neutron-metadata-agent',
       'DaemonSet/cloud-nova-compute',
     ],
-    reason: 'they listen to nobody whom a probe could be: they end by themselves, and are started anew',
+    reason: 'These processes have no endpoint to probe. They exit on failure and are restarted.',
   },
   {
     checks: ['CKV_K8S_35'],
     objects: ['StatefulSet/cloud-rabbitmq', 'Job/cloud-keystone-bootstrap'],
-    reason: 'the programs take it from the environment; a file would have to be read into it first',
+    reason:
+      'The processes read the secret from the environment, so a mounted file would have to be copied there anyway.',
   },
   {
     checks: ['container-security-context-privileged', 'CKV_K8S_16'],
     objects: privileged,
-    reason: 'they set up the network and the machines of their node',
+    reason: 'These Pods configure the network and the virtual machines of their node.',
   },
   {
     checks: ['CKV_K8S_17', 'CKV_K8S_18'],
     objects: ['DaemonSet/cloud-nova-compute'],
-    reason: 'servers go on while the Pod of libvirt is started anew: they are processes of the node',
+    reason: 'Instances run as host processes, so that they survive a restart of the libvirt Pod.',
   },
   {
     checks: [
@@ -148,14 +152,14 @@ export const acceptedScanFindings: readonly AcceptedFinding[] = [
     ],
     objects: nodeAgents,
     reason:
-      'they are on the network of their node, and begin as the images of Kolla do: as root, writing what they start with',
+      'These Pods use the host network. Like all Kolla images, they start as root and write their configuration at startup.',
   },
   {
     checks: [
       'container-security-context-readonlyrootfilesystem: The pod has a container with a writable root filesystem',
     ],
     objects: privileged,
-    reason: 'images of Kolla write their configuration into their own root',
+    reason: 'Kolla images write their configuration to the root filesystem.',
   },
   {
     checks: [
@@ -163,14 +167,22 @@ export const acceptedScanFindings: readonly AcceptedFinding[] = [
       'CKV_K8S_30',
     ],
     objects: ['DaemonSet/cloud-ovn-controller', 'DaemonSet/cloud-ovn-ovs'],
-    reason: 'images of Kolla become root by sudo: nothing that could be taken away is not needed for that',
+    reason: 'Kolla images become root through sudo, which needs every privilege that could be dropped.',
   },
-  { checks: ['CKV_K8S_38'], objects: [operator], reason: 'it works by the API of Kubernetes' },
-  { checks: ['CKV_DOCKER_2'], objects: ['Dockerfile'], reason: 'Kubernetes asks by the probes of the Deployment' },
-  { checks: ['CKV_DOCKER_7'], objects: ['Dockerfile'], reason: 'it has a tag: the scanner reads no ARG' },
+  { checks: ['CKV_K8S_38'], objects: [operator], reason: 'The operator needs the Kubernetes API.' },
+  {
+    checks: ['CKV_DOCKER_2'],
+    objects: ['Dockerfile'],
+    reason: 'Kubernetes uses the probes of the Deployment instead.',
+  },
+  {
+    checks: ['CKV_DOCKER_7'],
+    objects: ['Dockerfile'],
+    reason: 'The image has a tag, but the scanner does not expand ARG.',
+  },
   {
     checks: ['CKV_SECRET_4'],
     objects: ['neutrons.yaml', 'novas.yaml'],
-    reason: 'it is the form of a URL, in the words that describe a field',
+    reason: 'The match is a URL format in a field description.',
   },
 ];

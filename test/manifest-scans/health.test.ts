@@ -14,7 +14,7 @@ function argoHealthOf(objects: readonly KubeObject[]): readonly { status: string
   >;
 }
 
-it('Argo CD says of a resource whether it is new, on its way, well, held, changed, or needs a person', async () => {
+it('the Argo CD health check classifies new, progressing, ready, paused, changed and stalled resources', async () => {
   const cloud = await createTestCluster();
   const snapshots: KubeObject[] = [];
   const takeSnapshot = (): void => void snapshots.push(cloud.cr('Memcached', 'memcached') as KubeObject);

@@ -6,28 +6,28 @@ import { recordResourceLifecycles, type LifecycleStage, type LifecycleSnapshot }
 import { toolPath } from '../support/tools.ts';
 
 /**
- * What befalls a resource of any kind, and what has to be said of it from then on, by its state. It was written by what
- * it means to who waits:
+ * Returns the expected sequence of `state: kstatus` pairs for each lifecycle stage. The expectations follow from what
+ * each status means to a waiting client:
  *
- *   Current       all is there as it is asked for now
- *   InProgress    it is not yet, and nothing has to be mended for it
- *   Failed        it will not be before somebody mends something
- *   Terminating   it goes
+ * - Current: the resource matches its current spec.
+ * - InProgress: it does not match yet, and no intervention is needed.
+ * - Failed: it cannot match without manual intervention.
+ * - Terminating: it is being deleted.
  */
 function expectedResults(states: readonly string[]): Readonly<Record<LifecycleStage, readonly string[]>> {
   return {
-    'it is made, and no operator runs': ['none: InProgress'],
-    'an operator runs': [...states.map((state) => `${state}: InProgress`), 'Ready: Current'],
-    'its spec is changed, and no operator runs': ['Ready: InProgress'],
-    'an operator runs again': ['Degraded: InProgress', 'Ready: Current'],
-    'its Pods do not answer': ['Degraded: InProgress'],
+    'it is created while the operator is down': ['none: InProgress'],
+    'the operator starts': [...states.map((state) => `${state}: InProgress`), 'Ready: Current'],
+    'its spec is changed while the operator is down': ['Ready: InProgress'],
+    'the operator restarts': ['Degraded: InProgress', 'Ready: Current'],
+    'its Pods become unready': ['Degraded: InProgress'],
     'it is paused': ['Paused: InProgress'],
-    'its Pods answer again': ['Paused: Current'],
+    'its Pods recover': ['Paused: Current'],
     'its spec is changed while it is paused': ['Paused: InProgress'],
-    'it is paused no more': ['Degraded: InProgress', 'Ready: Current'],
-    'its Pods are gone, and no quota has room for others': ['Degraded: InProgress', 'Degraded: Failed'],
-    'there is room': ['Degraded: InProgress', 'Ready: Current'],
-    'its spec has what only a later operator knows': ['Ready: InProgress', 'Degraded: Failed'],
+    'it is resumed': ['Degraded: InProgress', 'Ready: Current'],
+    'its Pods are deleted while the quota is exhausted': ['Degraded: InProgress', 'Degraded: Failed'],
+    'the quota is raised': ['Degraded: InProgress', 'Ready: Current'],
+    'its spec has a field from a newer operator': ['Ready: InProgress', 'Degraded: Failed'],
     'its spec is corrected': ['Degraded: InProgress', 'Ready: Current'],
     'it is deleted': ['Ready: Terminating', 'Deleting: Terminating'],
   };
@@ -41,9 +41,9 @@ beforeAll(async () => {
   results = kstatusOf(snapshots.map(({ object }) => object));
 });
 
-describe('kstatus, by which Flux and others wait, says what is meant', () => {
+describe('kstatus, which Flux and other tools use to wait for resources', () => {
   it.each(kinds.map(({ type, stepNames }) => ({ kind: type.kind, stepNames })))(
-    'of $kind, whatever befalls it, and in each of its states',
+    'computes the expected status of $kind in every lifecycle stage and state',
     ({ kind, stepNames }) => {
       const actual: Partial<Record<LifecycleStage, string[]>> = {};
       let last = '';
@@ -54,16 +54,17 @@ describe('kstatus, by which Flux and others wait, says what is meant', () => {
         if (line !== last) (actual[stage] ??= []).push(line);
         last = line;
       });
-      // A Pod that is quick is there before anybody looks on its way.
-      if (actual['there is room']?.length === 1) actual['there is room'].unshift('Degraded: InProgress');
-      // With the last step it is Ready at once; a new cloud has no networks that would have to be put back, nor a way in.
+      // A Pod that starts quickly can be ready before the operator observes the intermediate state.
+      if (actual['the quota is raised']?.length === 1) actual['the quota is raised'].unshift('Degraded: InProgress');
+      // The last step leads directly to Ready. Two more states are skipped, because a new control plane has no networks
+      // to restore and no public endpoints.
       const skippedStates = ['Neutron DBSynced', 'OpenStackControlPlane CoreServicesReady'];
       const visibleStates = stepNames.slice(0, -1).filter((step) => !skippedStates.includes(`${kind} ${step}`));
       expect(actual).toEqual(expectedResults(['Pending', ...visibleStates]));
     },
   );
 
-  it('tells whoever waits in vain what is to be mended, or which resource says it', () => {
+  it('includes the cause or the failing resource in every Failed message', () => {
     const messages = results.flatMap(({ status, message }) => (status === 'Failed' ? [message] : []));
     expect(messages.filter((text) => !/exceeded quota|"fromLater"|^\w+\/cloud-\w+\b.*\bDegraded\b/.test(text))).toEqual(
       [],

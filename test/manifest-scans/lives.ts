@@ -13,7 +13,7 @@ import {
   type TestCluster,
 } from '../support/cloud.ts';
 
-/** One version of a resource, and what was happening to it. */
+/** One stored version of a custom resource, with the lifecycle stage in which it was written. */
 export interface LifecycleSnapshot {
   readonly stage: LifecycleStage;
   readonly object: KubeObject;
@@ -21,7 +21,7 @@ export interface LifecycleSnapshot {
 
 export type LifecycleStage = keyof ReturnType<typeof lifecycleStages>;
 
-/** The life of one resource of each kind, as the samples have them: every version that anybody could have read. */
+/** Runs the sample of each kind through all lifecycle stages. Returns every version that a client could have read. */
 export async function recordResourceLifecycles(): Promise<readonly LifecycleSnapshot[]> {
   const cloud = await createTestCluster({
     delays: 'real-looking',
@@ -43,7 +43,7 @@ export async function recordResourceLifecycles(): Promise<readonly LifecycleSnap
   return snapshots;
 }
 
-/** What befalls them, one after another; each goes on until all of them show it. */
+/** Returns the stages in order. Each stage resolves when all resources show its effect. */
 function lifecycleStages(cloud: TestCluster) {
   const { admin, clock, world } = cloud;
   let stopOperator = (): void => {};
@@ -52,7 +52,7 @@ function lifecycleStages(cloud: TestCluster) {
     kinds.flatMap(({ type }) => world.api.store.list(type)).filter(isTopLevel);
   const waitForAll = async (predicate: (cr: KubeObject) => boolean): Promise<void> => {
     if (await clock.advanceUntil(() => topLevelResources().every(predicate))) return;
-    throw new Error(`it never came about for ${JSON.stringify(topLevelResources().find((cr) => !predicate(cr)))}`);
+    throw new Error(`timed out waiting for ${JSON.stringify(topLevelResources().find((cr) => !predicate(cr)))}`);
   };
   const patch = async (change: (kind: string) => object): Promise<void> => {
     for (const { kind, metadata } of topLevelResources())
@@ -69,26 +69,26 @@ function lifecycleStages(cloud: TestCluster) {
     stopOperator = () => operator.kill();
   };
   return {
-    'it is made, and no operator runs': async () => {
+    'it is created while the operator is down': async () => {
       await admin.mergePatch(Builtin.Namespace, { name: namespace }, slowStepsPatch);
       for (const { type } of kinds) await admin.create(type, loadSample(type.kind));
     },
-    'an operator runs': async () => {
+    'the operator starts': async () => {
       await startOperator();
       world.faults.inject('quota-exceeded:secrets');
       await waitForAll((cr) => conditionOf(cr, 'Ready') !== undefined);
       world.faults.clear();
       await waitForAll(isReady);
     },
-    'its spec is changed, and no operator runs': async () => {
+    'its spec is changed while the operator is down': async () => {
       stopOperator();
       await setCpuRequest('101m');
     },
-    'an operator runs again': async () => {
+    'the operator restarts': async () => {
       await startOperator();
       await waitForAll(isReady);
     },
-    'its Pods do not answer': async () => {
+    'its Pods become unready': async () => {
       clearFault = world.overridePodBehavior(() => true, { neverReady: true });
       await waitForAll((cr) => !isReady(cr));
     },
@@ -96,7 +96,7 @@ function lifecycleStages(cloud: TestCluster) {
       await setPaused('true');
       await waitForAll(hasCondition('Paused'));
     },
-    'its Pods answer again': async () => {
+    'its Pods recover': async () => {
       clearFault();
       await waitForAll(isReady);
     },
@@ -104,20 +104,20 @@ function lifecycleStages(cloud: TestCluster) {
       await setCpuRequest('102m');
       await waitForAll((cr) => !isReady(cr));
     },
-    'it is paused no more': async () => {
+    'it is resumed': async () => {
       await setPaused(null);
       await waitForAll((cr) => isReady(cr) && !hasCondition('Paused')(cr));
     },
-    'its Pods are gone, and no quota has room for others': async () => {
+    'its Pods are deleted while the quota is exhausted': async () => {
       world.faults.inject('quota-exceeded:pods');
       for (const { metadata } of world.api.store.list(Builtin.Pod)) await admin.delete(Builtin.Pod, metadata);
       await waitForAll(hasCondition('Stalled'));
     },
-    'there is room': async () => {
+    'the quota is raised': async () => {
       world.faults.clear();
       await waitForAll(isReady);
     },
-    'its spec has what only a later operator knows': async () => {
+    'its spec has a field from a newer operator': async () => {
       for (const { type } of kinds) await disableSpecValidation(admin, type);
       await patch(() => ({ spec: { fromLater: true } }));
       await waitForAll(hasCondition('Stalled'));
@@ -128,7 +128,7 @@ function lifecycleStages(cloud: TestCluster) {
     },
     'it is deleted': async () => {
       await Promise.all(topLevelResources().map(({ kind, metadata }) => admin.delete(cloud.typeOf(kind), metadata)));
-      // For none of them: that is, when there are none left.
+      // A predicate that is always false holds for all resources only when none are left.
       await waitForAll(() => false);
       stopOperator();
     },
@@ -137,7 +137,7 @@ function lifecycleStages(cloud: TestCluster) {
 
 const networkNodeLabels = { 'openstack.k8s.io/network': `${namespace}.ovn` };
 
-/** What is begun early takes long, so that no state is passed by. */
+/** Slows down the workloads that start ahead of their step, so that no state is skipped. */
 const slowStepsPatch = {
   metadata: {
     labels: { 'pod-security.kubernetes.io/enforce': 'privileged' },
@@ -145,7 +145,7 @@ const slowStepsPatch = {
   },
 };
 
-/** Not one of those that a control plane makes. */
+/** Returns true if no control plane owns the resource. */
 function isTopLevel({ metadata }: KubeObject): boolean {
   return metadata.ownerReferences === undefined;
 }

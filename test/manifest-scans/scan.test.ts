@@ -28,7 +28,10 @@ beforeAll(async () => {
   findings = all.flat();
 });
 
-/** Whether a line of the list is about this finding: `Job/*` is every Job, and a check may be named by its beginning. */
+/**
+ * Returns true if an accepted entry matches the finding. `Job/*` matches every Job, and a check matches by its ID
+ * alone.
+ */
 function matchesFinding(check: string, pattern: string, finding: ScanFinding): boolean {
   const { object } = finding;
   const matchesObject =
@@ -36,8 +39,8 @@ function matchesFinding(check: string, pattern: string, finding: ScanFinding): b
   return matchesObject && (finding.check === check || finding.check.startsWith(`${check}: `));
 }
 
-describe('what scanners find in config/, crds/, the Dockerfile and everything that is made for a cloud', () => {
-  it('is mended, or explained in the list', () => {
+describe('scanner findings in config/, crds/, the Dockerfile and the managed resources of a control plane', () => {
+  it('are all in the list of accepted findings', () => {
     const isAccepted = (finding: ScanFinding): boolean =>
       acceptedScanFindings.some(({ checks, objects }) =>
         checks.some((check) => objects.some((pattern) => matchesFinding(check, pattern, finding))),
@@ -46,7 +49,7 @@ describe('what scanners find in config/, crds/, the Dockerfile and everything th
     expect(unexplained.map(({ check, object }) => `${object}: ${check}`)).toEqual([]);
   });
 
-  it('is still found where the list explains it', () => {
+  it('still occur for every entry in the list of accepted findings', () => {
     const stale = acceptedScanFindings.flatMap(({ checks, objects }) =>
       checks.flatMap((check) =>
         objects

@@ -3,18 +3,18 @@ import { basename } from 'node:path';
 import { promisify } from 'node:util';
 import { toolPath } from '../support/tools.ts';
 
-/** One thing that a scanner does not like, of one object. */
+/** One problem that a scanner reports for one object. */
 export interface ScanFinding {
-  /** The scanner's name of it, and what it says: `CKV_K8S_11: CPU limits should be set`. */
+  /** The check ID and its message, such as `CKV_K8S_11: CPU limits should be set`. */
   readonly check: string;
-  /** `Deployment/cloud-keystone-api`, or a file. */
+  /** An object such as `Deployment/cloud-keystone-api`, or a file name. */
   readonly object: string;
 }
 
 const execFileAsync = promisify(execFile);
 const execOptions = { maxBuffer: 256 * 2 ** 20, encoding: 'utf8' } as const;
 
-/** Runs a program that says by its exit code that it has found something. */
+/** Runs a scanner and parses its JSON output. A non-zero exit code with output only means that it found problems. */
 async function runForJson<T>(file: string, args: readonly string[]): Promise<T> {
   const { stdout } = await execFileAsync(file, args, execOptions).catch((error: { stdout?: string }) => {
     if (error.stdout === undefined || error.stdout === '') throw error;
@@ -23,7 +23,7 @@ async function runForJson<T>(file: string, args: readonly string[]): Promise<T> 
   return JSON.parse(stdout) as T;
 }
 
-/** github.com/zegl/kube-score: whether workloads are set up to run well. */
+/** Runs kube-score (github.com/zegl/kube-score), which checks workloads for reliability and security problems. */
 export async function runKubeScore(files: readonly string[]): Promise<ScanFinding[]> {
   const kubeScorePath = toolPath('kube-score');
   const results = await runForJson<KubeScoreResult[]>(kubeScorePath, [
@@ -51,14 +51,16 @@ interface KubeScoreResult {
   readonly object_meta: { readonly name: string };
   readonly checks: readonly {
     readonly check: { readonly id: string };
-    /** 10 is well, 5 a warning, 1 critical. */
+    /** 10 is OK, 5 is a warning, and 1 is critical. */
     readonly grade: number;
     readonly skipped: boolean;
     readonly comments: readonly { readonly summary: string }[] | null;
   }[];
 }
 
-/** checkov of PyPI: what the benchmarks for Kubernetes and images ask for, and secrets in files. It asks nobody on the network. */
+/**
+ * Runs checkov offline. It checks Kubernetes manifests and Dockerfiles against security benchmarks and detects secrets.
+ */
 export async function runCheckov(files: readonly string[]): Promise<ScanFinding[]> {
   const output = execFileSync('bash', ['cluster/python.sh', 'test/manifest-scans/requirements.txt'], execOptions);
   const python = output.trim().split('\n').at(-1) ?? '';

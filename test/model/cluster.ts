@@ -8,35 +8,38 @@ import type { Operator } from '../../src/runtime/operator.ts';
 import type { PodBehavior } from '../../src/sandbox/nodes/behaviour.ts';
 import { namespace, createTestCluster } from '../support/cloud.ts';
 
-/** What goes wrong with Pods. */
+/** A failure mode that a test can inject into Pods. */
 export type PodFault = 'hang' | 'fail' | 'neverReady';
 
-/** The labels that select the Pods of one child of one resource. */
+/** The labels that select the Pods of one managed resource. */
 export type ComponentSelector = Readonly<Record<string, string>>;
 
 /**
- * The cluster that paths are replayed on: what a person with all rights can do to it, and an operator that can be
- * stopped and started. It begins with the CRDs of the kinds and nothing else in its namespace.
+ * The cluster on which model paths are replayed. It provides admin access and an operator that can be stopped and
+ * started. A new cluster has the CRDs of `kinds` and an empty namespace.
  */
 export interface ModelCluster {
   readonly kinds: readonly KindDefinition[];
   readonly namespace: string;
   readonly settings: OperatorConfig;
   readonly client: KubeClient;
-  /** The arrows that the operator says it followed, in order. */
+  /** The transitions that the operator reported, in order. */
   readonly transitions: readonly { readonly kind: string; readonly from: string; readonly to: string }[];
   now(): number;
-  /** The operator's keyed digest; known from its first start on. */
+  /** Computes the operator's keyed digest. Throws until the operator has been started once. */
   digest(text: string): string;
-  /** The newest that is known, as an informer has it. */
+  /** Returns the latest cached version of an object, as an informer would. */
   get(type: ResourceType, name: string): KubeObject | undefined;
   list(type: ResourceType, labels: Readonly<Record<string, string>>): readonly KubeObject[];
-  /** Makes the Pods of a component, running ones too, behave so until the returned function is called. The newest wins. */
+  /**
+   * Injects a fault into the current and future Pods of a component. Returns a function that removes the fault. If
+   * several faults match a Pod, the most recent one applies.
+   */
   injectPodFault(component: ComponentSelector, fault: PodFault): Promise<() => Promise<void>>;
-  /** Lets the world go on until it holds; false when that took too long. */
+  /** Runs the cluster until `predicate` is true. Resolves to false on timeout. */
   waitFor(predicate: () => boolean): Promise<boolean>;
   startOperator(): Promise<void>;
-  /** Resolves when the operator does nothing more. */
+  /** Stops the operator and waits for its running reconciles to finish. */
   stopOperator(): Promise<void>;
   close(): Promise<void>;
 }
@@ -49,7 +52,7 @@ const podBehaviors: Readonly<Record<PodFault, PodBehavior>> = {
 
 const timeoutMs = 15 * 60_000;
 
-/** Ring 0: a world in this process, on virtual time. */
+/** Opens an in-process simulated cluster that runs on virtual time. */
 export async function openSandboxCluster(kinds: readonly KindDefinition[]): Promise<ModelCluster> {
   const cluster = await createTestCluster({ kinds });
   const { clock, world, admin, random } = cluster;
@@ -61,7 +64,7 @@ export async function openSandboxCluster(kinds: readonly KindDefinition[]): Prom
     const markSettled = () => void (isSettled = true);
     promise.then(markSettled, markSettled);
     if (!(await clock.advanceUntil(() => isSettled, timeoutMs)))
-      throw new Error('the operator neither starts nor stops');
+      throw new Error('timed out while starting or stopping the operator');
     return await promise;
   };
   return {

@@ -14,7 +14,7 @@ import {
 import { formatGuardClause, evaluateGuardClause, type GuardClause } from '../../src/machines/engine/machine/terms.ts';
 import { kindsByStepSequence, formatKindNames } from '../support/machines.ts';
 
-/** Every combination of `values` over `names`. */
+/** Yields every assignment of `values` to `names`. */
 function* combinations<V>(names: readonly string[], values: readonly V[]): Generator<Record<string, V>> {
   const [first, ...rest] = names;
   if (first === undefined) {
@@ -38,7 +38,7 @@ function* allMachineInputs(kind: KindDefinition): Generator<MachineInput> {
     for (const lifecycle of lifecyclePhases) {
       if (lifecycle !== 'deleting') {
         yield { lifecycle, steps: stepStatuses, deletion: noDeletionProgress };
-        // What a step that has been done does now is asked only where all have been.
+        // Step health is evaluated only when all steps are done.
         for (const name of kind.stepNames) {
           const unhealthy = { ...createStepStatus('done'), healthy: false };
           if (Object.values(steps).every((progress) => progress === 'done'))
@@ -46,7 +46,8 @@ function* allMachineInputs(kind: KindDefinition): Generator<MachineInput> {
         }
         continue;
       }
-      // While deleting only the deletion facts are read: each of them with the steps all todo or all done.
+      // Only the deletion steps matter during deletion, so two cases suffice: all regular steps are `todo`, or all are
+      // `done`.
       if (
         !Object.values(steps).every((progress) => progress === 'todo') &&
         !Object.values(steps).every((progress) => progress === 'done')
@@ -62,7 +63,7 @@ function* allMachineInputs(kind: KindDefinition): Generator<MachineInput> {
   }
 }
 
-/** Returns the facts with every step that is not done, including the deletion steps, set to `progress`. */
+/** Returns the input with every step that is not done, including the deletion steps, set to `progress`. */
 function withUnfinishedAs(input: MachineInput, progress: StepProgress): MachineInput {
   const replace = (steps: MachineInput['steps']) =>
     Object.fromEntries(
@@ -71,7 +72,7 @@ function withUnfinishedAs(input: MachineInput, progress: StepProgress): MachineI
   return { ...input, steps: replace(input.steps), deletion: replace(input.deletion) as MachineInput['deletion'] };
 }
 
-/** Returns the distinct guard terms of all transitions of the machine. */
+/** Returns the distinct guard clauses of all transitions of the machine. */
 function guardClausesOf(kind: KindDefinition): GuardClause[] {
   const machine = getCompiledMachine(kind);
   const clauses = statesOf(kind)
@@ -79,7 +80,7 @@ function guardClausesOf(kind: KindDefinition): GuardClause[] {
     .flatMap((state) => machine.getStateNodeById(`${machine.id}.${state}`).always ?? [])
     .flatMap(({ guard }) => {
       if (guard === undefined) return [];
-      // Any other guard could read the facts without going through a term.
+      // Any other guard could read the input without going through a clause.
       expect(guard).toMatchObject({ type: 'hold' });
       return (guard as unknown as { params: { terms: GuardClause[] } }).params.terms;
     });
@@ -95,7 +96,7 @@ const statesOf = (kind: KindDefinition): string[] => [
   ...['Requested', ...deletionSteps].map((step) => `Deleting.${step}`),
 ];
 
-/** What XState's own pure function makes of it. */
+/** Computes the next state with XState's own pure `transition` function, as a reference result. */
 function transitionWithXState(
   kind: KindDefinition,
   state: string,
@@ -113,7 +114,7 @@ function transitionWithXState(
   };
 }
 
-/** The exceptions to confluence: stored states from which the same facts lead elsewhere. There are none. */
+/** Stored states that are allowed to reach a different state for the same input. There are currently none. */
 const exceptions: readonly string[] = [];
 
 describe.each(kindsByStepSequence.map((group) => ({ name: formatKindNames(group), kind: group[0] })))(
@@ -122,7 +123,7 @@ describe.each(kindsByStepSequence.map((group) => ({ name: formatKindNames(group)
     const states = statesOf(kind);
     const { version } = kind.plan;
 
-    it('comes to the same rest from every stored state (confluence), and deciding again moves nothing (idempotence)', () => {
+    it('reaches the same state from every stored state (confluence) and stays there for the same input (idempotence)', () => {
       let decisions = 0;
       const violations: string[] = [];
       for (const input of allMachineInputs(kind)) {
@@ -133,14 +134,14 @@ describe.each(kindsByStepSequence.map((group) => ({ name: formatKindNames(group)
           if (decisions % 7 === 0) {
             const { state: referenceState, crossed } = transitionWithXState(kind, state, input);
             if (referenceState !== first.state || !isDeepStrictEqual(crossed, first.transitions))
-              violations.push(`${state}: ${first.state}, but XState itself says ${referenceState}`);
+              violations.push(`${state}: ${first.state}, but XState returns ${referenceState}`);
           }
           if (first.state !== fromScratch.state && !exceptions.includes(state))
             violations.push(`${state}: ${first.state} ≠ ${fromScratch.state}`);
         }
         const second = nextState(kind, { version, state: fromScratch.state }, input);
         if (second.state !== fromScratch.state || second.transitions.length > 0)
-          violations.push(`again: ${fromScratch.state} → ${second.state}`);
+          violations.push(`second evaluation: ${fromScratch.state} → ${second.state}`);
         if (JSON.stringify(second.effects) !== JSON.stringify(fromScratch.effects))
           violations.push(`effects differ in ${fromScratch.state}`);
       }
@@ -157,9 +158,9 @@ describe.each(kindsByStepSequence.map((group) => ({ name: formatKindNames(group)
           expect(satisfiedClauses(withUnfinishedAs(input, progress)), progress).toEqual(satisfiedClauses(input));
     });
 
-    it('begins at Pending where the stored state is unknown, or of a version that nothing translates', () => {
+    it('starts from Pending if the stored state is unknown or its version has no migration', () => {
       const [input] = allMachineInputs(kind);
-      if (input === undefined) throw new Error('no facts');
+      if (input === undefined) throw new Error('no machine input was generated');
       const fromScratch = nextState(kind, undefined, input).state;
       for (const state of ['Nonsense', 'constructor', '__proto__', '', 'Deleting.Nonsense', 'Ready.Requested']) {
         expect(nextState(kind, { version, state }, input).state).toBe(fromScratch);

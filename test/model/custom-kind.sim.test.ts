@@ -23,7 +23,7 @@ const container = (scope: RenderContext<Spec>) => ({
   mounts: [],
 });
 
-/** A kind that no test was ever written for. */
+/** A made-up kind that has no tests of its own. */
 const kettle = defineKind(
   { kind: 'Kettle', plural: 'kettles', description: 'Boils water.', spec },
   {

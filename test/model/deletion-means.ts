@@ -22,7 +22,7 @@ import { buildCustomResource, hasDeletionPolicy } from './specs.ts';
 const isStoppable = (resource: ManagedResource<unknown>): boolean =>
   [...workloadKinds, Builtin.Job.kind].includes(resource.type.kind) || isCustomResource(resource);
 
-/** What keeps a deletion from going on; undefined where there is nothing that could. */
+/** Returns the blocker that keeps a deletion step from completing, or undefined if the step cannot be blocked. */
 export function deletionStepBlocker(kind: KindDefinition, step: DeletionStep): StepBlocker | undefined {
   if (step !== 'Unreferenced' && !hasDeletionPolicy(kind)) return undefined;
   switch (step) {
@@ -41,34 +41,40 @@ export function deletionStepBlocker(kind: KindDefinition, step: DeletionStep): S
   }
 }
 
-/** Why there is nothing that could, or that could undo it. */
+/** Explains, for the report, why a deletion step of this kind cannot be blocked or reverted. */
 export function explainMissingDeletionFault(kind: KindDefinition, step: DeletionStep, timing: FaultTiming): string {
-  if (step !== 'Unreferenced' && !hasDeletionPolicy(kind)) return 'it has no deletionPolicy, and so all is kept';
+  if (step !== 'Unreferenced' && !hasDeletionPolicy(kind))
+    return 'the kind has no deletionPolicy, so everything is retained';
   switch (step) {
     case 'Unreferenced':
-      return 'nothing refers to it';
+      return 'no resource refers to it';
     case 'Stopped':
-      return 'it has no workload to stop';
+      return 'the kind has no workload to stop';
     case 'CleanedUp':
-      return 'it has nothing to clean up';
+      return 'the kind has no clean-up Job';
     case 'Removed':
-      return timing === 'before' ? 'it has no data to remove' : 'the resource goes with its data';
+      return timing === 'before'
+        ? 'the kind has no data to remove'
+        : 'the custom resource is deleted together with its data';
   }
 }
 
-/** How a deletion can stand badly otherwise, and go back. What was removed stays so: the resource goes with it. */
+/**
+ * Returns the faults that make a deletion step fail or regress. `Removed` has none, because the custom resource
+ * disappears when that step completes.
+ */
 export function deletionFaults(kind: KindDefinition): InjectableFault[] {
   const cleanUp = findCleanUpJob(kind);
   return [
-    deletionFault('Unreferenced', 'blocked', 'after', 'another resource names it', async (target) =>
+    deletionFault('Unreferenced', 'blocked', 'after', 'another resource refers to it', async (target) =>
       persistentFault(await createReferrer(target)),
     ),
-    deletionFault('Stopped', 'working', 'after', 'a workload is put back from a backup', async (target) => {
+    deletionFault('Stopped', 'working', 'after', 'a workload is restored from a backup', async (target) => {
       const resource = kind.managedResources.find(
         (candidate) => isStoppable(candidate) && target.backups.has(candidate.id),
       );
       const backup = target.backups.get(resource?.id ?? '');
-      if (resource === undefined || backup === undefined) throw new Error('no workload was there to be put back');
+      if (resource === undefined || backup === undefined) throw new Error('there is no workload backup to restore');
       return persistentFault(await tampering.restoreWithFinalizer(target.cluster, resource.type, backup));
     }),
     ...(cleanUp === undefined ? [] : cleanUpFaults(cleanUp)),
@@ -89,14 +95,14 @@ function cleanUpFaults(resource: ManagedResource<unknown>): InjectableFault[] {
       'CleanedUp',
       'working',
       'after',
-      `${describeManagedResource(resource)} has to run again, and gets nowhere`,
+      `${describeManagedResource(resource)} reruns and hangs`,
       rerunWith('hang'),
     ),
     deletionFault(
       'CleanedUp',
       'failed',
       'after',
-      `${describeManagedResource(resource)} has to run again, and fails`,
+      `${describeManagedResource(resource)} reruns and fails`,
       rerunWith('fail'),
     ),
   ];
@@ -121,7 +127,9 @@ function findCleanUpJob(kind: KindDefinition): ManagedResource<unknown> | undefi
   return kind.plan.cleanUp?.find((resource) => resource.verb === 'run');
 }
 
-/** A finalizer on the first of them that is there. From a state before there is any, nothing has to be held. */
+/**
+ * Blocks deletion with a finalizer on the first of `resources` that exists. Does nothing if none has been created yet.
+ */
 function finalizerBlocker(resources: readonly ManagedResource<unknown>[]): StepBlocker | undefined {
   if (resources.length === 0) return undefined;
   return {
@@ -136,10 +144,10 @@ function finalizerBlocker(resources: readonly ManagedResource<unknown>[]): StepB
   };
 }
 
-/** Another resource that names this one. */
+/** Creates a custom resource that refers to the target. Returns a function that deletes it. */
 async function createReferrer({ cluster, name }: FaultTarget): Promise<UndoFault> {
   const kind = cluster.kinds.find(({ declaration }) => declaration.kind === 'Referrer');
-  if (kind === undefined) throw new Error('no kind refers to others');
+  if (kind === undefined) throw new Error('the Referrer kind is not installed');
   const ref = { namespace: cluster.namespace, name: 'referrer' };
   await cluster.client.create(kind.type, buildCustomResource(kind, ref.namespace, ref.name, { target: name }));
   return () => tampering.ignoreNotFound(cluster.client.delete(kind.type, ref));

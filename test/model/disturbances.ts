@@ -5,14 +5,15 @@ import type { FaultCapabilities, StepChange, FaultTiming } from './graph.ts';
 import { describeManagedResource, type StepBlocker, type InjectableFault } from './means.ts';
 import { faultsAfterCompletion, faultsBeforeCompletion, listStepFaultTargets, blockerForStep } from './step-means.ts';
 
-/** Everything the world can do to a kind, read from its declaration. */
+/** All faults that the model tests can inject into a kind, derived from its definition. */
 export interface FaultCatalog extends FaultCapabilities {
   readonly faults: readonly InjectableFault[];
-  /** What it cannot do, and why. */
+  /** The changes that cannot be injected, each with the reason. */
   readonly unsupportedFaults: readonly string[];
   blockerFor(step: string): StepBlocker | undefined;
 }
 
+/** Derives the faults and step blockers of `kind`. `kinds` must include its dependencies. */
 export function buildFaultCatalog(kind: KindDefinition, kinds: readonly KindDefinition[]): FaultCatalog {
   const steps = listStepFaultTargets(kind, kinds);
   const blockers = new Map<string, StepBlocker | undefined>([
@@ -52,7 +53,7 @@ export function buildFaultCatalog(kind: KindDefinition, kinds: readonly KindDefi
         .filter(({ verb }) => verb === 'claim')
         .map(
           (resource) =>
-            `${describeManagedResource(resource)} is not deleted: what follows the loss of data is a person's decision`,
+            `${describeManagedResource(resource)} is not deleted: recovery from data loss requires manual intervention`,
         ),
     ],
   };
@@ -62,19 +63,19 @@ export function isSameStepChange(a: StepChange, b: StepChange): boolean {
   return a.field === b.field && a.step === b.step && a.value === b.value;
 }
 
-/** Why the world cannot do this, in words for the report. */
+/** Explains, for the report, why no fault can cause this change. */
 function explainUnsupported(kind: KindDefinition, { field, step, value }: StepChange, timing: FaultTiming): string {
   if (field === 'deletion') return explainMissingDeletionFault(kind, step, timing);
   return `${step} cannot be ${value} ${timing} it was done: ${unsupportedReasons[value][timing === 'before' ? 0 : 1]}`;
 }
 
-const noRemovableDependency = 'it needs nothing of others that can be taken away and given back';
+const noRemovableDependency = 'the step has no dependency that can be removed temporarily';
 
 const unsupportedReasons: Readonly<Record<StepProgress, readonly [before: string, after: string]>> = {
-  todo: ['what is wanted is begun at once', 'what goes of it is lost, or on record'],
-  working: ['nothing of it takes time', 'nothing of it takes time'],
-  failed: ['nothing of it can fail', 'nothing of it can fail'],
-  lost: ['what was never there cannot be lost', 'nothing of it is generated, and nothing run'],
+  todo: ['the operator starts the step immediately', 'a deleted object is either lost or recorded in the checkpoint'],
+  working: ['the step completes immediately', 'the step completes immediately'],
+  failed: ['the step has no object that can fail', 'the step has no object that can fail'],
+  lost: ['an object that never existed cannot be lost', 'the step has no generated Secret and no Job'],
   blocked: [noRemovableDependency, noRemovableDependency],
   done: ['', ''],
 };

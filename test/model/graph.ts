@@ -15,7 +15,10 @@ import {
 import type { TakenTransition, KindMachine } from '../../src/machines/engine/machine/machine.ts';
 import { formatGuardClause, type GuardClause } from '../../src/machines/engine/machine/terms.ts';
 
-/** One fact becomes something else. `stored` is no fact: the status is replaced by one that names this state. */
+/**
+ * A change to one field of the machine input. `stored` is the exception: it replaces the status with one that names the
+ * given state.
+ */
 export type InputChange =
   | { readonly field: 'step'; readonly step: string; readonly value: StepProgress }
   | { readonly field: 'lifecycle'; readonly value: LifecyclePhase }
@@ -23,12 +26,16 @@ export type InputChange =
   | { readonly field: 'deletion'; readonly step: DeletionStep; readonly value: StepProgress }
   | { readonly field: 'stored'; readonly value: string };
 
+/** A change to the progress of a regular step or a deletion step. */
 export type StepChange = Extract<InputChange, { readonly step: string }>;
 
-/** `before` a step was ever done, or `after`: the world has other ways to hold it back than to take it away. */
+/**
+ * Whether a fault occurs `before` a step first completes or `after`. Blocking a step and reverting it require different
+ * faults.
+ */
 export type FaultTiming = 'before' | 'after';
 
-/** One event of a path, where the machine comes to rest after it, and the arrows on the way. */
+/** One event of a path, with the transitions that it triggers and the state in which the machine settles. */
 export interface PathSegment {
   readonly change: InputChange;
   readonly timing: FaultTiming;
@@ -36,38 +43,41 @@ export interface PathSegment {
   readonly transitions: readonly TakenTransition[];
 }
 
+/** A sequence of input changes through a kind's state machine. */
 export interface ModelPath {
-  /** Where the machine rests, and on what facts, before the first event. */
+  /** The state and the input of the machine before the first event. */
   readonly start: { readonly state: string; readonly input: MachineInput };
   readonly segments: readonly PathSegment[];
 }
 
-/** What can be brought about in a cluster. */
+/** Describes which step changes the test cluster can produce. */
 export interface FaultCapabilities {
-  /** How the step stands, held back from the beginning; `done` where nothing can hold it back. */
+  /** Returns the progress of a step while its blocker is active, or `done` if the step has no blocker. */
   initialProgress(step: string): StepProgress;
-  /** Why this cannot be brought about; undefined where it can. */
+  /** Returns the reason why no fault can cause this change, or undefined if one can. */
   unsupportedReason(change: StepChange, timing: FaultTiming): string | undefined;
 }
 
-/** An arrow that no path follows by way of facts alone, and why. */
+/** A transition that input changes alone cannot trigger, and the reason. */
 export interface UncoveredTransition {
   readonly transition: TakenTransition;
   readonly reason: string;
 }
 
+/** The transitions of a kind's state machine and the paths that cover them. */
 export interface PathModel {
   readonly transitions: readonly TakenTransition[];
-  /** Together they follow every arrow, and make every change, that the abilities allow. */
+  /** Paths that together cover every transition and every change that the fault capabilities allow. */
   readonly paths: readonly ModelPath[];
-  /** Paths that end with a status put back, for arrows that facts alone do not lead to. */
+  /** Paths that end by restoring an old status. They cover transitions that input changes alone cannot trigger. */
   readonly restorePaths: readonly ModelPath[];
-  /** Arrows that facts alone do not lead to, with those of `restored` among them. */
+  /** Transitions that input changes alone cannot trigger, including those that `restorePaths` covers. */
   readonly uncovered: readonly UncoveredTransition[];
-  /** The shortest path to where this change can be made, with it as its last event. */
+  /** Returns the shortest path whose last event is this change. */
   pathTo(change: StepChange, timing: FaultTiming): ModelPath | undefined;
 }
 
+/** Explores the state machine of `kind` and selects the paths to replay. */
 export function buildPathModel(kind: KindDefinition, capabilities: FaultCapabilities): PathModel {
   const transitions = listTransitions(getCompiledMachine(kind));
   const reachable = findReachableStates(kind, capabilities);
@@ -108,7 +118,7 @@ interface AnnotatedTransition {
   readonly actions: readonly { readonly type?: string; readonly params?: unknown }[];
 }
 
-/** Every arrow of a machine, from its state nodes: `toJSON()` leaves those of `always` out. */
+/** Lists all transitions of a machine. It walks the state nodes, because `toJSON()` omits `always` transitions. */
 export function listTransitions(machine: KindMachine): TakenTransition[] {
   const found: TakenTransition[] = [];
   const visit = (node: KindMachine['root']): void => {
@@ -120,10 +130,10 @@ export function listTransitions(machine: KindMachine): TakenTransition[] {
       const [from, to] = [node.path.join('.'), (definition.target[0]?.path ?? []).join('.')];
       const annotation = params as TakenTransition | undefined;
       if (annotation?.from !== from || annotation.to !== to)
-        throw new Error(`the arrow ${from} → ${to} is not noted as such`);
-      // The history tells arrows apart by their ends.
+        throw new Error(`the transition ${from} → ${to} has no matching history action`);
+      // The status history identifies a transition by its source and target, so that pair must be unique.
       if (found.some((other) => transitionName(other) === transitionName(annotation)))
-        throw new Error(`two arrows lead from ${from} to ${to}`);
+        throw new Error(`two transitions lead from ${from} to ${to}`);
       found.push(annotation);
     }
     for (const child of Object.values(node.states)) visit(child as KindMachine['root']);
@@ -132,7 +142,7 @@ export function listTransitions(machine: KindMachine): TakenTransition[] {
   return found;
 }
 
-/** Where the machine can rest, on what facts, and the shortest way there. */
+/** A stable state of the machine, with its input and the shortest path to it. */
 interface ReachableState {
   readonly state: string;
   readonly input: MachineInput;
@@ -151,7 +161,10 @@ interface Snapshot {
   readonly context: { readonly facts: MachineInput };
 }
 
-/** By `xstate/graph`: events set one fact each, and only such as the cluster can be brought to. */
+/**
+ * Finds all reachable states with `xstate/graph`. Each event changes one input field in a way that the test cluster can
+ * reproduce.
+ */
 function findReachableStates(kind: KindDefinition, capabilities: FaultCapabilities): ReachableState[] {
   const machine = getCompiledMachine(kind);
   const input = initialInput(kind, capabilities);
@@ -210,9 +223,11 @@ function stateKey({ lifecycle, steps, deletion, failure }: MachineInput): unknow
 }
 
 /**
- * What can happen next. Steps are done in order, each held back until its turn; the first that is not done may stand
- * badly in every way the world knows, and one that was done may be undone: with that a path ends, for what follows it
- * is the repair. Deletion goes the same way, once everything is there that has to go.
+ * Returns the events that can occur next.
+ *
+ * Steps complete in order, and each one is blocked until the path releases it. Any supported fault can hit the first
+ * incomplete step, and a completed step can be reverted. A revert ends the path, because only the repair follows.
+ * Deletion steps work the same way, and are explored only if all regular steps are done.
  */
 function eventsFrom(kind: KindDefinition, capabilities: FaultCapabilities, input: MachineInput): ObservedEvent[] {
   const toEvent = (change: InputChange, timing: FaultTiming = 'before'): ObservedEvent => ({
@@ -281,7 +296,7 @@ function eventsFrom(kind: KindDefinition, capabilities: FaultCapabilities, input
     case 'paused':
       return lifecycleChanges(input).map((change) => toEvent(change));
     case 'deleting':
-      // With its last step the resource is gone.
+      // The custom resource disappears with the last deletion step, so a finished deletion cannot be reverted.
       return allStepsDone
         ? stepEvents(deletionSteps, 0, (step, progress) => ({
             field: 'deletion',
@@ -302,7 +317,7 @@ function progressOf(input: MachineInput, step: string): StepProgress {
   return (input.steps[step] ?? input.deletion[step as DeletionStep]).health;
 }
 
-const revertedMarker = 'was done and is no more';
+const revertedMarker = 'reverted after completion';
 
 function isReverted(input: MachineInput, step: string): boolean {
   return (input.steps[step] ?? input.deletion[step as DeletionStep]).message === revertedMarker;
@@ -337,7 +352,10 @@ function applyChange(input: MachineInput, change: InputChange, timing: FaultTimi
   }
 }
 
-/** Few paths that together have everything that all of them have: always the one with most news, the shortest of these. */
+/**
+ * Selects a small set of paths with the same coverage as `candidates`. Each round greedily picks the path that adds the
+ * most coverage, and prefers the shorter path on a tie.
+ */
 function selectCoveringPaths(candidates: readonly ModelPath[]): ModelPath[] {
   const remaining = candidates.map((path) => ({ path, uncoveredItems: new Set(path.segments.flatMap(coverageItems)) }));
   const chosen: ModelPath[] = [];
@@ -359,7 +377,10 @@ function coverageItems({ change, timing, transitions }: PathSegment): string[] {
   ];
 }
 
-/** The arrow that may be followed instead: what another resource holds back is mostly ill for a moment before. */
+/**
+ * Returns the name of a transition that is accepted in place of the given one, if any. A resource that a dependency
+ * blocks usually passes through `Degraded` first.
+ */
 export function alternativeTransition(change: InputChange, { from, to }: TakenTransition): string | undefined {
   return change.value === 'blocked' && from === 'Ready' ? transitionName({ from: 'Degraded', to }) : undefined;
 }
@@ -368,7 +389,10 @@ function changeName(change: InputChange, timing: FaultTiming): string {
   return `${'step' in change ? `${timing}: ${change.step}` : change.field} becomes ${change.value}`;
 }
 
-/** The shortest path to facts on which the arrow is the first that a machine stored in its source follows. */
+/**
+ * Returns the shortest path after which restoring a status with the transition's source state triggers that transition
+ * first.
+ */
 function findRestorePath(
   kind: KindDefinition,
   transition: TakenTransition,
@@ -421,25 +445,25 @@ function explainUncovered(
     ({ from, clauses }) => from === transition.from && clauses.every(({ name }) => name === 'done'),
   );
   if (forwardTransition === undefined)
-    return `nothing rests in ${transition.from}: the resource is gone as it gets there`;
+    return `the machine never stays in ${transition.from}: the resource is deleted on entry`;
   if (forwardTransition.clauses.length === 0)
-    return `nothing rests in ${transition.from}: there is nothing to wait for`;
-  return `nothing rests in ${transition.from}: ${explainClauses(forwardTransition.clauses, 'before')}`;
+    return `the machine never stays in ${transition.from}: there is nothing to wait for`;
+  return `the machine never stays in ${transition.from}: ${explainClauses(forwardTransition.clauses, 'before')}`;
 }
 
 function explainLifecycleClause(clause: Exclude<GuardClause, { readonly step: string }>): string {
   return clause.name === 'not' && clause.is === 'deleting'
-    ? 'a deletion is never taken back'
-    : `nothing makes it ${formatGuardClause(clause)}`;
+    ? 'a deletion cannot be canceled'
+    : `no event satisfies ${formatGuardClause(clause)}`;
 }
 
 function explainStepClause(capabilities: FaultCapabilities, step: string, timing: FaultTiming): string {
   const isDeletion = (deletionSteps as readonly string[]).includes(step);
-  if (!isDeletion && timing === 'before') return `nothing holds ${step} back`;
+  if (!isDeletion && timing === 'before') return `${step} cannot be blocked`;
   const reasons = stepProgressValues
     .filter((progress) => progress !== 'done')
     .map((progress) => ({ field: isDeletion ? 'deletion' : 'step', step, value: progress }) as StepChange)
     .map((change) => capabilities.unsupportedReason(change, timing));
-  const [reason = `${step} can be undone, but not from there`] = reasons.includes(undefined) ? [] : reasons;
+  const [reason = `${step} can be reverted, but not from this state`] = reasons.includes(undefined) ? [] : reasons;
   return reason;
 }

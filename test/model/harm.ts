@@ -17,21 +17,21 @@ import { readStoredStatus } from '../../src/machines/engine/status/stored.ts';
 import type { ModelCluster } from './cluster.ts';
 import { getCheckpointSecret, liveRenderContext } from './observed.ts';
 
-/** Takes back what was done; what has gone meanwhile is as good. */
+/** Removes an injected fault. Succeeds even if the affected object has been deleted in the meantime. */
 export type UndoFault = () => Promise<void>;
 
-/** One resource in a cluster, and the hands of a person who means it no good. */
+/** The custom resource that faults are injected into, and its cluster. */
 export interface FaultTarget {
   readonly cluster: ModelCluster;
   readonly kind: KindDefinition;
   readonly name: string;
-  /** Children as they were when deletion began, by id. */
+  /** The managed resources as they were when deletion started, by ID. */
   readonly backups: Map<string, KubeObject>;
 }
 
 export function getCustomResource({ cluster, kind, name }: FaultTarget): KubeObject {
   const cr = cluster.get(kind.type, name);
-  if (cr === undefined) throw new Error(`${kind.declaration.kind}/${name} is not there`);
+  if (cr === undefined) throw new Error(`${kind.declaration.kind}/${name} does not exist`);
   return cr;
 }
 
@@ -45,11 +45,14 @@ export function getLiveObject(target: FaultTarget, resource: ManagedResource<unk
 
 function requireLiveObject(target: FaultTarget, resource: ManagedResource<unknown>): KubeObject {
   const live = getLiveObject(target, resource);
-  if (live === undefined) throw new Error(`${resource.type.kind} '${resource.id}' is not there`);
+  if (live === undefined) throw new Error(`${resource.type.kind} '${resource.id}' does not exist`);
   return live;
 }
 
-/** Somebody else's object has the name of the child, and the labels of ours; made before the operator can. */
+/**
+ * Creates an unowned object with the name and labels of a managed resource. Call it before the operator creates that
+ * resource.
+ */
 export async function createConflictingObject(
   target: FaultTarget,
   resource: ManagedResource<unknown>,
@@ -65,21 +68,22 @@ export async function createConflictingObject(
   return () => ignoreNotFound(cluster.client.delete(resource.type, ref));
 }
 
-/** The user changes the spec. */
+/** Applies a merge patch to the spec of the target. Does nothing if the target has been deleted. */
 export async function patchTargetSpec({ cluster, kind, name }: FaultTarget, spec: object): Promise<void> {
   await ignoreNotFound(cluster.client.mergePatch(kind.type, { namespace: cluster.namespace, name }, { spec }));
 }
 
-/** Somebody else says that the child is theirs. */
+/** Marks the live object of a managed resource as belonging to another owner. */
 export async function assignForeignOwner(target: FaultTarget, resource: ManagedResource<unknown>): Promise<UndoFault> {
   const { client } = target.cluster;
   const live = requireLiveObject(target, resource);
   const { annotations = {}, ownerReferences = [] } = live.metadata;
   const patch = (metadata: object) => client.mergePatch(resource.type, refOf(live), { metadata });
-  // The proof of something else: without any, what the status knows would be known for ours.
+  // Use a wrong signature instead of none. The operator would still treat an unsigned object as its own if the status
+  // records it.
   const foreignOwnership = {
-    [Annotation.owner]: 'Somebody/else',
-    [Annotation.proof]: target.cluster.digest('something of somebody else'),
+    [Annotation.owner]: 'Other/owner',
+    [Annotation.proof]: target.cluster.digest('an object of another owner'),
   };
   await patch({ annotations: foreignOwnership, ownerReferences: [] });
   const { [Annotation.owner]: owner, [Annotation.proof]: signature } = annotations;
@@ -94,7 +98,7 @@ export async function deleteLiveObject(target: FaultTarget, resource: ManagedRes
   await target.cluster.client.delete(resource.type, refOf(live), { propagationPolicy: 'Background' });
 }
 
-/** Deleted and put back from a backup, as an irreplaceable one has to be. */
+/** Deletes an irreplaceable object. The returned function restores it from a backup. */
 export async function deleteWithBackup(target: FaultTarget, resource: ManagedResource<unknown>): Promise<UndoFault> {
   const live = requireLiveObject(target, resource);
   await deleteLiveObject(target, resource);
@@ -103,7 +107,7 @@ export async function deleteWithBackup(target: FaultTarget, resource: ManagedRes
 
 const finalizer = 'example.org/not-yet';
 
-/** Another program's finalizer keeps it from going. */
+/** Adds a foreign finalizer that blocks the deletion of an object. */
 export async function addBlockingFinalizer(
   cluster: ModelCluster,
   type: ResourceType,
@@ -115,7 +119,7 @@ export async function addBlockingFinalizer(
   return () => removeBlockingFinalizer(cluster, type, live);
 }
 
-/** Takes the finalizer away, and no other that came or went meanwhile. */
+/** Removes the test finalizer, and preserves concurrent changes to other finalizers. */
 async function removeBlockingFinalizer(
   { client }: ModelCluster,
   type: ResourceType,
@@ -135,7 +139,10 @@ async function removeBlockingFinalizer(
   }
 }
 
-/** Put back from a backup while its owner is being deleted; a finalizer keeps it long enough to be seen. */
+/**
+ * Restores an object from a backup while its owner is being deleted. A finalizer keeps the object long enough for the
+ * test to observe it.
+ */
 export async function restoreWithFinalizer(
   cluster: ModelCluster,
   type: ResourceType,
@@ -146,7 +153,7 @@ export async function restoreWithFinalizer(
   return () => removeBlockingFinalizer(cluster, type, live);
 }
 
-/** The object without what the server added. */
+/** Returns the object without the fields that the API server populates. */
 export function toBackupManifest(live: KubeObject): KubeObject {
   const { status: _, ...rest } = live;
   const { name, namespace, labels = {}, annotations = {}, ownerReferences = [] } = live.metadata;
@@ -155,7 +162,10 @@ export function toBackupManifest(live: KubeObject): KubeObject {
   return live.kind === 'Job' ? withoutJobControllerLabels(backup) : backup;
 }
 
-/** The server ties a Job to its Pods by labels with its uid, and refuses them on a Job with another one. */
+/**
+ * Removes the selector and labels that tie a Job's Pods to its UID. The API server rejects them on a Job with a
+ * different UID.
+ */
 function withoutJobControllerLabels(job: KubeObject): KubeObject {
   const { selector: _, template, ...spec } = job['spec'] as { selector?: object; template: { metadata?: ObjectMeta } };
   const isUserLabel = ([label]: [string, string]): boolean => !/(^|\/)(controller-uid|job-name)$/.test(label);
@@ -169,8 +179,8 @@ function withoutJobControllerLabels(job: KubeObject): KubeObject {
 }
 
 /**
- * The record is replaced, as by a backup from before, while the operator is away; and the child it is about, if it is a
- * Job, is gone with its Pods, as are those that it would have to wait for.
+ * Stops the operator, edits the checkpoint as if an older backup had been restored, and starts the operator again. If
+ * `resource` is a Job, this also deletes the Job, its Pods, and any other Job that holds the same lock.
  */
 export async function rewriteCheckpoint(
   target: FaultTarget,
@@ -203,15 +213,15 @@ export async function rewriteCheckpoint(
     await deleteLiveObject(target, job);
     const labels = selectorLabels(renderContextOfTarget(target), job.id);
     const isGone = () => getLiveObject(target, job) === undefined && cluster.list(Builtin.Pod, labels).length === 0;
-    if (!(await cluster.waitFor(isGone))) throw new Error(`the Pods of the Job '${job.id}' do not go`);
+    if (!(await cluster.waitFor(isGone))) throw new Error(`the Pods of the Job '${job.id}' were not deleted`);
   }
-  // Seen as it was for one more moment, it would be on record again.
+  // If the operator observed the completed object again, it would write it back to the checkpoint.
   if (!(await cluster.waitFor(() => !resource.observe(renderContextOfTarget(target)).completed)))
-    throw new Error(`'${resource.id}' stays settled`);
+    throw new Error(`'${resource.id}' is still complete`);
   await cluster.startOperator();
 }
 
-/** The state that is stored is another one, as in a backup of another time. */
+/** Overwrites the state in the status while the operator is stopped, as restoring an old backup would. */
 export async function restoreStoredState(target: FaultTarget, state: string): Promise<void> {
   const { cluster, kind } = target;
   await cluster.stopOperator();

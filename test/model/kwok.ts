@@ -19,12 +19,13 @@ import { ignoreNotFound } from './harm.ts';
 
 const timeoutMs = 180_000;
 
-/** The annotations of a Pod that the simulated nodes obey. */
+/** The Pod annotation that makes the simulated nodes apply each fault. */
 const faultAnnotations: Readonly<Record<PodFault, string>> = { hang: 'hang', fail: 'fail', neverReady: 'never-ready' };
 
 /**
- * Opens clusters in namespaces of one real API server with controllers and simulated nodes, in real time. Each has an
- * operator of its own in this process, under the rights that its kinds ask for, which sees that namespace alone.
+ * Returns a function that opens a test cluster in a new namespace of a real API server with controllers and simulated
+ * nodes. These clusters run in real time. Each has its own in-process operator, which watches only that namespace and
+ * has the RBAC permissions that its kinds require.
  */
 export async function realClusterOpener(
   real: RealCluster,
@@ -45,7 +46,7 @@ export async function realClusterOpener(
   };
 }
 
-/** The CRDs of the kinds, and the operator's right to them; what is there already stays as it is. */
+/** Applies the CRDs of the kinds and grants the operator the RBAC permissions for them. Idempotent. */
 async function installKinds(admin: KubeClient, kinds: readonly KindDefinition[]): Promise<void> {
   const api = 'rbac.authorization.k8s.io';
   const type = (kind: string, plural: string): ResourceType => ({
@@ -103,14 +104,17 @@ class NamespacedCluster implements ModelCluster {
       this.#stores.set(qualifiedResourceName(type), { type, store: new Store() });
   }
 
-  /** Resolves when it can be used: the CRDs are served, the cache is full, Pods are admitted. */
+  /**
+   * Waits until the CRDs are served, the cache has synced, and the default ServiceAccount exists so that Pods can be
+   * admitted.
+   */
   async open(): Promise<void> {
     const reflectors = [...this.#stores.values()].map(({ type, store }) => {
       const scope = type.namespaced ? { namespace: this.namespace } : {};
       return new Reflector({ client: this.#admin, clock, random, store, type, ...scope, onError: () => {} });
     });
     for (const reflector of reflectors) this.#reflectorRuns.push(reflector.start(this.#watchAbort.signal));
-    // A CRD that is new answers NotFound for a moment; the reflector tries again.
+    // The API server briefly returns NotFound for a new CRD. The reflector retries.
     await Promise.all(reflectors.map((reflector) => reflector.synced));
     this.#stores.get('pods')?.store.onChange(({ new: pod }) => {
       if (pod !== undefined) void this.#syncPodFault(pod);
@@ -169,7 +173,7 @@ class NamespacedCluster implements ModelCluster {
       if (predicate()) resolve(true);
     };
     const cleanups = [...this.#stores.values()].map(({ store }) => store.onChange(() => setImmediate(check)));
-    // What depends on the time alone, such as a pause before another try, changes nothing in the cache.
+    // Poll as well, because time-based conditions such as a retry back-off cause no cache event.
     const timer = setInterval(check, 250);
     cleanups.push(
       () => clearInterval(timer),
@@ -206,7 +210,7 @@ class NamespacedCluster implements ModelCluster {
     void operator.runAsLeader();
   }
 
-  /** Resolves when the operator does nothing more, and the cache has all that it did. */
+  /** Stops the operator and refreshes the cache, so that it contains all of the operator's writes. */
   async stopOperator(): Promise<void> {
     await this.#operator?.stop();
     this.#operator = undefined;
@@ -222,7 +226,7 @@ class NamespacedCluster implements ModelCluster {
     this.#watchAbort.abort();
     await Promise.all(this.#reflectorRuns);
     await ignoreNotFound(this.#admin.delete(Builtin.Namespace, { name: this.namespace }));
-    // Nobody is left to take our finalizers away.
+    // The operator is no longer running, so its finalizers must be removed here.
     for (const { type } of this.kinds) {
       for (const cr of this.list(type, {})) {
         const patch = { metadata: { finalizers: null } };
@@ -245,7 +249,8 @@ class NamespacedCluster implements ModelCluster {
       this.#admin.mergePatch(Builtin.Namespace, { name: this.namespace }, { metadata: { annotations } });
     this.#annotationQueue = this.#annotationQueue.then(annotate);
     await this.#annotationQueue;
-    // The nodes' policy hears of it a little later: what was made before then is seen to here, and as it appears.
+    // The policy of the simulated nodes picks up the namespace annotation with a delay. Annotate existing Pods here.
+    // The Pod watch annotates those that appear in the meantime.
     for (const pod of this.list(Builtin.Pod, component)) await this.#syncPodFault(pod);
   }
 
@@ -258,7 +263,7 @@ class NamespacedCluster implements ModelCluster {
     await ignoreNotFound(this.#admin.mergePatch(Builtin.Pod, refOf(pod), { metadata: { annotations: desired } }));
   }
 
-  /** What is written is in the cache at once. */
+  /** Wraps a client so that each write updates the cache immediately. */
   #withWriteThroughCache(admin: KubeClient): KubeClient {
     const cacheResult = async <T extends KubeObject>(type: ResourceType, request: Promise<T>): Promise<T> => {
       const object = await request;

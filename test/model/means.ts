@@ -10,36 +10,38 @@ import type { FaultTarget, UndoFault } from './harm.ts';
 import { emptyRenderContext } from './observed.ts';
 import { buildCustomResource, kindOfManagedResource } from './specs.ts';
 
-/** One way to bring a change about, and to take it back. */
+/** A reversible fault that causes one change in the progress of a step. */
 export interface InjectableFault {
   readonly change: StepChange;
   readonly timing: FaultTiming;
-  /** What is done and to what, for the report. */
+  /** Describes the fault and the affected object, for the report. */
   readonly description: string;
   inject(target: FaultTarget): Promise<ActiveFault>;
 }
 
+/** A fault that has been injected. */
 export interface ActiveFault {
   readonly undo: UndoFault;
-  /** False where the operator repairs it at once, so that only the arrows are seen. */
+  /** False if the operator repairs the fault immediately. The test then checks only the transitions. */
   readonly isPersistent: boolean;
-  /** True where what held the step back until now would hide it, and ends with it. */
+  /** True if the step's blocker would mask this fault, and must be removed when the fault is injected. */
   readonly releasesBlocker?: boolean;
 }
 
-/** What holds a step back from the beginning, so that the machine rests in the state before it. */
+/** Keeps a step from completing from the start, so that the machine waits in the preceding state. */
 export interface StepBlocker {
   readonly progress: StepProgress;
-  /** What the resource has to say from its creation on. */
+  /** Spec fields that the custom resource must be created with. */
   readonly spec?: object;
   inject(target: FaultTarget): Promise<UndoFault>;
 }
 
+/** Returns an active fault that lasts until `undo` is called. */
 export function persistentFault(undo: UndoFault): ActiveFault {
   return { undo, isPersistent: true };
 }
 
-/** What the operator repairs by itself. */
+/** An active fault that the operator repairs automatically. */
 export const transientFault: ActiveFault = { undo: () => Promise.resolve(), isPersistent: false };
 
 export const workloadKinds: readonly string[] = [Builtin.Deployment.kind, Builtin.StatefulSet.kind];
@@ -48,12 +50,14 @@ export function isWorkload(resource: ManagedResource<unknown>): boolean {
   return resource.verb === 'apply' && workloadKinds.includes(resource.type.kind);
 }
 
-/** Whether the child is a resource of ours, which has children of its own. */
+/** Returns true if the managed resource is itself a custom resource of this operator. */
 export function isCustomResource(resource: ManagedResource<unknown>): boolean {
   return resource.type.group === API_GROUP;
 }
 
-/** How the Pods of a child neither fail nor get anywhere; undefined where it has none. */
+/**
+ * Returns the fault that stalls the Pods of a managed resource without failing them, or undefined if it has no Pods.
+ */
 export function stallingFaultFor(resource: ManagedResource<unknown>): PodFault | undefined {
   return resource.verb === 'run'
     ? 'hang'
@@ -62,7 +66,10 @@ export function stallingFaultFor(resource: ManagedResource<unknown>): PodFault |
       : undefined;
 }
 
-/** Makes the Pods of a child of a resource behave badly; of one that is a resource itself, those of its first workload. */
+/**
+ * Injects a fault into the Pods of a managed resource. For a nested custom resource, it targets the Pods of the first
+ * workload.
+ */
 export function injectResourcePodFault(
   { cluster, kind, name }: Pick<FaultTarget, 'cluster' | 'kind' | 'name'>,
   resource: ManagedResource<unknown>,
@@ -80,17 +87,17 @@ export function injectResourcePodFault(
   return cluster.injectPodFault(selectorLabels(nestedOwner, workload.id), fault);
 }
 
-/** `Job 'db-sync'`: a child by its id. */
+/** Formats a managed resource by kind and ID, for example `Job 'db-sync'`. */
 export function describeManagedResource(resource: ManagedResource<unknown>): string {
   return `${resource.type.kind} '${resource.id}'`;
 }
 
-/** As if the child had never been complete. */
+/** Returns the checkpoint as if the managed resource had never completed. */
 export function withoutCheckpointEntry(checkpoint: Checkpoint, resource: ManagedResource<unknown>): Checkpoint {
   return applyPatch(checkpoint, { jobs: { [resource.id]: undefined }, completed: { [resource.id]: undefined } });
 }
 
-/** As if its Job had run for something else. */
+/** Returns the checkpoint as if the Job had run with different inputs. */
 export function withStaleJobInputs(checkpoint: Checkpoint, resource: ManagedResource<unknown>): Checkpoint {
   const inputs = Object.keys(checkpoint.jobs[resource.id] ?? {}).map((input) => [input, 'something else']);
   return applyPatch(checkpoint, { jobs: { [resource.id]: Object.fromEntries(inputs) as Record<string, string> } });

@@ -12,18 +12,18 @@ import { cacheTransform } from '../../src/runtime/caches/slim.ts';
 import { parseCustomResource } from '../../src/runtime/loop/world.ts';
 import type { ModelCluster } from './cluster.ts';
 
-/** The facts as they are now, read from the cluster itself: whether the operator has seen them yet is another question. */
+/** Computes the observed state directly from the cluster. The operator's own cache may lag behind it. */
 export function observeLiveCluster(cluster: ModelCluster, kind: KindDefinition, cr: KubeObject): ObservedState {
   return observeCustomResource(kind, parseResourceOrThrow(kind, cr), snapshotOf(cluster, kind, cr));
 }
 
-/** What the children of a resource are asked with. */
+/** Builds the render context of a custom resource from the current state of the cluster. */
 export function liveRenderContext(cluster: ModelCluster, kind: KindDefinition, cr: KubeObject): RenderContext<unknown> {
   const snapshot = snapshotOf(cluster, kind, cr);
   return createRenderContext(kind, parseResourceOrThrow(kind, cr), snapshot, snapshot.checkpoint);
 }
 
-/** The same where there is nothing yet: enough to learn names. */
+/** Builds a render context for an empty cluster. This is sufficient to compute object names. */
 export function emptyRenderContext(kind: KindDefinition, cr: KubeObject): RenderContext<unknown> {
   const snapshot: ClusterSnapshot = {
     lookup: {
@@ -54,7 +54,7 @@ export function emptyRenderContext(kind: KindDefinition, cr: KubeObject): Render
   return createRenderContext(kind, parseResourceOrThrow(kind, cr), snapshot, emptyCheckpoint);
 }
 
-/** Throws where the kind refuses the spec. */
+/** Parses a custom resource. Throws if its spec is invalid. */
 export function parseResourceOrThrow(kind: KindDefinition, cr: KubeObject): CustomResource<unknown> {
   const resource = parseCustomResource(kind, cr);
   if (typeof resource === 'string') throw new Error(`${cr.kind}/${cr.metadata.name}: ${resource}`);
@@ -87,7 +87,7 @@ function snapshotOf(cluster: ModelCluster, kind: KindDefinition, cr: KubeObject)
   };
 }
 
-/** The object whose annotation keeps the record. */
+/** Returns the Secret whose annotation stores the checkpoint, if there is one. */
 export function getCheckpointSecret(
   cluster: ModelCluster,
   kind: KindDefinition,
@@ -99,7 +99,10 @@ export function getCheckpointSecret(
     : cluster.get(Builtin.Secret, managedResourceName(cr.metadata, checkpointSecret));
 }
 
-/** As the operator's caches are: our objects by their label, others only where a child names them. */
+/**
+ * Mimics the operator's cache, which contains objects with the managed-by label and external objects that a managed
+ * resource watches.
+ */
 function cacheReaderFor(cluster: ModelCluster, kind: KindDefinition, cr: KubeObject): CacheReader {
   const transform = cacheTransform((text) => cluster.digest(text));
   const externalRefs = kind.managedResources.flatMap(

@@ -38,23 +38,25 @@ import {
 
 export interface ReplayResult {
   readonly path: ModelPath;
-  /** Arrows that the operator followed, by name. */
+  /** The names of the transitions that the operator took. */
   readonly takenTransitions: ReadonlySet<string>;
   readonly injectedFaults: readonly InjectableFault[];
-  /** What was wrong; undefined when all went as the machine says. */
+  /** The failure message, or undefined if the operator behaved as the model predicts. */
   readonly failure: string | undefined;
 }
 
 export interface ReplaySubject {
   readonly kind: KindDefinition;
   readonly faultCatalog: FaultCatalog;
-  /** What its resource says besides. */
+  /** Additional spec fields for the custom resource under test. */
   readonly spec: object;
 }
 
 /**
- * Walks one path in a fresh cluster. After each event the machine has to rest where `decide` says for the facts of the
- * cluster, which have to be those of the path; at the end everything is left in peace and has to come to a good end.
+ * Replays one path in a new cluster, and closes the cluster.
+ *
+ * After each event, the cluster must show the change, and the operator must settle in the state that `nextState`
+ * computes. At the end all faults are removed, and the resource must become Ready or finish its deletion.
  */
 export async function replayPath(
   subject: ReplaySubject,
@@ -86,7 +88,7 @@ class PathReplayer {
   readonly #subject: ReplaySubject;
   readonly #target: FaultTarget;
   readonly #preferredFault: InjectableFault | undefined;
-  /** What is to be taken back, by step, the latest last. */
+  /** The undo functions of the active faults and blockers, by step, oldest first. */
   readonly #undoByStep = new Map<string, UndoFault[]>();
 
   constructor(subject: ReplaySubject, cluster: ModelCluster, preferredFault: InjectableFault | undefined) {
@@ -95,7 +97,7 @@ class PathReplayer {
     this.#target = { cluster, kind: subject.kind, name: testResourceName(subject.kind), backups: new Map() };
   }
 
-  /** The arrows followed since the `from`-th. */
+  /** Returns the names of the kind's transitions, starting at index `from` of the cluster's transition log. */
   transitionsSince(from: number): string[] {
     const { cluster, kind } = this.#target;
     return cluster.transitions
@@ -104,11 +106,11 @@ class PathReplayer {
       .map(transitionName);
   }
 
-  /** What it uses is Ready; it exists, and every step is held back. */
+  /** Brings the dependencies to Ready, blocks every step, and creates the custom resource. */
   async setUp(path: ModelPath): Promise<void> {
     const { cluster, kind, name } = this.#target;
     const { faultCatalog } = this.#subject;
-    this.log.push('brought up');
+    this.log.push('created');
     await cluster.startOperator();
     await this.#createDependencies(kind);
     for (const step of kind.stepNames) await this.#blockStep(step);
@@ -126,7 +128,7 @@ class PathReplayer {
     const isBlocked = (observedState: ObservedState) =>
       firstBlocked === undefined ||
       observedState.machineInput.steps[firstBlocked]?.health === faultCatalog.initialProgress(firstBlocked);
-    await this.#waitFor(`rests in ${state}`, () => this.#isSettledIn(state, isBlocked));
+    await this.#waitFor(`settled in ${state}`, () => this.#isSettledIn(state, isBlocked));
   }
 
   async replaySegment({ change, timing, expectedState, transitions }: PathSegment): Promise<void> {
@@ -140,7 +142,7 @@ class PathReplayer {
       const taken = this.transitionsSince(before);
       return transitions.every((transition) => includesTransition(taken, transition));
     };
-    const expectation = `rests in ${expectedState}, by ${transitions.map(transitionName).join(', ') || 'no arrow'}`;
+    const expectation = `settled in ${expectedState} through ${transitions.map(transitionName).join(', ') || 'no transition'}`;
     if (!isPersistent) await this.#waitFor(expectation, hasTakenTransitions);
     else if (expectedState === `Deleting.${deletionSteps.at(-1)}`)
       await this.#waitFor(expectation, () => hasTakenTransitions() && this.#cr() === undefined);
@@ -157,19 +159,22 @@ class PathReplayer {
         (transition) => !isOutageTransition(transition) && !includesTransition(history, transition),
       );
       if (unrecorded.length > 0)
-        throw new Error(`status.machine.history does not tell of ${unrecorded.map(transitionName).join(', ')}`);
+        throw new Error(`status.machine.history does not contain ${unrecorded.map(transitionName).join(', ')}`);
     }
   }
 
-  /** Nothing holds it any more: it comes up whole, or it goes, with its data or without. */
+  /**
+   * Removes all faults. Then waits until the resource is Ready, or until it is deleted according to its deletion
+   * policy.
+   */
   async removeFaultsAndConverge(): Promise<void> {
     const { cluster, kind, name } = this.#target;
-    this.log.push('left in peace');
+    this.log.push('all faults removed');
     const cr = this.#cr();
     for (const undo of [...this.#undoByStep.values()].flat().toReversed()) await undo();
     this.#undoByStep.clear();
     if (cr === undefined || cr.metadata.deletionTimestamp !== undefined) {
-      await this.#waitFor('is gone', () => this.#cr() === undefined);
+      await this.#waitFor('finished its deletion', () => this.#cr() === undefined);
       if (cr !== undefined) this.#checkData(cr);
       return;
     }
@@ -178,10 +183,10 @@ class PathReplayer {
     await cluster.client.mergePatch(kind.type, ref, { metadata: { annotations } });
     const isHealthy = (observedState: ObservedState) =>
       Object.values(observedState.machineInput.steps).every(({ health, healthy }) => health === 'done' && healthy);
-    await this.#waitFor('is Ready', () => isReady(this.#cr()) && this.#isSettledIn('Ready', isHealthy));
+    await this.#waitFor('became Ready', () => isReady(this.#cr()) && this.#isSettledIn('Ready', isHealthy));
   }
 
-  /** `Retain` leaves what holds data, `Delete` nothing of it. */
+  /** Checks that `Retain` kept every object that holds data, and that `Delete` removed them all. */
   #checkData(cr: KubeObject): void {
     const { cluster } = this.#target;
     const shouldDelete = (cr['spec'] as { deletionPolicy?: string } | undefined)?.deletionPolicy === 'Delete';
@@ -190,11 +195,11 @@ class PathReplayer {
       if (resource?.holds !== 'data' || resource.verb === 'require') continue;
       const exists = cluster.get(resource.type, backup.metadata.name) !== undefined;
       if (exists === shouldDelete)
-        throw new Error(`${backup.kind}/${backup.metadata.name} is ${exists ? 'still there' : 'gone'}`);
+        throw new Error(`${backup.kind}/${backup.metadata.name} is ${exists ? 'still present' : 'gone'}`);
     }
   }
 
-  /** Makes the change real; true where it lasts. */
+  /** Applies the change to the cluster. Returns false if the operator is expected to repair it immediately. */
   async #applyChange(change: InputChange, timing: FaultTiming): Promise<boolean> {
     const { cluster, kind, name } = this.#target;
     const ref = { namespace: cluster.namespace, name };
@@ -230,7 +235,7 @@ class PathReplayer {
           (candidate) => candidate.timing === timing && isSameStepChange(candidate.change, change),
         );
         const fault = candidates.find((candidate) => candidate === this.#preferredFault) ?? candidates[0];
-        if (fault === undefined) throw new Error('nothing can bring this about');
+        if (fault === undefined) throw new Error('no fault causes this change');
         this.log.push(`because ${fault.description}`);
         this.injectedFaults.push(fault);
         const { undo, isPersistent, releasesBlocker = false } = await fault.inject(this.#target);
@@ -274,7 +279,7 @@ class PathReplayer {
         ),
       );
       const label = `${dependency.kind.declaration.kind}/${dependency.name}`;
-      await this.#waitFor(`finds ${label} Ready`, () => isReady(cluster.get(dependency.kind.type, dependency.name)));
+      await this.#waitFor(`found ${label} Ready`, () => isReady(cluster.get(dependency.kind.type, dependency.name)));
     }
   }
 
@@ -282,7 +287,10 @@ class PathReplayer {
     return this.#target.cluster.get(this.#subject.kind.type, this.#target.name);
   }
 
-  /** In that state by the status, and by the facts too. */
+  /**
+   * Returns true if both the stored status and a fresh evaluation of the cluster are in `state`, and `predicate` is
+   * true.
+   */
   #isSettledIn(state: string, predicate: (observedState: ObservedState) => boolean): boolean {
     const { cluster, kind } = this.#target;
     const cr = this.#cr();
@@ -295,7 +303,7 @@ class PathReplayer {
   async #waitFor(expectation: string, predicate: () => boolean): Promise<void> {
     if (await this.#target.cluster.waitFor(predicate)) return;
     const cr = this.#cr();
-    if (cr === undefined) throw new Error(`it never ${expectation}: it is gone`);
+    if (cr === undefined) throw new Error(`the resource never ${expectation}: it does not exist`);
     const { machineInput } = observeLiveCluster(this.#target.cluster, this.#subject.kind, cr);
     const { state, waitingFor } = readStoredStatus(cr) ?? { state: 'no state' };
     const steps = Object.entries({
@@ -303,13 +311,13 @@ class PathReplayer {
       ...(machineInput.lifecycle === 'deleting' ? machineInput.deletion : {}),
     });
     throw new Error(
-      `it never ${expectation}: it is ${machineInput.lifecycle} in ${state}, waiting for: ${waitingFor ?? 'nothing'}; ` +
+      `the resource never ${expectation}: it is ${machineInput.lifecycle} in ${state}, waiting for: ${waitingFor ?? 'nothing'}; ` +
         steps.map(([step, { health }]) => `${step} ${health}`).join(', '),
     );
   }
 }
 
-/** The first child whose Pods can be made not to answer. */
+/** Returns the first managed resource whose Pods can be made unready. */
 function firstResourceWithPods(kind: KindDefinition) {
   const resource = kind.managedResources.find((candidate) => isWorkload(candidate) || isCustomResource(candidate));
   if (resource === undefined) throw new Error(`${kind.declaration.kind} has no Pods`);
@@ -339,7 +347,7 @@ export function describeChange(change: InputChange): string {
     case 'health':
       return `it becomes ${change.value}`;
     case 'stored':
-      return `a status is put back that says ${change.value}`;
+      return `the stored state is restored to ${change.value}`;
     case 'step':
     case 'deletion':
       return `${change.step} becomes ${change.value}`;

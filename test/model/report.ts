@@ -8,24 +8,31 @@ import { replayPath, type ReplayResult } from './replay.ts';
 import { kindOfManagedResource, defaultDependenciesOf, defineReferrerKind } from './specs.ts';
 import { reviewedUnreachableTransitions } from './unreachable.ts';
 
+/** The coverage and the failures of one kind's model test. */
 export interface ModelReport {
   readonly kind: string;
   readonly paths: number;
   readonly events: number;
   readonly transitions: number;
-  /** Arrows that a change of the facts led to. */
+  /** The number of transitions that were triggered by an input change. */
   readonly covered: number;
-  /** Arrows that only a status put back led to, and those that nothing leads to; each with the reason. */
+  /**
+   * Transitions that only a restored status triggered, each with the reason. `unreachable` lists those that were never
+   * taken.
+   */
   readonly restoredOnly: readonly string[];
   readonly unreachable: readonly string[];
   /** Transitions that were not taken and are not in the reviewed list, and stale entries of that list. */
   readonly coverageErrors: readonly string[];
   readonly failures: readonly string[];
-  /** Arrows, as `from>to`, that a change of the facts led to, and those that only a status put back did. */
+  /**
+   * The transitions, as `from>to`, that an input change triggered (`byFacts`) and that only a restored status triggered
+   * (`restored`).
+   */
   readonly coverage: { readonly byFacts: readonly string[]; readonly restored: readonly string[] };
-  /** Ways to disturb it: how many were used, of how many. */
+  /** The number of faults that were injected, and the number that are reachable. */
   readonly faults: { readonly used: number; readonly all: number };
-  /** What the world cannot do to it, and why. */
+  /** The changes that cannot be injected, each with the reason. */
   readonly unsupportedFaults: readonly string[];
 }
 
@@ -35,14 +42,17 @@ interface ReplayPlan {
 }
 
 export interface ModelOptions {
-  /** All kinds that exist; those that the kind uses are found among them. */
+  /** All registered kinds. The dependencies of the kind under test are looked up here. */
   readonly kinds: readonly KindDefinition[];
   readonly open: (kinds: readonly KindDefinition[]) => Promise<ModelCluster>;
-  /** How many paths are walked at a time, each in a cluster of its own; 1 by default. */
+  /** The number of paths to replay concurrently, each in its own cluster. Defaults to 1. */
   readonly concurrency?: number;
-  /** Every arrow and every change of a fact, but not every way to bring a change about: for kinds that build on many. */
+  /**
+   * Covers every transition and input change, but not every fault that can cause a change. Use it for kinds with many
+   * dependencies.
+   */
   readonly arrowsOnly?: boolean;
-  /** What its resource says besides. */
+  /** Additional spec fields for the custom resource under test. */
   readonly spec?: object;
   /** Replays one in this many paths. Defaults to 1. Transitions on the other paths need not be taken. */
   readonly every?: number;
@@ -51,8 +61,8 @@ export interface ModelOptions {
 }
 
 /**
- * Walks a kind's machine through a cluster: every arrow, every change of a fact and every means of making one, each at
- * least once. Needs nothing but the declaration.
+ * Tests a kind's state machine against a cluster. Covers every transition, input change and fault at least once. The
+ * test is derived entirely from the kind's definition.
  */
 export async function runModelTest(kind: KindDefinition, options: ModelOptions): Promise<ModelReport> {
   const { kinds, open, concurrency = 1, arrowsOnly = false, spec = {}, every = 1 } = options;
@@ -139,7 +149,7 @@ function transitionsTakenIn(replays: readonly ReplayResult[]): Set<string> {
   return new Set(replays.flatMap((item) => (item.failure === undefined ? [...item.takenTransitions] : [])));
 }
 
-/** The kind and all it builds on, or makes. */
+/** Returns the kind with all kinds that it transitively depends on or creates. */
 function requiredKinds(kind: KindDefinition, kinds: readonly KindDefinition[]): KindDefinition[] {
   const nestedKinds = kind.managedResources.flatMap((resource) => kindOfManagedResource(resource, kinds) ?? []);
   const dependencies = [

@@ -30,7 +30,7 @@ const { values, positionals } = parseArgs({
 const names = kinds.map(({ declaration }) => declaration.kind);
 const unknown = positionals.filter((name) => !names.some((known) => known.toLowerCase() === name.toLowerCase()));
 if (unknown.length > 0) {
-  console.error(`no kind ${unknown.join(', ')}; there are ${names.join(', ')}`);
+  console.error(`unknown kind ${unknown.join(', ')}; valid kinds are ${names.join(', ')}`);
   process.exit(2);
 }
 const every = Number(values.every);
@@ -55,12 +55,12 @@ for (const kind of selected) {
   const printList = (title: string, lines: readonly string[]) =>
     lines.forEach((line) => console.log(`  ${title}: ${line}`));
   console.log(
-    `${report.kind}: ${report.paths} paths, ${report.events} events, ${report.faults.used} of ${report.faults.all} disturbances, ` +
-      `${report.covered} of ${report.transitions} arrows followed, ${report.restoredOnly.length} more from a status put back`,
+    `${report.kind}: ${report.paths} paths, ${report.events} events, ${report.faults.used} of ${report.faults.all} faults, ` +
+      `${report.covered} of ${report.transitions} transitions taken, ${report.restoredOnly.length} more from a restored status`,
   );
-  printList('only from a status put back', report.restoredOnly);
+  printList('only from a restored status', report.restoredOnly);
   printList('not reachable', report.unreachable);
-  if (values.verbose) printList('no disturbance', report.unsupportedFaults);
+  if (values.verbose) printList('unsupported fault', report.unsupportedFaults);
   printList('NOT COVERED', report.coverageErrors);
   printList('FAILED', report.failures);
   const { hash } = buildStateMachineGraph(kind);

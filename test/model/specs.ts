@@ -12,7 +12,10 @@ import { emptyRenderContext } from './observed.ts';
 
 type Spec = Readonly<Record<string, unknown>>;
 
-/** A resource as a user writes it: as its sample has it, or with the least that is asked for, and with this besides. */
+/**
+ * Builds a custom resource from the kind's sample, or from its minimal spec if it has no sample. `spec` is merged on
+ * top.
+ */
 export function buildCustomResource(
   kind: KindDefinition,
   namespace: string,
@@ -29,19 +32,19 @@ export function buildCustomResource(
   };
 }
 
-/** What a spec says besides, so that there is data of which a deletion can tell. */
+/** Extra spec fields that make a kind store data, so that the effect of the deletion policy is observable. */
 const statefulSpecs: Readonly<Record<string, object>> = { OpenStackControlPlane: { tls: { enabled: true } } };
 
 const samplesDir = join(import.meta.dirname, '..', '..', 'samples');
 
-/** The spec of `samples/<kind>.yaml`, where there is one. */
+/** Returns the spec of `samples/<kind>.yaml`, or undefined if the file does not exist. */
 function readSampleSpec(kind: KindDefinition): Spec | undefined {
   const file = join(samplesDir, `${kind.declaration.kind.toLowerCase()}.yaml`);
   if (!existsSync(file)) return undefined;
   return (parseYaml(readFileSync(file, 'utf8')) as { spec?: Spec }).spec ?? {};
 }
 
-/** What resources of other kinds this one uses, with default fields. */
+/** Returns the custom resources that a kind depends on with its default spec. */
 export function defaultDependenciesOf(
   kind: KindDefinition,
   kinds: readonly KindDefinition[],
@@ -50,12 +53,13 @@ export function defaultDependenciesOf(
   return Object.keys(kind.plan.dependencies ?? {}).map((id) => {
     const dependency = scope.dependency(id);
     const found = kinds.find((candidate) => candidate.declaration.kind === dependency.kind);
-    if (found === undefined) throw new Error(`${kind.declaration.kind} uses ${dependency.kind}, which is no kind here`);
+    if (found === undefined)
+      throw new Error(`${kind.declaration.kind} uses ${dependency.kind}, which is not registered`);
     return { id, kind: found, name: dependency.name };
   });
 }
 
-/** The kind of the resources that a child stands for; undefined where it is none of ours. */
+/** Returns the kind of a nested custom resource, or undefined if the managed resource is of another type. */
 export function kindOfManagedResource(
   resource: ManagedResource<unknown>,
   kinds: readonly KindDefinition[],
@@ -63,18 +67,21 @@ export function kindOfManagedResource(
   return kinds.find(({ type }) => type === resource.type);
 }
 
-/** The name of the resource under test. */
+/** Returns the name of the custom resource under test. */
 export function testResourceName(kind: KindDefinition): string {
   const { kind: name, maxNameLength = 32 } = kind.declaration;
   return name.length <= maxNameLength ? name.toLowerCase() : 'cloud';
 }
 
-/** Whether a resource of this kind says what becomes of its data. */
+/** Returns true if the kind's spec has a `deletionPolicy` field. */
 export function hasDeletionPolicy(kind: KindDefinition): boolean {
   return Object.hasOwn(kind.declaration.spec.shape, 'deletionPolicy');
 }
 
-/** The merge patch of a spec, and the one that takes it back, with which the child asks for the object called `name`. */
+/**
+ * Finds the spec field that makes `resource` refer to an external object called `name`. Returns merge patches that set
+ * and unset the field, or undefined if there is no such field.
+ */
 export function findReferencePatch(
   kind: KindDefinition,
   resource: ManagedResource<unknown>,
@@ -85,7 +92,7 @@ export function findReferencePatch(
     const cr = buildCustomResource(kind, 'default', 'probe', set);
     if (typeof parseCustomResource(kind, cr) === 'string') continue;
     const isReferenced = resource.watches?.(emptyRenderContext(kind, cr)).some(({ ref }) => ref.name === name);
-    // What is around it may make no sense without it.
+    // Unset the whole top-level field, because the sibling fields may be invalid without this one.
     if (isReferenced === true) return { set, unset: nested(path.slice(0, 1), null), field: path.join('.') };
   }
   return undefined;
@@ -102,7 +109,7 @@ function stringFieldPaths(schema: Schema, path: readonly string[] = []): string[
   );
 }
 
-/** Both, the second where they differ. */
+/** Deep-merges two specs. `overrides` takes precedence. */
 export function mergeSpecs(base: object, overrides: object): Spec {
   const next: Record<string, unknown> = { ...base };
   for (const [name, value] of Object.entries(overrides)) {
@@ -120,8 +127,8 @@ function nested(path: readonly string[], value: unknown): Spec {
 }
 
 /**
- * A kind that does nothing but refer to one of this kind, so that each can be referred to, whether or not a kind of the
- * operator does so yet.
+ * Defines a kind whose only function is to refer to `kind`. It lets the tests block the deletion of any kind, even one
+ * that no real kind depends on.
  */
 export function defineReferrerKind(kind: KindDefinition): KindDefinition {
   return defineKind(

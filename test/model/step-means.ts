@@ -24,26 +24,26 @@ import {
 import { emptyRenderContext } from './observed.ts';
 import { buildCustomResource, kindOfManagedResource, findReferencePatch, defaultDependenciesOf } from './specs.ts';
 
-/** A step with what can be done to it. */
+/** A step, with the managed resources and dependencies that faults can target. */
 export interface StepFaultTargets {
   readonly kind: KindDefinition;
   readonly step: string;
   readonly resources: readonly ManagedResource<unknown>[];
-  /** One for each peer it needs. */
+  /** One outage for each dependency of the step. */
   readonly outages: readonly DependencyOutage[];
-  /** The first of the children whose Pods can be kept from getting anywhere. */
+  /** The first managed resource whose Pods can be stalled. */
   readonly stallable: ManagedResource<unknown> | undefined;
 }
 
 interface DependencyOutage {
   readonly description: string;
-  /** Resolves when it shows. */
+  /** Starts the outage, and resolves when the dependency is no longer Ready. */
   readonly inject: (cluster: ModelCluster) => Promise<UndoFault>;
 }
 
 export function listStepFaultTargets(kind: KindDefinition, kinds: readonly KindDefinition[]): StepFaultTargets[] {
   const scope = emptyRenderContext(kind, buildCustomResource(kind, 'default', 'probe'));
-  // What is done where there is nothing is not needed, or off.
+  // A resource that is already complete in an empty cluster is either unnecessary or disabled.
   const isRequired = (resource: ManagedResource<unknown>) =>
     resource.verb === 'require' || !resource.observe(scope).completed;
   return kind.stepNames.map((step) => {
@@ -62,7 +62,7 @@ export function listStepFaultTargets(kind: KindDefinition, kinds: readonly KindD
   });
 }
 
-/** The Pods of another resource are no longer ready, and so it is not either. */
+/** Returns an outage that makes the Pods of a dependency unready, or undefined if the dependency has no workload. */
 function outageOf(dependency: { readonly kind: KindDefinition; readonly name: string }): DependencyOutage | undefined {
   const server = dependency.kind.managedResources.find(isWorkload);
   if (server === undefined) return undefined;
@@ -72,13 +72,16 @@ function outageOf(dependency: { readonly kind: KindDefinition; readonly name: st
     inject: async (cluster) => {
       const undo = await injectResourcePodFault({ cluster, ...dependency }, server, 'neverReady');
       const isUnready = () => !isReady(cluster.get(dependency.kind.type, dependency.name));
-      if (!(await cluster.waitFor(isUnready))) throw new Error(`it never came about that ${description}`);
+      if (!(await cluster.waitFor(isUnready))) throw new Error(`timed out waiting until ${description}`);
       return undo;
     },
   };
 }
 
-/** The first that is possible: its Pods get nowhere, the name of an object is taken, the spec names what is not there. */
+/**
+ * Returns a blocker for the step, using the first method that applies: stall its Pods, create a name conflict, or refer
+ * to a missing object in the spec.
+ */
 export function blockerForStep({ kind, resources, stallable }: StepFaultTargets): StepBlocker | undefined {
   if (stallable !== undefined) return { progress: 'working', inject: (target) => stall(target, stallable) };
   const conflicting = resources.find(({ verb }) => verb === 'generate' || verb === 'apply');
@@ -105,7 +108,7 @@ export function blockerForStep({ kind, resources, stallable }: StepFaultTargets)
   return undefined;
 }
 
-/** How a step that is held back can stand otherwise. */
+/** Returns the faults that change the progress of a step while it is still blocked. */
 export function faultsBeforeCompletion({
   kind,
   step,
@@ -114,7 +117,7 @@ export function faultsBeforeCompletion({
   stallable,
 }: StepFaultTargets): InjectableFault[] {
   const defineFault = faultFactory(step, 'before');
-  // What is held back by its Pods is there, and what it needs is Ready.
+  // If the blocker only stalls Pods, the step's objects exist and its dependencies are Ready.
   const created = stallable === undefined ? [] : resources;
   const hasNoJobs = resources.every(({ verb }) => verb !== 'run');
   return [
@@ -143,7 +146,7 @@ export function faultsBeforeCompletion({
   ];
 }
 
-/** How a step that was done can be undone. */
+/** Returns the faults that revert a completed step. */
 export function faultsAfterCompletion({
   kind,
   step,
@@ -152,7 +155,7 @@ export function faultsAfterCompletion({
   stallable,
 }: StepFaultTargets): InjectableFault[] {
   const defineFault = faultFactory(step, 'after');
-  // A Job that a new resource does without, and that may be needed later.
+  // These Jobs are skipped for a new custom resource, but may have to run later.
   const { resources: apply = [] } = kind.plan.steps[step] ?? {};
   const skippedJobs = resources.length > 0 ? [] : apply.filter(({ verb }) => verb === 'run');
   return [
@@ -167,7 +170,7 @@ export function faultsAfterCompletion({
               defineFault,
               resource,
               'working',
-              `the Pods of ${describeManagedResource(resource)} get nowhere`,
+              `the Pods of ${describeManagedResource(resource)} are stalled`,
               async (target) => [await stall(target, resource)],
             ),
             lostCheckpointFault(
@@ -182,7 +185,7 @@ export function faultsAfterCompletion({
         case 'generate':
           return [
             defineFault('lost', `${describeManagedResource(resource)} is deleted`, async (target) => {
-              // What holds data is made a moment after the Secret, and makes it irreplaceable.
+              // The Secret becomes irreplaceable only when its PVC exists, and the PVC is created slightly later.
               for (const claim of claimsUpTo(kind, kind.stepNames.indexOf(step) + 1))
                 await waitForCreation(target, claim);
               if (isIrreplaceable(target, resource))
@@ -200,13 +203,13 @@ export function faultsAfterCompletion({
                     defineFault,
                     resource,
                     'working',
-                    `the Pods of ${describeManagedResource(resource)} get nowhere`,
+                    `the Pods of ${describeManagedResource(resource)} are stalled`,
                     async (target) => [await stall(target, resource)],
                   ),
                 ]
               : []),
             foreignOwnerFault(defineFault, resource),
-            // One that others use waits in its deletion until they are gone, which is a person's doing.
+            // Skip resources that others depend on. Their deletion blocks until a user deletes the dependents.
             ...(isShared(kind, resource)
               ? []
               : [
@@ -218,7 +221,7 @@ export function faultsAfterCompletion({
                 ]),
           ];
         case 'claim':
-          // What follows the loss of a volume is a person's decision, and no arrow needs it.
+          // Recovery from a lost volume requires manual intervention, and no transition needs this fault.
           return [];
       }
     }),
@@ -233,7 +236,7 @@ export function faultsAfterCompletion({
   ];
 }
 
-/** Whether other resources that the kind makes use the one that the child stands for. */
+/** Returns true if `resource` is a custom resource that another nested custom resource of the kind depends on. */
 function isShared(kind: KindDefinition, resource: ManagedResource<unknown>): boolean {
   if (!isCustomResource(resource)) return false;
   const nestedKinds = kind.managedResources.flatMap((other) => kindOfManagedResource(other, allKinds) ?? []);
@@ -259,30 +262,26 @@ function faultFactory(step: string, timing: FaultTiming): FaultFactory {
 
 async function stall(target: FaultTarget, resource: ManagedResource<unknown>): Promise<UndoFault> {
   const undo = await injectResourcePodFault(target, resource, stallingFaultFor(resource) ?? 'hang');
-  // A resource says a moment later that it is ill.
+  // A nested custom resource reports the failure with a short delay.
   if (isCustomResource(resource) && target.cluster.get(target.kind.type, target.name) !== undefined)
     await target.cluster.waitFor(() => !isReady(tampering.getLiveObject(target, resource)));
   return undo;
 }
 
 function foreignOwnerFault(defineFault: FaultFactory, resource: ManagedResource<unknown>): InjectableFault {
-  return defineFault('failed', `${describeManagedResource(resource)} is claimed by somebody else`, async (target) => {
+  return defineFault('failed', `${describeManagedResource(resource)} has a foreign owner`, async (target) => {
     await waitForCreation(target, resource);
     return persistentFault(await tampering.assignForeignOwner(target, resource));
   });
 }
 
 function stuckTerminatingFault(defineFault: FaultFactory, resource: ManagedResource<unknown>): InjectableFault {
-  return defineFault(
-    'todo',
-    `${describeManagedResource(resource)} is being deleted and cannot go yet`,
-    async (target) => {
-      const live = await waitForCreation(target, resource);
-      const undo = await tampering.addBlockingFinalizer(target.cluster, resource.type, live);
-      await tampering.deleteLiveObject(target, resource);
-      return persistentFault(undo);
-    },
-  );
+  return defineFault('todo', `${describeManagedResource(resource)} is stuck terminating`, async (target) => {
+    const live = await waitForCreation(target, resource);
+    const undo = await tampering.addBlockingFinalizer(target.cluster, resource.type, live);
+    await tampering.deleteLiveObject(target, resource);
+    return persistentFault(undo);
+  });
 }
 
 function missingReferenceFaults(
@@ -311,7 +310,7 @@ function missingReferenceFaults(
 function staleJobFault(defineFault: FaultFactory, resource: ManagedResource<unknown>): InjectableFault {
   return defineFault(
     'lost',
-    `${describeManagedResource(resource)} ran for something else, says the record`,
+    `${describeManagedResource(resource)} has stale inputs in the checkpoint`,
     async (target) => {
       const undo = await stall(target, resource);
       await tampering.rewriteCheckpoint(target, resource, (checkpoint) => withStaleJobInputs(checkpoint, resource));
@@ -327,7 +326,7 @@ function lostCheckpointFault(
   description: string,
   injectFaults: (target: FaultTarget) => Promise<readonly UndoFault[]>,
 ): InjectableFault {
-  return defineFault(progress, `${description}, and the record of it is lost`, async (target) => {
+  return defineFault(progress, `${description}, and its checkpoint entry is lost`, async (target) => {
     const undos = await injectFaults(target);
     await tampering.rewriteCheckpoint(target, resource, (checkpoint) => withoutCheckpointEntry(checkpoint, resource));
     return persistentFault(async () => {
@@ -336,21 +335,24 @@ function lostCheckpointFault(
   });
 }
 
-/** Volume claims of the steps up to this one. */
+/** Returns the PVCs of all steps up to and including the one at `index`. */
 function claimsUpTo(kind: KindDefinition, index: number): ManagedResource<unknown>[] {
   const steps = Object.values(kind.plan.steps).slice(0, index + 1);
   return steps.flatMap(({ resources }) => resources.filter(({ verb }) => verb === 'claim'));
 }
 
-/** A step that is held back by its Pods makes its children all the same. */
+/** Waits until the live object exists. A step creates its objects even while its Pods are stalled. */
 async function waitForCreation(target: FaultTarget, resource: ManagedResource<unknown>) {
   await target.cluster.waitFor(() => tampering.getLiveObject(target, resource) !== undefined);
   const live = tampering.getLiveObject(target, resource);
-  if (live === undefined) throw new Error(`${describeManagedResource(resource)} is never made`);
+  if (live === undefined) throw new Error(`${describeManagedResource(resource)} was never created`);
   return live;
 }
 
-/** Whether the child would be missed for ever: it says so itself when it is asked without it. */
+/**
+ * Returns true if the operator would not regenerate the object. This is determined by observing the resource with the
+ * object hidden from the cache.
+ */
 function isIrreplaceable(target: FaultTarget, resource: ManagedResource<unknown>): boolean {
   const scope = tampering.renderContextOfTarget(target);
   const name = resource.name(scope);

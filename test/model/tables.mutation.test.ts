@@ -23,7 +23,7 @@ describe.each(kindsByStepSequence.map((group) => ({ name: formatKindNames(group)
   ({ kind }) => {
     const rows = transitionTables[stepSequenceKey(kind)] ?? [];
 
-    it('has a table row that detects each removed transition and each removed or negated guard term', () => {
+    it('has a table row that detects each removed transition and each removed or negated guard clause', () => {
       const mutants = generateMachineMutants(kind);
       expect(mutants).not.toHaveLength(0);
       const survivors = mutants.filter(({ machine }) => rows.every((row) => satisfiesRow(kind, machine, row)));

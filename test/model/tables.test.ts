@@ -15,7 +15,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('$na
       ...row,
       facts: JSON.stringify([row.doneUpTo, row.override, row.lifecycle, row.deletionDoneUpTo]),
     })),
-  )('in $at with $facts comes to rest in $rests', (row) => {
+  )('settles in $expectedState from $storedState with $input', (row) => {
     const { state, transitions } = nextStateFrom(
       getCompiledMachine(kind),
       row.storedState,

@@ -7,7 +7,8 @@ export const unreachableWithoutCleanUp = [
 ];
 
 /**
- * The transitions, as `from → to`, by kind. `testModel` fails if an entry does not exist or has become reachable.
+ * The unreachable transitions, as `from → to`, by kind. `runModelTest` fails if an entry does not exist or has become
+ * reachable.
  */
 export const reviewedUnreachableTransitions: Readonly<Record<string, readonly string[]>> = {
   MariaDB: unreachableWithoutCleanUp,

@@ -84,7 +84,9 @@ function blankComments(text: string): string {
 /** Whitespace, including shell line continuations. */
 const gap = String.raw`(?:\s|\\+\n)*`;
 
-/** As little code as possible, with balanced brackets up to five levels deep and no top-level semicolon. */
+/**
+ * Matches the shortest code fragment that has balanced brackets (up to five levels deep) and no top-level semicolon.
+ */
 const balanced = (() => {
   let brackets = String.raw`[(\[{][^()\[\]{}]*[)\]}]`;
   for (let depth = 1; depth < 5; depth++) brackets = String.raw`[(\[{](?:[^()\[\]{}]|${brackets})*[)\]}]`;

@@ -16,7 +16,7 @@ import type { OperatorVersion } from './version.ts';
 
 const operatorName = 'openstack-operator';
 
-/** A simulated cluster on loopback, which outlives the operators that run on it one after another. */
+/** A simulated cluster that is served on loopback. It keeps its state while operator processes are replaced. */
 export class UpgradeTestCluster {
   readonly admin: KubeClient;
   readonly #world: SimulatedCluster;
@@ -50,7 +50,7 @@ export class UpgradeTestCluster {
     await this.admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
   }
 
-  /** What `kubectl apply -k crds/` of that version would do. */
+  /** Applies the CRDs of a version, like `kubectl apply -k crds/`. */
   async installCrds({ folder }: OperatorVersion): Promise<void> {
     for (const file of readdirSync(join(folder, 'crds'))) {
       const crd = parse(readFileSync(join(folder, 'crds', file), 'utf8')) as KubeObject;
@@ -60,11 +60,11 @@ export class UpgradeTestCluster {
     }
   }
 
-  /** As `kubectl delete`; resolves when it is gone, and with it what it owned. */
+  /** Deletes a resource. Resolves when it and the objects that it owned no longer exist. */
   async remove(kind: string, namespace: string, name: string): Promise<void> {
     const { store } = this.#world.api;
     await this.admin.delete(resourceTypeOf(kind), { namespace, name }, { propagationPolicy: 'Background' });
-    await this.waitFor(`${kind}/${name} is gone`, () =>
+    await this.waitFor(`${kind}/${name} is deleted`, () =>
       this.contents(namespace).every(
         (object) =>
           qualifiedNameOf(object) !== `${kind}/${namespace}/${name}` &&
@@ -79,7 +79,7 @@ export class UpgradeTestCluster {
     }
   }
 
-  /** Starts an operator; whether it leads is another matter. */
+  /** Starts an operator process without waiting for it to become the leader. */
   startOperator(version: OperatorVersion): VersionedOperatorProcess {
     const operator = new VersionedOperatorProcess(version, this.kubeconfig);
     this.#operators.push(operator);
@@ -87,16 +87,18 @@ export class UpgradeTestCluster {
   }
 
   async waitForLeader(operator: VersionedOperatorProcess): Promise<void> {
-    await this.waitFor(`${operator.version.name} leads`, () => this.leaseHolder.includes(operator.leaseIdentityPart));
+    await this.waitFor(`${operator.version.name} is the leader`, () =>
+      this.leaseHolder.includes(operator.leaseIdentityPart),
+    );
   }
 
-  /** Who has the lead, by the Lease. */
+  /** The holder identity of the leader election Lease, or an empty string. */
   get leaseHolder(): string {
     const lease = this.#world.api.find(Builtin.Lease, { namespace: operatorName, name: operatorName });
     return (lease?.['spec'] as { holderIdentity?: string } | undefined)?.holderIdentity ?? '';
   }
 
-  /** Every resource of ours, of every kind. */
+  /** Returns the custom resources of all kinds. */
   resources(namespace?: string): KubeObject[] {
     const types = kinds.map(({ type }) => type);
     return types
@@ -104,12 +106,12 @@ export class UpgradeTestCluster {
       .filter(({ metadata }) => namespace === undefined || metadata.namespace === namespace);
   }
 
-  /** Everything in a namespace. */
+  /** Returns all objects in a namespace. */
   contents(namespace: string): KubeObject[] {
     return this.#world.api.store.listNamespace(namespace).map(({ object }) => object);
   }
 
-  /** What happened since, but for the Lease: writes of the operator, of people and of the cluster itself. */
+  /** The number of writes by any client so far, excluding Leases. Pass it to `eventsSince` to get later events. */
   get eventCount(): number {
     return this.#events.length;
   }
@@ -118,7 +120,10 @@ export class UpgradeTestCluster {
     return this.#events.slice(index);
   }
 
-  /** Kills it as a change happens whose `TYPE Kind/namespace/name` begins so; then its Lease has run out. */
+  /**
+   * Kills the operator at the first event whose `TYPE Kind/namespace/name` starts with `eventPrefix`. Then deletes the
+   * Lease to simulate its expiry.
+   */
   async killAtEvent(operator: VersionedOperatorProcess, eventPrefix: string): Promise<void> {
     const killed = new Promise<void>((resolve) => {
       const unsubscribe = this.#world.api.store.subscribe(undefined, ({ type, object }) => {
@@ -137,14 +142,14 @@ export class UpgradeTestCluster {
     return statusOf(this.#world.api.get(resourceTypeOf(kind), { namespace, name })).cause?.reason;
   }
 
-  /** Undefined where there is no such Job. */
+  /** Returns the image of a Job, or undefined if the Job does not exist. */
   imageOfJob(namespace: string, name: string): string | undefined {
     const job = this.#world.api.find(Builtin.Job, { namespace, name });
     const spec = job?.['spec'] as { template: { spec: { containers: { image: string }[] } } } | undefined;
     return spec?.template.spec.containers[0]?.image;
   }
 
-  /** As a backup that was put back has none. */
+  /** Clears the status of every custom resource, as a restore from a backup does. */
   async clearStatuses(): Promise<void> {
     for (const cr of this.resources()) {
       await this.admin.replace(resourceTypeOf(cr.kind), { ...cr, status: {} }, { subresource: 'status' });
@@ -152,7 +157,7 @@ export class UpgradeTestCluster {
   }
 
   async waitForAllReady(namespace?: string): Promise<void> {
-    await this.waitFor('all is Ready', () => this.resources(namespace).every(isReadyAtCurrentGeneration));
+    await this.waitFor('all resources are Ready', () => this.resources(namespace).every(isReadyAtCurrentGeneration));
   }
 
   /** Waits until the operator has reconciled every resource and its queue is empty. */
@@ -170,12 +175,12 @@ export class UpgradeTestCluster {
     await this.waitForAllReady();
   }
 
-  /** Throws with what is to be seen when it does not come true in time, or the operators have ended. */
+  /** Polls until the predicate is true. Throws with the cluster state on timeout or if all operators have exited. */
   async waitFor(description: string, predicate: () => boolean | Promise<boolean>, timeoutMs = 120_000): Promise<void> {
     const deadline = systemClock.monotonic() + timeoutMs;
     while (!(await predicate())) {
       const shouldGiveUp = systemClock.monotonic() > deadline || this.#operators.every(({ hasExited }) => hasExited);
-      if (shouldGiveUp) throw new Error(`it never came that ${description}:\n${this.#describeState()}`);
+      if (shouldGiveUp) throw new Error(`gave up waiting until ${description}:\n${this.#describeState()}`);
       await sleep(50);
     }
   }
@@ -193,7 +198,7 @@ export class UpgradeTestCluster {
       return `${kind} ${metadata.namespace}/${metadata.name}: ${state ?? 'no status'} ${waitingFor ?? ''}`;
     });
     const logs = this.#operators.map(({ version, output }) => `--- ${version.name}\n${output.slice(-3_000)}`);
-    return [...lines, `the lead: ${this.leaseHolder}`, ...logs].join('\n');
+    return [...lines, `leader: ${this.leaseHolder}`, ...logs].join('\n');
   }
 }
 

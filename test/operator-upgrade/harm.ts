@@ -4,10 +4,10 @@ import { API_GROUP } from '../../src/machines/engine/resource.ts';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';
 import { conditionStatusOf, qualifiedNameOf, statusOf } from './objects.ts';
 
-/** What comes and goes with every process, and is nobody's. */
+/** Kinds that every operator process creates and that carry no state. */
 const transientKinds = new Set(['Event', 'Lease']);
 
-/** What is work, or holds what may not be lost: making one anew is running or losing something. */
+/** Kinds that run work or hold data. Creating one during an upgrade means that work was repeated or data was lost. */
 const protectedKinds = new Set([
   'Job',
   'Pod',
@@ -19,9 +19,9 @@ const protectedKinds = new Set([
 ]);
 
 /**
- * What a change of hands must not have done, in sentences: anything deleted, a Job, a Pod or a volume made, a Pod or
- * generated data of a Secret changed, a resource less than Ready for a moment. Children of another sort may be new, and so
- * may keys of a Secret be.
+ * Describes each event that an operator upgrade must not cause: a deletion, a new workload, Pod or PVC, a change to a
+ * Pod or to generated Secret data, or a custom resource that is not Ready. New objects of other kinds and new Secret
+ * keys are allowed.
  */
 export function findDisruptions(events: readonly StoreEvent[]): string[] {
   return [
@@ -50,7 +50,7 @@ const workloadKinds = new Set(['Deployment', 'ReplicaSet', 'StatefulSet', 'Daemo
 function disruptionsOf({ type, object, previous }: StoreEvent): string[] {
   if (transientKinds.has(object.kind)) return [];
   if (type === 'DELETED') return ['was deleted'];
-  if (type === 'ADDED') return protectedKinds.has(object.kind) ? ['was made'] : [];
+  if (type === 'ADDED') return protectedKinds.has(object.kind) ? ['was created'] : [];
   if (object.apiVersion.startsWith(`${API_GROUP}/`)) {
     return [
       ...(conditionStatusOf(object, 'Ready') === 'True' ? [] : [`was not Ready: ${statusOf(object).waitingFor}`]),
@@ -58,21 +58,22 @@ function disruptionsOf({ type, object, previous }: StoreEvent): string[] {
     ];
   }
   if (object.kind === 'Secret') {
-    // A configuration is that of the version, and read by Pods as they start: what may not be is that one is restarted for it.
+    // Config Secrets can differ between versions, and Pods read them only at startup. A resulting restart is detected
+    // on the Pod.
     if (object.metadata.ownerReferences !== undefined) return [];
     const currentData = (object['data'] ?? {}) as Record<string, string>;
     const data = Object.entries((previous?.['data'] ?? {}) as Record<string, string>);
-    return data.filter(([key, value]) => currentData[key] !== value).map(([key]) => `has another ${key}`);
+    return data.filter(([key, value]) => currentData[key] !== value).map(([key]) => `has a changed ${key}`);
   }
   const fields = object.kind === 'Pod' ? ['spec', 'status'] : [];
   return fields
     .filter((field) => !isDeepStrictEqual(object[field], previous?.[field]))
-    .map((field) => `has another ${field}`);
+    .map((field) => `has a changed ${field}`);
 }
 
 /**
- * What was made a second time, or taken away, or is not the data that was generated: in a bring-up none of it is. Of a
- * Job every Pod counts.
+ * Describes each object that was created twice or deleted, and each generated Secret whose data changed. None of these
+ * may happen during a first deployment. A second Pod of a Job counts as created twice.
  */
 export function findRepeatedWork(events: readonly StoreEvent[]): string[] {
   const seen = new Set<string>();
@@ -84,9 +85,9 @@ export function findRepeatedWork(events: readonly StoreEvent[]): string[] {
     // The budget of a migration exists only while its Job runs. Creating it a second time is still reported.
     const isMigrationBudget = object.kind === 'PodDisruptionBudget' && /-(db-sync|online-migrations)$/.test(name);
     if (type === 'DELETED') return isMigrationBudget ? [] : [`${name} was deleted`];
-    if (type === 'ADDED') return seen.size < seen.add(name).size ? [] : [`${name} was made again`];
+    if (type === 'ADDED') return seen.size < seen.add(name).size ? [] : [`${name} was created again`];
     const isGenerated = object.kind === 'Secret' && ownerReferences.length === 0;
-    return isGenerated && !isDeepStrictEqual(object['data'], previous?.['data']) ? [`${name} has other data`] : [];
+    return isGenerated && !isDeepStrictEqual(object['data'], previous?.['data']) ? [`${name} has changed data`] : [];
   });
 }
 
@@ -104,6 +105,6 @@ export interface PersistedResourceState {
   readonly uid: string | undefined;
   readonly since: string | undefined;
   readonly history: readonly object[] | undefined;
-  /** Later versions may know more. */
+  /** Later versions may add fields. */
   readonly checkpoint: object | undefined;
 }

@@ -9,11 +9,11 @@ export function resourceTypeOf(kind: string): ResourceType {
   const found =
     kinds.find(({ type }) => type.kind === kind)?.type ??
     Object.values(Builtin).find((candidate) => candidate.kind === kind);
-  if (found === undefined) throw new Error(`there is no kind ${kind}`);
+  if (found === undefined) throw new Error(`unknown kind ${kind}`);
   return found;
 }
 
-/** Ready, and at what is wanted now. */
+/** Returns true if the resource is Ready and its status reflects the current spec. */
 export function isReadyAtCurrentGeneration(cr: KubeObject): boolean {
   return conditionStatusOf(cr, 'Ready') === 'True' && statusOf(cr).observedGeneration === cr.metadata.generation;
 }

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import type { OperatorVersion } from './version.ts';
 
-/** A version of the operator as a process of its own, as its Deployment would run it. */
+/** Runs one version of the operator as a child process, with leader election as in its Deployment. */
 export class VersionedOperatorProcess {
   readonly version: OperatorVersion;
   readonly #child: ChildProcess;
@@ -30,22 +30,22 @@ export class VersionedOperatorProcess {
     return this.#child.exitCode !== null || this.#child.signalCode !== null;
   }
 
-  /** Its caches are filled; it may lead or wait for the lead. */
+  /** Returns true if the caches are synced. The process may be the leader or a standby. */
   async isReady(): Promise<boolean> {
     return this.#url !== undefined && (await fetch(`${this.#url}/readyz`)).ok;
   }
 
-  /** What it holds the Lease by has this in it. */
+  /** A substring of the holder identity that this process writes to the Lease. */
   get leaseIdentityPart(): string {
     return `_${this.#child.pid}_`;
   }
 
-  /** Its log's lines that are errors: what a person would be called for. */
+  /** The log lines that report an error or belong to a stack trace. */
   get errors(): string[] {
     return this.#output.split('\n').filter((line) => /"level":"(error|fatal)"/.test(line) || /^\s+at /.test(line));
   }
 
-  /** Whether it has looked at so many resources of each kind, and has nothing more to look at. */
+  /** Returns true if each controller has run at least the given number of reconciles and none are queued or running. */
   async hasReconciled(counts: ReadonlyMap<string, number>): Promise<boolean> {
     const metrics = await this.#fetchMetrics();
     const sum = (name: string, labels = ''): number => {
@@ -58,14 +58,14 @@ export class VersionedOperatorProcess {
     return hasReconciledAll && sum('workqueue_depth') + sum('controller_runtime_active_workers') === 0;
   }
 
-  /** SIGTERM, as a kubelet ends it; its exit code. */
+  /** Sends SIGTERM, as a kubelet does, and resolves with the exit code. */
   async stop(): Promise<number | null> {
     this.#child.kill('SIGTERM');
     await this.#exited;
     return this.#child.exitCode;
   }
 
-  /** SIGKILL: it does nothing more from here on. */
+  /** Sends SIGKILL, so the operator cannot shut down gracefully. */
   async kill(): Promise<void> {
     this.#child.kill('SIGKILL');
     await this.#exited;

@@ -17,14 +17,14 @@ export async function withUpgradeTestCluster(test: (cluster: UpgradeTestCluster)
   }
 }
 
-/** A whole cloud. */
+/** Deploys the minimal control plane sample in a new namespace and waits until it is Ready. */
 export async function deployControlPlane(cluster: UpgradeTestCluster, namespace: string): Promise<void> {
   await cluster.createNamespace(namespace);
   await cluster.apply(namespace, loadSampleManifest('controlplane-minimal'));
   await cluster.waitForAllReady(namespace);
 }
 
-/** Kinds alone, of which some take their data with them. */
+/** Deploys standalone services in a new namespace and waits until they are Ready. Some use `deletionPolicy: Delete`. */
 export async function deployStandaloneServices(cluster: UpgradeTestCluster, namespace: string): Promise<void> {
   const deleteData = { deletionPolicy: 'Delete' };
   await cluster.createNamespace(namespace);
@@ -38,17 +38,19 @@ export async function deployStandaloneServices(cluster: UpgradeTestCluster, name
   await cluster.waitForAllReady(namespace);
 }
 
-/** How one process follows another. */
+/** Options for replacing one operator process with another. */
 interface ReplaceOptions {
-  /** The next is up before the other goes, as in the rollout of a Deployment; otherwise one goes, then the next comes. */
+  /**
+   * Starts the new process before the old one stops, as in a Deployment rollout. By default, the old one stops first.
+   */
   readonly rolling?: boolean;
-  /** A resource is not expected to become Ready. */
+  /** Set if a resource is not expected to become Ready. */
   readonly staysUnready?: boolean;
-  /** Done while neither runs. */
+  /** Runs after the old process has stopped and before the new one starts. */
   readonly whileStopped?: () => Promise<void>;
 }
 
-/** One version is put over another, as people are told to: its definitions first, then its Pod. */
+/** Replaces the operator in the documented order: first the CRDs, then the process. Returns the new process. */
 export async function replaceOperator(
   cluster: UpgradeTestCluster,
   from: VersionedOperatorProcess,
@@ -70,12 +72,14 @@ export async function replaceOperator(
   return next;
 }
 
-/** Lists the harmful events. Rollouts are allowed between different versions, but not when a build replaces itself. */
+/**
+ * Lists the disruptive events. Rollouts are allowed between different versions, but not when a build replaces itself.
+ */
 export function findUpgradeDisruptions(events: readonly StoreEvent[]): string[] {
   return findDisruptions(baselineOperatorVersion === currentOperatorVersion ? events : withoutRolloutEvents(events));
 }
 
-/** Replaces the operator and checks that it causes no harm. */
+/** Replaces the operator and asserts that this causes no disruption. */
 export async function replaceOperatorWithoutDisruption(
   cluster: UpgradeTestCluster,
   from: VersionedOperatorProcess,
@@ -91,7 +95,7 @@ export async function replaceOperatorWithoutDisruption(
   return next;
 }
 
-/** What of a resource outlives it. */
+/** Returns the objects of a custom resource that are retained when it is deleted. */
 export function listRetainedObjects(cluster: UpgradeTestCluster, owner: string, namespace: string) {
   return cluster
     .contents(namespace)

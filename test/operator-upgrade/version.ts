@@ -13,7 +13,7 @@ import {
 import { dirname, join } from 'node:path';
 import { toolCacheDir } from '../support/tools.ts';
 
-/** A version of this operator that can be run: its whole tree, with what it needs to run. */
+/** A runnable version of the operator: a source tree with its dependencies installed. */
 export interface OperatorVersion {
   readonly name: string;
   readonly folder: string;
@@ -21,7 +21,7 @@ export interface OperatorVersion {
 
 const repositoryRoot = join(import.meta.dirname, '..', '..');
 
-/** What is tested. */
+/** The version under test, which is the working tree. */
 export const currentOperatorVersion: OperatorVersion = { name: 'this version', folder: repositoryRoot };
 
 const upgradeFrom = process.env['UPGRADE_FROM'];
@@ -33,7 +33,7 @@ const upgradeFrom = process.env['UPGRADE_FROM'];
 export const baselineOperatorVersion: OperatorVersion =
   upgradeFrom === undefined ? currentOperatorVersion : checkOutOperatorVersion(upgradeFrom, upgradeFrom);
 
-/** The tree of a commit. */
+/** Extracts a commit into the cache and installs its dependencies. Throws if the clone does not contain the commit. */
 export function checkOutOperatorVersion(commit: string, name: string): OperatorVersion {
   const versionsFolder = join(toolCacheDir, 'versions');
   const folder = join(versionsFolder, commit);
@@ -49,7 +49,7 @@ function extractCommit(commit: string, name: string, folder: string): void {
     );
   }
   mkdirSync(dirname(folder), { recursive: true });
-  // Under its own name only when it is whole.
+  // Extract to a temporary directory and rename it, so that an interrupted run leaves no partial tree.
   const tempFolder = mkdtempSync(`${folder}-`);
   const tree = execFileSync('git', ['archive', '--format=tar', commit], { cwd: repositoryRoot, maxBuffer: 2 ** 30 });
   execFileSync('tar', ['-x', '-C', tempFolder], { input: tree });
@@ -60,7 +60,10 @@ function hasCommit(commit: string): boolean {
   return spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: repositoryRoot }).status === 0;
 }
 
-/** A link is made anew each time: the checkout that lent its own the last time may be gone, or have others by now. */
+/**
+ * Provides `node_modules`, as a symlink to this checkout if the lock files match. The symlink is recreated on every
+ * run, because its previous target may have been deleted or changed.
+ */
 function installDependencies(folder: string): void {
   const modules = join(folder, 'node_modules');
   // npm writes this file last.

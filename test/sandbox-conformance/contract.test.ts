@@ -5,7 +5,10 @@ import { conformanceSuites } from './scenarios/index.ts';
 import { checkConformance, withConformanceSetup } from './suite.ts';
 import { readTranscript } from './transcript.ts';
 
-/** What a real API server answered, asked of the sandbox. */
+/**
+ * These tests replay the recorded requests against the sandbox and compare its responses with those of a real API
+ * server.
+ */
 let target: ApiServerTarget;
 let finish = (): void => {};
 let done: Promise<void>;
@@ -27,7 +30,7 @@ afterAll(async () => {
 });
 
 it.each(conformanceSuites.map((suite) => [suite.name, suite] as const))(
-  '%s: every answer is that of a real API server',
+  '%s: every response matches that of a real API server',
   async (name, suite) => {
     const { failures, requests } = await checkConformance(target, suite, readTranscript(name), true);
     expect(requests).toBeGreaterThan(0);

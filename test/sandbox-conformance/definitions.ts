@@ -4,7 +4,7 @@ import { parse } from 'yaml';
 import type { ApiServerTarget } from './http.ts';
 import { testCrdSchemas } from './schemas.ts';
 
-/** Runs with the project's own kinds on the server, and with those that the scenarios want; the latter go afterwards. */
+/** Installs the operator's CRDs and the test CRDs, calls `run`, and then deletes the test CRDs. */
 export async function withTestCrds<T>(target: ApiServerTarget, run: () => Promise<T>): Promise<T> {
   const temporary = Object.entries(testCrdSchemas).map(([kind, { schema, ...rest }]) =>
     buildTestCrd(kind, schema, rest),
@@ -29,7 +29,7 @@ export interface CrdManifest {
 
 export const TEST_API_GROUP = 'contract.example.com';
 
-/** A CustomResourceDefinition of one version, with the status subresource unless `more` says otherwise. */
+/** Builds a CRD with one version. It has the status subresource unless `versionOverrides` replaces `subresources`. */
 export function buildTestCrd(
   kind: string,
   schema: object,
@@ -62,7 +62,10 @@ function readOperatorCrds(): CrdManifest[] {
   return files.map((name) => parse(readFileSync(new URL(name, folder), 'utf8')) as CrdManifest);
 }
 
-/** As it is now in the tree, whatever was there before. A server that refuses it fails in the scenarios. */
+/**
+ * Creates or updates a CRD and waits until it is served. A rejected CRD is only logged, because the scenarios that use
+ * it fail.
+ */
 async function installCrd(target: ApiServerTarget, definition: CrdManifest): Promise<void> {
   const { name } = definition.metadata;
   const headers = { 'Content-Type': 'application/json' };
@@ -76,7 +79,7 @@ async function installCrd(target: ApiServerTarget, definition: CrdManifest): Pro
       body,
     });
   } else if (created.status !== 201) {
-    console.error(`${target.name} does not take ${name}: ${created.status} ${created.text.slice(0, 500)}`);
+    console.error(`${target.name} rejected ${name}: ${created.status} ${created.text.slice(0, 500)}`);
     return;
   }
   const { group, names, versions } = definition.spec;

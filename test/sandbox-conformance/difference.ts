@@ -1,13 +1,13 @@
 import type { HttpExchange } from './play.ts';
 
 export interface ResponseDifference {
-  /** Where in the response, such as `body.metadata.generation`. */
+  /** The location in the response, such as `body.metadata.generation`. */
   readonly path: string;
   readonly expected: unknown;
   readonly got: unknown;
 }
 
-/** What differs between the response of a transcript and the one just heard. An absent value is undefined. */
+/** Compares a recorded response with an actual one. A missing value is reported as undefined. */
 export function diffResponses(expected: HttpExchange, actual: HttpExchange): ResponseDifference[] {
   return [...compare(expected.response, actual.response, '')];
 }

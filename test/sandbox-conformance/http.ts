@@ -1,13 +1,13 @@
 import { Agent as HttpAgent, request as httpRequest, type IncomingMessage } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 
-/** An API server to speak to, as plainly as can be: nothing is tried again, nothing is understood. */
+/** A minimal HTTP client for the API server under test. It does not retry requests or interpret responses. */
 export interface ApiServerTarget {
   readonly name: string;
   send(request: HttpRequest): Promise<HttpResponse>;
-  /** Resolves with the head of the answer. */
+  /** Starts a streaming request. Resolves when the response headers arrive. */
   open(request: HttpRequest): Promise<HttpStream>;
-  /** How long a condition may take to come true. */
+  /** The maximum time to wait for a condition to become true. */
   readonly waitTimeoutMs: number;
   close(): Promise<void>;
 }
@@ -30,7 +30,7 @@ export interface HttpResponse extends HttpResponseHead {
 }
 
 export interface HttpStream extends HttpResponseHead {
-  /** Whole lines that have arrived so far. */
+  /** The complete lines received so far. */
   readonly lines: readonly string[];
   readonly ended: boolean;
   close(): void;
@@ -43,6 +43,7 @@ export interface ConnectionOptions {
 
 const REQUEST_TIMEOUT_MS = 40_000;
 
+/** Creates a keep-alive HTTP client, or an HTTPS client if `tls` is set. `end` closes its sockets. */
 export function createHttpConnection({
   url,
   tls,
@@ -85,7 +86,7 @@ export function createHttpConnection({
         resolve,
       );
       outgoing.setTimeout(REQUEST_TIMEOUT_MS, () =>
-        outgoing.destroy(new Error(`no answer within ${REQUEST_TIMEOUT_MS / 1000} s`)),
+        outgoing.destroy(new Error(`no response within ${REQUEST_TIMEOUT_MS / 1000} s`)),
       );
       outgoing.once('error', reject);
       outgoing.end(body);

@@ -1,7 +1,9 @@
 /**
- * `node test/sandbox-conformance/kubectl.ts KUBECONFIG KUBECTL`: what kubectl itself sends for the commands below, by way of a proxy
- * in front of a real API server, written down as the scenario that `scenarios/kubectl.ts` plays. Discovery and watches
- * are left out: the first is no matter of our objects, the second one of time.
+ * Usage: `node test/sandbox-conformance/kubectl.ts KUBECONFIG KUBECTL`.
+ *
+ * Runs the kubectl commands below through a proxy in front of a real API server. Saves the requests as the scenario
+ * that `scenarios/kubectl.ts` replays. Discovery requests are omitted because they involve no test objects. Watches are
+ * omitted because they depend on timing.
  */
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -27,7 +29,7 @@ const namespace = 'contract-kubectl';
 const target = connectToRealApiServer(kubeconfig);
 const folder = mkdtempSync(join(tmpdir(), 'contract-kubectl-'));
 const recorded: RecordedRequest[] = [];
-/** Versions and uids → how a later request names them. */
+/** Maps resourceVersions and UIDs to the placeholders that replace them in later requests. */
 const placeholders = new Map<string, string>();
 
 const server = createServer((request, response) => {
@@ -86,7 +88,7 @@ function recordRequest(
   placeholders.set(`"resourceVersion":"${metadata.resourceVersion}"`, `"resourceVersion":"{rv:${as}}"`);
 }
 
-/** It takes JSON as well, and JSON is what can be compared. */
+/** Removes protobuf from an Accept header. kubectl also accepts JSON, and only JSON responses can be compared. */
 function withoutProtobuf(accept: string): string {
   const kept = accept.split(',').filter((type) => !type.trim().startsWith('application/vnd.kubernetes.protobuf'));
   return kept.length === 0 ? 'application/json' : kept.join();

@@ -1,26 +1,29 @@
 /**
- * Everything that may differ between two recordings of the same scenario. This list is closed: what is not in it is
- * compared as it is. Where identity matters it is kept: the first UID seen is <uid-1> wherever it occurs again.
+ * The complete list of values that may differ between two recordings of a scenario. Everything else is compared
+ * exactly. Numbered placeholders preserve identity: every occurrence of the first UID becomes `<uid-1>`.
  */
 export const NORMALIZATION_RULES = [
-  ['<uid-N>', 'any UUID: the server draws it'],
-  ['<rv-N>', "an object's resourceVersion, also where a message names it: its number depends on all other writes"],
-  ['<list-rv>', 'the resourceVersion of a list or bookmark: writes of others move it'],
-  ['<oldest-rv>', 'the oldest version that a watch can begin at, in the message of a 410'],
+  ['<uid-N>', 'any UUID: the server generates it randomly'],
+  ['<rv-N>', "an object's resourceVersion, also inside messages: it depends on all other writes"],
+  ['<list-rv>', 'the resourceVersion of a list or bookmark: unrelated writes change it'],
+  ['<oldest-rv>', 'the oldest version that a watch can start from, in the message of a 410'],
   ['<continue>', 'the token of the next page: opaque by contract'],
-  ['<time>, <micro-time>', 'a time within a day of now: when the request was made'],
-  ['<object>', "an object quoted whole in a message about a patch: Go's own order of fields"],
-  ['<age>', 'a cell of a Table such as 3s: the same'],
+  ['<time>, <micro-time>', 'a time within a day of now: it depends on when the request was sent'],
+  ['<object>', 'an object quoted in a patch error: Go determines the field order'],
+  ['<age>', 'a Table cell such as 3s: it depends on timing'],
   ['{ns}', "the scenario's own namespace"],
-  ['<generated-N>', 'the name that the server made from generateName'],
+  ['<generated-N>', 'the name that the server generated from generateName'],
   ['<cluster-ip-N>', 'a Service address that the server chose'],
-  ['order of causes', 'and of the same in the message: the server walks a map whose order is random'],
-  ['order of managedFields', 'entries of one operation are sorted by time in whole seconds, so the second decides'],
-  ['description of a Table column', "a sentence of the Kubernetes project's documentation, shown by no client"],
-  ['audit-id and such', 'of the headers, Content-Type and Warning alone are compared'],
+  ['order of causes', 'also in the message: the server iterates over a map in random order'],
+  [
+    'order of managedFields',
+    'entries of one operation are sorted by time in whole seconds, so the order depends on timing',
+  ],
+  ['description of a Table column', 'Kubernetes documentation text that no client shows'],
+  ['other headers, such as Audit-Id', 'only Content-Type and Warning are compared'],
 ] as const;
 
-/** For one scenario, in the order of its answers. */
+/** Replaces unstable values with placeholders. Use one instance per scenario, and pass the responses in order. */
 export class ResponseNormalizer {
   readonly #namespace: string;
   readonly #now: number;
@@ -37,7 +40,7 @@ export class ResponseNormalizer {
     return this.#walk(value, '');
   }
 
-  /** Names are known before the first text that mentions them is rewritten. */
+  /** Registers generated names first, so that they are also replaced in text that precedes the `name` field. */
   #collectGeneratedNames(value: unknown): void {
     if (Array.isArray(value)) {
       for (const item of value) this.#collectGeneratedNames(item);
@@ -120,12 +123,12 @@ const LIST_VERSION_PLACEHOLDER = '<list-rv>';
 const TIME = /\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z/g;
 const QUOTED_OBJECT = /(patch: Invalid value: |^Invalid value: )"\{.*\}"/s;
 const UUID = /[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}/g;
-/** In sentences about a failed precondition or update. */
+/** Matches a resourceVersion in the message of a failed precondition or update. */
 const VERSION_IN_TEXT = /(ResourceVersion: |ResourceVersion in record \(|resourceVersion: "?)(\d{2,})/g;
-/** What a watch cache still knows. */
+/** Matches the oldest resourceVersion that the watch cache retains. */
 const OLDEST_VERSION = /(too old resource version: \d+ )\(\d+\)/g;
 
-/** A list, or the object of a bookmark: what has a resourceVersion, but neither name nor UID. */
+/** Returns true for a list or a bookmark object. Both have a resourceVersion but no name or UID. */
 function isListOrBookmark(value: Record<string, unknown>): boolean {
   const { metadata } = value;
   return isRecord(metadata) && metadata['uid'] === undefined && metadata['name'] === undefined && 'kind' in value;

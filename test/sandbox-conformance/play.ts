@@ -3,7 +3,7 @@ import type { HttpResponseHead, HttpRequest, HttpStream, ApiServerTarget } from 
 import { ResponseNormalizer } from './normalise.ts';
 import type { RequestStep, CollectWatchStep, OpenWatchStep, ConformanceScenario, PollCondition } from './step.ts';
 
-/** A request and what came back, normalised: what a transcript holds. */
+/** A request and its normalized response, as stored in a transcript. */
 export interface HttpExchange {
   readonly request: string;
   readonly headers?: Readonly<Record<string, string>>;
@@ -21,7 +21,7 @@ export interface RecordedResponse {
   readonly events?: readonly unknown[];
 }
 
-/** Plays a scenario on a server, in a namespace that exists for it alone. Never fails for what the server answers. */
+/** Runs a scenario against a server in a dedicated namespace. Error responses are recorded, not thrown. */
 export async function runConformanceScenario(
   target: ApiServerTarget,
   scenario: ConformanceScenario,
@@ -113,7 +113,7 @@ function requestHeaders({ headers }: { readonly headers: Readonly<Record<string,
   return { Accept: 'application/json', 'User-Agent': 'contract/1 (suite)', ...headers };
 }
 
-/** The namespace, and in it what its controllers put into each. */
+/** Creates the namespace and waits for its default ServiceAccount and root CA ConfigMap. */
 async function createNamespace(target: ApiServerTarget, name: string): Promise<void> {
   const object = { apiVersion: 'v1', kind: 'Namespace', metadata: { name } };
   const headers = { 'Content-Type': 'application/json' };
@@ -156,7 +156,7 @@ function parseJsonOrText(text: string): unknown {
   }
 }
 
-/** How many equal bookmarks follow each other is a matter of time. */
+/** Collapses consecutive identical bookmarks, because their number depends on timing. */
 function dedupeBookmarks(events: readonly unknown[]): unknown[] {
   const texts = events.map((event) => JSON.stringify(event));
   return events.filter((_, index) => !(texts[index]!.includes('"BOOKMARK"') && texts[index] === texts[index - 1]));

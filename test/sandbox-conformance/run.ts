@@ -1,7 +1,7 @@
 /**
  * `npx node test/sandbox-conformance/run.ts record` records the responses of a real API server. `check` compares the
- * sandbox with the recording, and `check --real` compares a real API server with it. The script starts a cluster when it
- * needs one, unless `--kubeconfig` is set. Further arguments select subjects by name.
+ * sandbox with the recording, and `check --real` compares a real API server with it. The script starts a cluster when
+ * it needs one, unless `--kubeconfig` is set. Further arguments select suites by name.
  */
 import { parseArgs } from 'node:util';
 import { startRealCluster } from '../support/real-cluster.ts';
@@ -19,7 +19,7 @@ const { values, positionals } = parseArgs({
 });
 const [command, ...names] = positionals;
 if (command !== 'record' && command !== 'check') {
-  console.error('usage: npx node test/sandbox-conformance/run.ts record|check [--real] [--kubeconfig FILE] [subject…]');
+  console.error('usage: npx node test/sandbox-conformance/run.ts record|check [--real] [--kubeconfig FILE] [suite…]');
   process.exit(2);
 }
 const selectedSuites = conformanceSuites.filter(({ name }) => names.length === 0 || names.includes(name));
@@ -51,7 +51,7 @@ process.exit(failed === 0 ? 0 : 1);
 function printResult({ suite, requests, failures, refused }: ConformanceResult): void {
   const differences = failures.reduce((sum, failure) => sum + failure.differences.length, 0);
   console.log(`${suite}: ${requests} requests, ${differences} differences`);
-  for (const line of refused) console.log(`  refused on purpose: ${line}`);
+  for (const line of refused) console.log(`  intentionally unsupported: ${line}`);
   for (const { scenario, step, request, differences } of failures) {
     console.log(`  ${scenario}, step ${step}: ${request}`);
     for (const { path, expected, got } of differences) {

@@ -4,7 +4,7 @@ import { seededRandom } from '../../src/sandbox/test-world.ts';
 import { startSimulatedCluster } from '../../src/sandbox/world.ts';
 import { createHttpConnection, type ApiServerTarget } from './http.ts';
 
-/** The sandbox's API on a free port of this machine, with its controllers. */
+/** Starts the sandbox API server and its controllers on a free local port. */
 export async function startSandboxTarget(): Promise<ApiServerTarget> {
   const world = startSimulatedCluster({ clock: systemClock, random: seededRandom() });
   const server = await startSandboxHttpServer({ world });

@@ -1,6 +1,9 @@
 const stringSchema = { type: 'string' };
 
-/** The kinds of the suite's own group: one for structure, one for rules, one that keeps everything. */
+/**
+ * The schemas of the test kinds. Widget covers structural validation, Rule covers CEL rules, and Thing preserves
+ * unknown fields.
+ */
 export const testCrdSchemas: Readonly<Record<string, { readonly schema: object; readonly [more: string]: object }>> = {
   Widget: {
     subresources: { status: {}, scale: { specReplicasPath: '.spec.size', statusReplicasPath: '.status.ready' } },

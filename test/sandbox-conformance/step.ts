@@ -1,12 +1,13 @@
 /**
- * What a scenario says: HTTP requests, one after another, in a namespace of its own. `{ns}` stands for that namespace,
- * `{uid:x}`, `{rv:x}`, `{name:x}` and `{continue:x}` for what the answer kept as `x` had in its metadata.
+ * A sequence of HTTP requests that runs in a dedicated namespace. `{ns}` expands to that namespace. `{uid:x}`,
+ * `{rv:x}`, `{name:x}` and `{continue:x}` expand to metadata fields of the response that was saved as `x`.
  */
 export interface ConformanceScenario {
   readonly name: string;
   readonly steps: readonly ScenarioStep[];
 }
 
+/** A named group of scenarios that share one transcript file. */
 export interface ConformanceSuite {
   readonly name: string;
   readonly scenarios: readonly ConformanceScenario[];
@@ -17,32 +18,34 @@ export type ScenarioStep = RequestStep | OpenWatchStep | CollectWatchStep;
 export interface RequestStep {
   readonly step: 'call';
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE' | 'HEAD' | 'OPTIONS';
-  /** With its query, not yet escaped. */
+  /** The path including the query string, not URL-encoded. */
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
-  /** A string is sent as it is, anything else as JSON. */
+  /** A string is sent unchanged. Any other value is sent as JSON. */
   readonly body?: unknown;
-  /** Under which name later steps refer to the answer. */
+  /** The name under which later steps refer to the response. */
   readonly as?: string;
-  /** Asked again and again until the answer is so; only the last one counts. */
+  /** Repeats the request until the response meets this condition. Only the last response is compared. */
   readonly until?: PollCondition;
-  /** What of the answer is compared, where the whole cannot be equal. */
+  /** Selects the part of the response to compare, when the whole response cannot be identical. */
   readonly projection?: ResponseProjection;
-  /** Why the sandbox refuses this rather than doing something almost right. */
+  /** The reason that the sandbox rejects this request instead of approximating the real behavior. */
   readonly refused?: string;
 }
 
+/** An expected status code, an expected value at a path in the body, or an expected number of list items. */
 export type PollCondition =
   | { readonly status: number }
   | { readonly at: readonly (string | number)[]; readonly is: unknown }
   | { readonly items: number };
 
+/** Selects the part of a response body to compare. The name is stored in the transcript. */
 export interface ResponseProjection {
   readonly name: string;
   readonly select: (body: never) => unknown;
 }
 
-/** Opens a watch beside the following steps. It is open when this step is over. */
+/** Opens a watch that stays open during the following steps. The step completes once the watch is established. */
 export interface OpenWatchStep {
   readonly step: 'watch';
   readonly watch: string;
@@ -50,7 +53,10 @@ export interface OpenWatchStep {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-/** Waits until an open watch has delivered so many events, or until the server has ended it, and compares them all. */
+/**
+ * Waits until a watch has delivered the given number of events or the server has closed it. The events are then
+ * compared.
+ */
 export interface CollectWatchStep {
   readonly step: 'collect';
   readonly watch: string;
@@ -85,7 +91,7 @@ export function patch(type: string, path: string, body: unknown, options: Reques
   return requestStep('PATCH', path, body, { ...options, headers: { 'Content-Type': type, ...options.headers } });
 }
 
-/** Server-side apply by a manager. `query` follows the manager: `force=true`. */
+/** Returns a server-side apply request. `query` adds parameters after `fieldManager`, such as `force=true`. */
 export function apply(
   manager: string,
   path: string,

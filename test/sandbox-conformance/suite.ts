@@ -6,7 +6,7 @@ import { runConformanceScenario, type HttpExchange } from './play.ts';
 import type { ConformanceScenario, ConformanceSuite } from './step.ts';
 import type { ConformanceTranscript } from './transcript.ts';
 
-/** A request whose answer is not the recorded one. */
+/** A request whose response differs from the recorded one. */
 export interface ConformanceFailure {
   readonly scenario: string;
   readonly step: number;
@@ -18,11 +18,11 @@ export interface ConformanceResult {
   readonly suite: string;
   readonly requests: number;
   readonly failures: readonly ConformanceFailure[];
-  /** Requests that the sandbox refuses on purpose, and why. */
+  /** Requests that the sandbox intentionally rejects, each with the reason. */
   readonly refused: readonly string[];
 }
 
-/** What a server answers to a subject. */
+/** Runs every scenario of a suite and returns the responses of the server. */
 export async function recordTranscript(
   target: ApiServerTarget,
   suite: ConformanceSuite,
@@ -31,7 +31,10 @@ export async function recordTranscript(
   return Object.fromEntries(suite.scenarios.map(({ name }, index) => [name, exchanges[index]!]));
 }
 
-/** How a server's answers differ from a transcript. `mayRefuse`: what a scenario marks as refused has to be refused. */
+/**
+ * Runs a suite and compares the responses with a transcript. If `expectRejections` is true, steps marked `refused` must
+ * be rejected as unsupported instead of matching the transcript.
+ */
 export async function checkConformance(
   target: ApiServerTarget,
   suite: ConformanceSuite,
@@ -61,7 +64,7 @@ export async function checkConformance(
   return { suite: suite.name, requests, failures, refused };
 }
 
-/** Runs with the suite's own kinds in place. */
+/** Calls `run` while the CRDs that the scenarios need are installed. */
 export async function withConformanceSetup<T>(target: ApiServerTarget, run: () => Promise<T>): Promise<T> {
   return withTestCrds(target, run);
 }
@@ -69,7 +72,7 @@ export async function withConformanceSetup<T>(target: ApiServerTarget, run: () =
 const UNSUPPORTED_STATUS_CODES = new Set([406, 415, 501]);
 
 function checkRejected({ response: { status } }: HttpExchange): ResponseDifference[] {
-  return UNSUPPORTED_STATUS_CODES.has(status) ? [] : [{ path: 'status', expected: 'a refusal', got: status }];
+  return UNSUPPORTED_STATUS_CODES.has(status) ? [] : [{ path: 'status', expected: 'a rejection', got: status }];
 }
 
 function diffExchanges(
@@ -79,7 +82,9 @@ function diffExchanges(
   if (expectedExchange !== undefined && actualExchange !== undefined) {
     if (serializeRequest(expectedExchange) === serializeRequest(actualExchange))
       return diffResponses(expectedExchange, actualExchange);
-    return [{ path: 'request', expected: 'the one of the transcript: record again', got: actualExchange.request }];
+    return [
+      { path: 'request', expected: 'the request in the transcript (record it again)', got: actualExchange.request },
+    ];
   }
   return [{ path: 'exchange', expected: expectedExchange?.response.status, got: actualExchange?.response.status }];
 }
@@ -90,7 +95,7 @@ function serializeRequest({ response: _response, refused: _refused, ...request }
 
 const MAX_CONCURRENCY = 6;
 
-/** Several at a time; the results in order. */
+/** Maps the items with at most `MAX_CONCURRENCY` concurrent calls. The results keep the input order. */
 async function mapConcurrently<T, R>(items: readonly T[], run: (item: T) => Promise<R>): Promise<R[]> {
   const results: R[] = [];
   let next = 0;

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
 import { createHttpConnection, type ApiServerTarget } from './http.ts';
 
-/** The API server that a kubeconfig with client certificates names. */
+/** Connects to the API server in a kubeconfig file. The kubeconfig must use client certificates. */
 export function connectToRealApiServer(kubeconfig: string): ApiServerTarget {
   const config = parse(readFileSync(kubeconfig, 'utf8')) as Kubeconfig;
   const cluster = config.clusters[0]?.cluster;

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { HttpExchange } from './play.ts';
 
-/** By the scenario's name. */
+/** The recorded exchanges of a suite, keyed by scenario name. */
 export type ConformanceTranscript = Readonly<Record<string, readonly HttpExchange[]>>;
 
 const folder = new URL('./transcripts/', import.meta.url);

@@ -12,10 +12,10 @@ interface ForeignEdit {
   readonly kind: string;
   readonly name: string;
   readonly description: string;
-  /** What somebody else does to the spec, or to the whole object. */
+  /** Edits the spec in place, as a third party would. `object` does the same for the whole object. */
   readonly spec?: (spec: Fields) => void;
   readonly object?: (object: KubeObject) => void;
-  /** The sandbox refuses what it does not simulate. */
+  /** False if the sandbox does not simulate this field, and therefore rejects it. */
   readonly isSimulated?: false;
 }
 
@@ -35,62 +35,62 @@ const deployment = { kind: 'Deployment', name: 'keystone-api' } as const;
 const statefulSet = { kind: 'StatefulSet', name: 'mariadb' } as const;
 const extraContainer = { name: 'another', image: 'registry.example/another:1' };
 
-/** Each is something that we leave out, and that makes the object another one. */
+/** Each edit sets a field that the operator leaves unset and that changes the behavior of the object. */
 const edits: readonly ForeignEdit[] = [
-  { ...service, description: 'another address', spec: set({ externalIPs: ['192.0.2.1'] }) },
-  { ...service, description: 'one client, one Pod', spec: set({ sessionAffinity: 'ClientIP' }) },
-  { ...service, description: 'Pods of its own node only', spec: set({ internalTrafficPolicy: 'Local' }) },
-  { ...service, description: 'Pods that are not ready', spec: set({ publishNotReadyAddresses: true }) },
-  { ...service, description: 'fewer Pods', spec: (spec) => set({ tier: 'none' })(spec['selector'] as Fields) },
+  { ...service, description: 'an external IP', spec: set({ externalIPs: ['192.0.2.1'] }) },
+  { ...service, description: 'session affinity', spec: set({ sessionAffinity: 'ClientIP' }) },
+  { ...service, description: 'a node-local traffic policy', spec: set({ internalTrafficPolicy: 'Local' }) },
+  { ...service, description: 'publishNotReadyAddresses', spec: set({ publishNotReadyAddresses: true }) },
+  { ...service, description: 'a narrower selector', spec: (spec) => set({ tier: 'none' })(spec['selector'] as Fields) },
   {
     ...service,
-    description: 'another port',
+    description: 'an extra port',
     spec: (spec) => set({ ports: append(spec['ports'], { name: 'b', port: 81, targetPort: 81 }) })(spec),
   },
   {
     ...service,
-    description: 'no kube-proxy',
+    description: 'a label that disables kube-proxy',
     object: ({ metadata }) =>
       (metadata.labels = { ...metadata.labels, 'service.kubernetes.io/service-proxy-name': 'x' }),
   },
   {
     ...service,
-    description: 'another name',
+    description: 'type ExternalName',
     spec: set({ type: 'ExternalName', externalName: 'elsewhere.example' }),
     isSimulated: false,
   },
   {
     kind: 'Service',
-    name: 'mariadb', // without an address of its own
-    description: 'another name',
+    name: 'mariadb', // A headless Service.
+    description: 'type ExternalName',
     spec: set({ type: 'ExternalName', externalName: 'elsewhere.example', clusterIP: undefined, clusterIPs: undefined }),
     isSimulated: false,
   },
-  { ...service, description: 'a port on each node', spec: set({ type: 'NodePort' }), isSimulated: false },
-  { ...service, description: 'a load balancer', spec: set({ type: 'LoadBalancer' }), isSimulated: false },
-  { ...deployment, description: 'no more rollouts', spec: set({ paused: true }), isSimulated: false },
+  { ...service, description: 'type NodePort', spec: set({ type: 'NodePort' }), isSimulated: false },
+  { ...service, description: 'type LoadBalancer', spec: set({ type: 'LoadBalancer' }), isSimulated: false },
+  { ...deployment, description: 'the paused flag', spec: set({ paused: true }), isSimulated: false },
   {
     ...deployment,
-    description: 'names of its own',
+    description: 'host aliases',
     spec: setInPod({ hostAliases: [{ ip: '192.0.2.1', hostnames: ['mariadb'] }] }),
   },
-  { ...deployment, description: 'another account', spec: setInPod({ serviceAccountName: 'default' }) },
-  { ...deployment, description: 'something that runs before', spec: setInPod({ initContainers: [extraContainer] }) },
+  { ...deployment, description: 'a different ServiceAccount', spec: setInPod({ serviceAccountName: 'default' }) },
+  { ...deployment, description: 'an init container', spec: setInPod({ initContainers: [extraContainer] }) },
   {
     ...deployment,
-    description: 'something that runs beside it',
+    description: 'a sidecar container',
     spec: (spec) => set({ containers: append(podSpecOf(spec).containers, extraContainer) })(podSpecOf(spec)),
   },
-  { ...deployment, description: 'arguments', spec: setInContainer({ args: ['--help'] }) },
+  { ...deployment, description: 'container arguments', spec: setInContainer({ args: ['--help'] }) },
   {
     ...deployment,
-    description: 'a variable',
+    description: 'an environment variable',
     spec: (spec) =>
       set({ env: append(mainContainerOf(spec)['env'], { name: 'DEBUG', value: '1' }) })(mainContainerOf(spec)),
   },
   {
     ...deployment,
-    description: 'another source of a volume',
+    description: 'a different volume source',
     spec: (spec) => {
       const index = podSpecOf(spec).volumes.findIndex((volume) => 'emptyDir' in volume);
       podSpecOf(spec).volumes[index] = {
@@ -99,23 +99,23 @@ const edits: readonly ForeignEdit[] = [
       };
     },
   },
-  { ...statefulSet, description: 'a name on the network', spec: setInPod({ hostname: 'x' }) },
+  { ...statefulSet, description: 'a hostname', spec: setInPod({ hostname: 'x' }) },
   {
     ...statefulSet,
-    description: 'volumes that go with it',
+    description: 'a PVC retention policy of Delete',
     spec: set({ persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete', whenScaled: 'Delete' } }),
     isSimulated: false,
   },
   {
     ...statefulSet,
-    description: 'no updates',
+    description: 'the OnDelete update strategy',
     spec: set({ updateStrategy: { type: 'OnDelete' } }),
     isSimulated: false,
   },
   {
     kind: 'Secret',
     name: 'keystone-config',
-    description: 'another file',
+    description: 'an extra key',
     object: (secret) => set({ 'another.conf': 'eA==' })(secret['data'] as Fields),
   },
   ...(
@@ -126,13 +126,16 @@ const edits: readonly ForeignEdit[] = [
   ).map(([kind, name]) => ({
     kind,
     name,
-    description: 'an owner to go with',
+    description: 'an owner reference',
     object: ({ metadata }: KubeObject) =>
       (metadata.ownerReferences = [{ apiVersion: 'v1', kind: 'Service', name: 'stranger', uid: '' }]),
   })),
 ];
 
-/** What others add, on any cluster. */
+/**
+ * Registers the scenarios in which a third party adds fields to managed objects. They run on the sandbox and on a real
+ * API server.
+ */
 export function registerForeignFieldScenarios(
   name: string,
   open: () => Promise<ScenarioHarness & { end(): void | Promise<void> }>,
@@ -153,11 +156,11 @@ export function registerForeignFieldScenarios(
     });
     afterAll(() => harness.end());
 
-    /** As an editor does it: read, changed, written. */
+    /** Applies an edit with a read-modify-write cycle, as `kubectl edit` does. */
     const applyEdit = async ({ kind, name, spec, object }: ForeignEdit): Promise<void> => {
       for (;;) {
         const live = structuredClone(await ctx.getOrThrow(kind, name));
-        // Each row is the first time.
+        // Reset the drift back-off, so that each edit counts as the first one.
         delete live.metadata.annotations?.[Annotation.restored];
         spec?.(live['spec'] as Fields);
         object?.(live);
@@ -172,13 +175,13 @@ export function registerForeignFieldScenarios(
     };
 
     itInSample.each(selected)(
-      'takes it away when somebody gives $kind/$name $what, and all is Ready with the Jobs and data of before',
+      'reverts $description on $kind/$name, and becomes Ready with the same Jobs and data',
       async (row) => {
         const before = await ctx.getOrThrow(row.kind, row.name);
         const jobs = await ctx.jobUids();
         const data = await ctx.generatedSecretData();
         await applyEdit(row);
-        await ctx.waitFor('it is as before', async () => {
+        await ctx.waitFor('the edit is reverted', async () => {
           return isDeepStrictEqual(
             comparableFields(await ctx.getOrThrow(row.kind, row.name)),
             comparableFields(before),
@@ -187,8 +190,8 @@ export function registerForeignFieldScenarios(
         for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await ctx.waitForReady(kind, kind.toLowerCase());
         expect(await ctx.jobUids()).toEqual(jobs);
         expect(await ctx.generatedSecretData()).toEqual(data);
-        // Events are told when there is time for it.
-        await ctx.waitFor('an Event tells of it', async () =>
+        // Events are written asynchronously.
+        await ctx.waitFor('an Event reports the repair', async () =>
           (await ctx.list('Event')).some(
             ({ reason, note }) => reason === 'Repaired' && String(note).includes(`${row.kind}/${row.name}`),
           ),
@@ -196,7 +199,7 @@ export function registerForeignFieldScenarios(
       },
     );
 
-    it('leaves what others may say: where Pods run, how much they get, what is written on them, a restart', async () => {
+    it('preserves allowed third-party fields: scheduling, pull secrets, labels and the restart annotation', async () => {
       const template = {
         metadata: {
           annotations: { 'kubectl.kubernetes.io/restartedAt': '2026-01-01T00:00:00Z' },
@@ -219,23 +222,19 @@ export function registerForeignFieldScenarios(
       expect(await countWrites()).toBe(before);
     });
 
-    it('does it ever more seldom where a tool puts it back each time, and says what, who tells, and when', async () => {
-      const row: ForeignEdit = {
-        ...service,
-        description: 'another address',
-        spec: set({ externalIPs: ['192.0.2.1'] }),
-      };
+    it('backs off if another tool keeps reapplying a field, and reports the field and how to find its manager', async () => {
+      const row: ForeignEdit = { ...service, description: 'an external IP', spec: set({ externalIPs: ['192.0.2.1'] }) };
       const hasExternalIp = async (): Promise<boolean> =>
         valueAtPath(await ctx.getOrThrow('Service', 'keystone-api'), 'spec.externalIPs') !== undefined;
       await applyEdit(row);
-      await ctx.waitFor('it is taken away', async () => !(await hasExternalIp()));
+      await ctx.waitFor('the external IP is removed', async () => !(await hasExternalIp()));
       const countWrites = async (): Promise<number> =>
         (await harness.writes(ctx.namespace)).filter((write) => write === 'patch Service/keystone-api').length;
       const reapplyEdit = async (): Promise<void> => {
         if (!(await hasExternalIp()))
           await ctx.patch('Service', 'keystone-api', { spec: { externalIPs: ['192.0.2.1'] } });
       };
-      await ctx.waitFor('it waits before it does it again', async () => {
+      await ctx.waitFor('the operator backs off', async () => {
         await reapplyEdit();
         return conditionOf(await ctx.getOrThrow('Keystone', 'keystone'), 'Ready')?.reason === 'Overridden';
       });
@@ -256,7 +255,7 @@ export function registerForeignFieldScenarios(
   });
 }
 
-/** All but what the server counts, and where a name leads by chance. */
+/** Returns the fields to compare. Omits server-managed metadata and the randomly assigned cluster IPs. */
 function comparableFields({ metadata, spec, data }: KubeObject): unknown {
   const { clusterIP: _, clusterIPs: __, ...rest } = (spec ?? {}) as Fields;
   return [metadata.labels, metadata.ownerReferences, rest, data];

@@ -1,4 +1,4 @@
 import { registerForeignFieldScenarios } from './addition-scenarios.ts';
 import { createSandboxHarness } from './sandbox-bench.ts';
 
-registerForeignFieldScenarios('what others add on the sandbox', createSandboxHarness, { isReal: false });
+registerForeignFieldScenarios('foreign fields on the sandbox', createSandboxHarness, { isReal: false });

@@ -5,39 +5,43 @@ import type { Clock } from '../../src/kube/ports.ts';
 import { kinds } from '../../src/machines/index.ts';
 import type { ResourceManifest } from '../support/cloud.ts';
 
-/** How the Pods of one component behave until told otherwise. */
+/** A fault that applies to the Pods of one component until it is cleared. */
 export interface PodFaultSpec {
   readonly fail?: { readonly exitCode: number; readonly log: string };
   readonly hang?: boolean;
   readonly neverReady?: boolean;
 }
 
-/** A cluster with the operator on it: the sandbox, or a real API server. The same scenarios run on both. */
+/** A cluster with a running operator: the sandbox or a real API server. The same scenarios run on both. */
 export interface ScenarioHarness {
-  /** Everything allowed, as a person. */
+  /** A client with admin permissions. */
   readonly client: KubeClient;
   readonly clock: Clock;
-  /** A new namespace for one scenario, or one of that name. */
+  /** Creates a namespace and returns its name. Generates a name if none is given. */
   createNamespace(name?: string): Promise<string>;
   /**
    * Replaces the whole cluster with a snapshot in which the resources are Ready, and returns their namespace.
    * Only the sandbox can do this.
    */
   restoreReady?(resources: readonly ResourceManifest[]): Promise<string>;
-  /** Waits for a condition; throws with a dump of the namespace after `seconds`. */
+  /** Waits until `predicate` is true. After `seconds`, throws an error that includes a dump of the namespace. */
   waitFor(description: string, namespace: string, predicate: () => Promise<boolean>, seconds?: number): Promise<void>;
-  /** Lets `seconds` pass. */
+  /** Waits for `seconds` on the cluster's clock. */
   sleep(seconds: number): Promise<void>;
   /** Waits until the operator has no pending work in a namespace. Call it before asserting that nothing happened. */
   settle(namespace: string): Promise<void>;
+  /** Injects a fault into the Pods of a component. Pass undefined to clear it. */
   fault(namespace: string, component: string, fault: PodFaultSpec | undefined): Promise<void>;
-  /** Every write of the operator in a namespace so far, as `verb kind/name`. */
+  /** Returns all writes that the operator has made in a namespace, as `verb kind/name`. */
   writes(namespace: string): Promise<readonly string[]>;
-  /** What the operator says besides objects, where it is a process of its own: its log, its metrics. */
+  /** Returns the operator's log and metrics. Available only if the operator runs in a separate process. */
   logsAndMetrics?(): Promise<readonly string[]>;
-  /** Ends the operator without warning and starts another. */
+  /** Kills the operator and starts a new instance. */
   crashOperator(): Promise<void>;
-  /** As `kubectl delete -k config/`, and `kubectl apply -k config/`: it ends in order, and its rights are taken away. */
+  /**
+   * Stops the operator gracefully and removes its RBAC permissions, like `kubectl delete -k config/`. `installOperator`
+   * reverses this.
+   */
   removeOperator(): Promise<void>;
   installOperator(): Promise<void>;
 }
@@ -46,11 +50,11 @@ export function resourceTypeOf(kind: string): ResourceType {
   const found =
     kinds.find((candidate) => candidate.declaration.kind === kind)?.type ??
     Object.values(Builtin).find((candidate) => candidate.kind === kind);
-  if (found === undefined) throw new Error(`no kind ${kind}`);
+  if (found === undefined) throw new Error(`unknown kind ${kind}`);
   return found;
 }
 
-/** What a scenario does in its namespace, in few words. */
+/** Helpers that read, write and wait for objects in the namespace of one scenario. */
 export class ScenarioContext {
   readonly harness: ScenarioHarness;
   readonly namespace: string;
@@ -71,7 +75,7 @@ export class ScenarioContext {
 
   async getOrThrow(kind: string, name: string): Promise<KubeObject> {
     const found = await this.get(kind, name);
-    if (found === undefined) throw new Error(`${kind}/${name} is not there`);
+    if (found === undefined) throw new Error(`${kind}/${name} does not exist`);
     return found;
   }
 
@@ -102,7 +106,10 @@ export class ScenarioContext {
     return this.harness.client.delete(resourceTypeOf(kind), this.#ref(kind, name), { propagationPolicy });
   }
 
-  /** Without a resourceVersion: whatever the operator writes at the same time is lost too. */
+  /**
+   * Deletes the status. The patch has no resourceVersion precondition, so it also discards concurrent writes of the
+   * operator.
+   */
   async wipeStatus(kind: string, name: string): Promise<void> {
     const subresource = 'status';
     const patched = await this.harness.client.mergePatch(
@@ -123,7 +130,7 @@ export class ScenarioContext {
     return this.harness.settle(this.namespace);
   }
 
-  /** Ready at the current generation. */
+  /** Waits until the resource is Ready at its current generation. */
   waitForReady(kind: string, name: string, seconds?: number): Promise<void> {
     return this.waitFor(
       `${kind}/${name} is Ready`,
@@ -136,9 +143,9 @@ export class ScenarioContext {
     );
   }
 
-  /** A condition whose message has all these words. */
+  /** Waits until each of `words` occurs in the status, reason or message of the condition. */
   waitForCondition(kind: string, name: string, type: string, ...words: string[]): Promise<void> {
-    return this.waitFor(`${type} of ${kind}/${name} says ${words.join(', ')}`, async () => {
+    return this.waitFor(`${type} of ${kind}/${name} contains ${words.join(', ')}`, async () => {
       const condition = conditionOf(await this.get(kind, name), type);
       const text = `${condition?.status} ${condition?.reason} ${condition?.message}`;
       return words.every((word) => text.includes(word));
@@ -149,7 +156,7 @@ export class ScenarioContext {
     return this.waitFor(`${kind}/${name} is gone`, async () => (await this.get(kind, name)) === undefined);
   }
 
-  /** The three samples, Ready. */
+  /** Creates a MariaDB, a Memcached and a Keystone, and waits until they are Ready. */
   async createKeystoneStack(spec: { mariadb?: object; memcached?: object; keystone?: object } = {}): Promise<void> {
     await this.create('MariaDB', 'mariadb', { spec: spec.mariadb ?? {} });
     await this.create('Memcached', 'memcached', { spec: spec.memcached ?? {} });
@@ -159,12 +166,12 @@ export class ScenarioContext {
     await this.waitForReady('Memcached', 'memcached');
   }
 
-  /** Uids of the Jobs that stand there now; another uid means another run. */
+  /** Returns the UID of each existing Job, by name. A changed UID means that the Job ran again. */
   async jobUids(): Promise<Record<string, string | undefined>> {
     return Object.fromEntries((await this.list('Job')).map((job) => [job.metadata.name, job.metadata.uid]));
   }
 
-  /** Data of every Secret that was generated. */
+  /** Returns the data of each generated Secret, by name. */
   async generatedSecretData(): Promise<Record<string, unknown>> {
     const secrets = (await this.list('Secret')).filter((secret) => !secret.metadata.name.endsWith('-config'));
     return Object.fromEntries(secrets.map((secret) => [secret.metadata.name, secret['data']]));
@@ -175,7 +182,10 @@ export class ScenarioContext {
   }
 }
 
-/** Returns a scene in which the resources are Ready. Scenes that were returned earlier must not be used afterwards. */
+/**
+ * Returns a scenario context in which the resources are Ready. Contexts that were returned earlier must not be used
+ * afterwards.
+ */
 export async function createReadyScenario(
   harness: ScenarioHarness,
   resources: readonly ResourceManifest[],
@@ -201,6 +211,7 @@ export function conditionOf(object: KubeObject | undefined, type: string): Statu
   return status.conditions?.find((condition) => condition.type === type);
 }
 
+/** Returns the value at a dot-separated path such as `spec.replicas`, or undefined if the path does not exist. */
 export function valueAtPath(object: unknown, path: string): unknown {
   return path.split('.').reduce<unknown>((value, key) => (value as Record<string, unknown> | undefined)?.[key], object);
 }

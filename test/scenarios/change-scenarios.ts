@@ -2,14 +2,14 @@ import { describe, expect } from 'vitest';
 import { valueAtPath, type ScenarioContext } from './bench.ts';
 import { testRegistrarsFor, type ScenarioSelection } from './selection.ts';
 
-/** What follows from another spec, or a rotation, and what does not. */
+/** Registers the scenarios that check which Jobs and Pods a spec change or a rotation affects. */
 export function registerSpecChangeScenarios(
   newScenario: () => Promise<ScenarioContext>,
   newKeystoneScenario: () => Promise<ScenarioContext>,
   selection: ScenarioSelection,
 ): void {
   const { it, itInSample } = testRegistrarsFor(selection);
-  describe('change', () => {
+  describe('spec changes', () => {
     const rerunJobs = (before: Record<string, string | undefined>, after: Record<string, string | undefined>) =>
       Object.keys(after)
         .filter((job) => after[job] !== before[job])
@@ -29,7 +29,7 @@ export function registerSpecChangeScenarios(
       expect(JSON.stringify(deployment['spec'])).toContain('quay.io/openstack.kolla/keystone:2026.1-next');
     });
 
-    it('runs no Job for replicas, resources or a setting, and restarts Pods for the setting only', async () => {
+    it('runs no Job when replicas or extraConfig change, and restarts Pods only for extraConfig', async () => {
       const ctx = await newKeystoneScenario();
       const jobs = await ctx.jobUids();
       const pods = await podUids(ctx, 'api');
@@ -51,19 +51,19 @@ export function registerSpecChangeScenarios(
       expect(Buffer.from(conf['keystone.conf'] ?? '', 'base64').toString()).toContain('debug = true');
     });
 
-    itInSample('grows a volume without ending the Pod', async () => {
+    itInSample('expands a volume without restarting the Pod', async () => {
       const ctx = await newScenario();
       await ctx.create('MariaDB', 'mariadb', { spec: { storage: { size: '2Gi' } } });
       await ctx.waitForReady('MariaDB', 'mariadb');
       const pod = (await ctx.getOrThrow('Pod', 'mariadb-0')).metadata.uid;
       await ctx.patch('MariaDB', 'mariadb', { spec: { storage: { size: '3Gi' } } });
       await ctx.waitFor(
-        'the claim asks for more',
+        'the PVC requests the new size',
         async () =>
           valueAtPath(await ctx.get('PersistentVolumeClaim', 'data-mariadb-0'), 'spec.resources.requests.storage') ===
           '3Gi',
       );
-      await ctx.waitFor('the set asks for more', async () => {
+      await ctx.waitFor('the StatefulSet requests the new size', async () => {
         const set = await ctx.get('StatefulSet', 'mariadb');
         return JSON.stringify(valueAtPath(set, 'spec.volumeClaimTemplates') ?? '').includes('3Gi');
       });
@@ -71,7 +71,7 @@ export function registerSpecChangeScenarios(
       expect((await ctx.getOrThrow('Pod', 'mariadb-0')).metadata.uid).toBe(pod);
     });
 
-    it('refuses a release that it does not know, leaves the API as it is, and goes on when that is taken back', async () => {
+    it('rejects an unknown release, leaves the API unchanged, and recovers when the change is reverted', async () => {
       const ctx = await newKeystoneScenario();
       const before = valueAtPath(await ctx.getOrThrow('Deployment', 'keystone-api'), 'spec');
       await ctx.patch('Keystone', 'keystone', { spec: { image: 'quay.io/openstack.kolla/keystone:2024.1' } });
@@ -81,34 +81,34 @@ export function registerSpecChangeScenarios(
       await ctx.waitForReady('Keystone', 'keystone');
     });
 
-    it('changes nothing while paused, and catches up after', async () => {
+    it('changes nothing while paused, and applies pending changes when resumed', async () => {
       const ctx = await newKeystoneScenario();
       await ctx.patch('Keystone', 'keystone', {
         metadata: { annotations: { 'openstack.k8s.io/paused': 'true' } },
         spec: { replicas: 2 },
       });
       await ctx.waitFor(
-        'it is paused',
+        'the Keystone is paused',
         async () => valueAtPath(await ctx.get('Keystone', 'keystone'), 'status.state') === 'Paused',
       );
       await ctx.settle();
       expect(valueAtPath(await ctx.getOrThrow('Deployment', 'keystone-api'), 'spec.replicas')).toBe(1);
       await ctx.patch('Keystone', 'keystone', { metadata: { annotations: { 'openstack.k8s.io/paused': null } } });
       await ctx.waitFor(
-        'it catches up',
+        'the pending change is applied',
         async () => valueAtPath(await ctx.get('Deployment', 'keystone-api'), 'spec.replicas') === 2,
       );
       await ctx.waitForReady('Keystone', 'keystone');
     });
 
-    it('rotates what it is asked to, once for each nonce', async () => {
+    it('rotates the requested credential once for each nonce', async () => {
       const ctx = await newKeystoneScenario();
       const before = await ctx.generatedSecretData();
       await ctx.patch('Keystone', 'keystone', {
         metadata: { annotations: { 'openstack.k8s.io/rotate': 'fernet-keys=1' } },
       });
       await ctx.waitFor(
-        'a third key is there',
+        'a third key exists',
         async () => Object.keys((await ctx.generatedSecretData())['keystone-fernet-keys'] as object).length === 3,
       );
       await ctx.waitForReady('Keystone', 'keystone');
@@ -123,13 +123,16 @@ export function registerSpecChangeScenarios(
         metadata: { annotations: { 'openstack.k8s.io/rotate': 'db-password=1' } },
       });
       await ctx.waitFor(
-        'the password is another',
+        'the password has changed',
         async () =>
           JSON.stringify((await ctx.generatedSecretData())['keystone-db-password']) !==
           JSON.stringify(before['keystone-db-password']),
       );
       const jobs = await ctx.jobUids();
-      await ctx.waitFor('the user gets it', async () => (await ctx.jobUids())['keystone-db-create'] !== undefined);
+      await ctx.waitFor(
+        'the db-create Job exists',
+        async () => (await ctx.jobUids())['keystone-db-create'] !== undefined,
+      );
       await ctx.waitForReady('Keystone', 'keystone');
       expect((await ctx.jobUids())['keystone-bootstrap']).toBe(jobs['keystone-bootstrap']);
     });

@@ -15,7 +15,7 @@ import { findPodSpecProblems } from './pods.ts';
 import { containsSecretValue, generatedSecretValues } from './secrets.ts';
 import { testRegistrarsFor, type ScenarioSelection } from './selection.ts';
 
-/** What must hold of whole clouds on any cluster. Written once; run on the sandbox and on a real kube-apiserver. */
+/** Registers the control plane scenarios. They run on the sandbox and on a real API server. */
 export function registerControlPlaneScenarios(
   name: string,
   open: () => Promise<ScenarioHarness & { end(): void | Promise<void> }>,
@@ -35,7 +35,7 @@ export function registerControlPlaneScenarios(
     const readyControlPlane = (spec: object = {}): Promise<ScenarioContext> =>
       createReadyScenario(harness, [['OpenStackControlPlane', 'cloud', { ...minimalControlPlaneSpec, ...spec }]]);
 
-    it('comes up phase by phase: no resource before all of the phase before have been Ready', async () => {
+    it('creates the resources of a phase only after all resources of the previous phase are Ready', async () => {
       const ctx = await createControlPlane();
       await waitForControlPlaneReady(ctx);
       const controlPlane = await ctx.getOrThrow('OpenStackControlPlane', 'cloud');
@@ -45,7 +45,7 @@ export function registerControlPlaneScenarios(
           const crs = await Promise.all(names.map((ref) => ctx.getOrThrow(...(ref.split('/') as [string, string]))));
           return {
             createdAt: Math.min(...crs.map(({ metadata }) => Date.parse(metadata.creationTimestamp ?? ''))),
-            // A condition has whole seconds only.
+            // Condition timestamps have a resolution of one second.
             readyAt: Math.max(...crs.map((cr) => Date.parse(conditionOf(cr, 'Ready')?.lastTransitionTime ?? ''))),
           };
         }),
@@ -59,7 +59,7 @@ export function registerControlPlaneScenarios(
       expect(Math.max(...identity)).toBeLessThan(Math.min(...core));
     });
 
-    it('makes only Pods whose every Secret, key, claim and account exists, and that are restricted', async () => {
+    it('creates only restricted Pods whose Secrets, keys, PVCs and ServiceAccounts exist', async () => {
       const ctx = await readyControlPlane();
       const pods = await ctx.list('Pod');
       expect(pods.length).toBeGreaterThanOrEqual(30);
@@ -69,7 +69,7 @@ export function registerControlPlaneScenarios(
       expect(problems.flat()).toEqual([]);
     });
 
-    it('tells no password in any object but Secrets, in no Event, no line of its log and no metric', async () => {
+    it('leaks no password into objects other than Secrets, Events, logs or metrics', async () => {
       const ctx = await readyControlPlane();
       const secrets = generatedSecretValues(await ctx.list('Secret'));
       expect(secrets.length).toBeGreaterThanOrEqual(20);
@@ -86,14 +86,14 @@ export function registerControlPlaneScenarios(
       ).toEqual([]);
       const texts = (await harness.logsAndMetrics?.()) ?? [];
       expect(texts.filter((text) => containsSecretValue(text, secrets))).toEqual([]);
-      // Of Secrets themselves neither the name nor an annotation.
+      // The names and annotations of the Secrets must not contain a password either.
       const metadata = (await ctx.list('Secret')).map((secret) => ({ ...secret, data: {} }));
       expect(
         metadata.filter((object) => containsSecretValue(JSON.stringify(object), secrets)).map(formatKindAndName),
       ).toEqual([]);
     });
 
-    itInSample('writes nothing in rest, and nothing after a crash', async () => {
+    itInSample('makes no writes in steady state or after a crash', async () => {
       const ctx = await createControlPlane();
       await waitForControlPlaneReady(ctx);
       await ctx.settle();
@@ -104,28 +104,28 @@ export function registerControlPlaneScenarios(
       expect((await harness.writes(ctx.namespace)).slice(before)).toEqual([]);
     });
 
-    it('repairs every child that is edited or deleted, without running a Job or making a password anew', async () => {
+    it('repairs every edited or deleted managed resource without running a Job or regenerating a password', async () => {
       const ctx = await readyControlPlane();
       const [jobs, secrets] = [await ctx.jobUids(), await ctx.generatedSecretData()];
       const targets = await listManagedObjects(ctx, 'Service', 'Deployment', 'StatefulSet');
       expect(targets.length).toBeGreaterThanOrEqual(25);
       for (const { kind, metadata } of targets)
-        await ctx.patch(kind, metadata.name, { metadata: { labels: { 'app.kubernetes.io/instance': 'somebody' } } });
-      await ctx.waitFor('every label is back', async () => {
+        await ctx.patch(kind, metadata.name, { metadata: { labels: { 'app.kubernetes.io/instance': 'tampered' } } });
+      await ctx.waitFor('every label is restored', async () => {
         const current = await listManagedObjects(ctx, 'Service', 'Deployment', 'StatefulSet');
         return (
           current.length === targets.length &&
-          current.every(({ metadata }) => metadata.labels?.['app.kubernetes.io/instance'] !== 'somebody')
+          current.every(({ metadata }) => metadata.labels?.['app.kubernetes.io/instance'] !== 'tampered')
         );
       });
       for (const { kind, metadata } of targets) await ctx.delete(kind, metadata.name);
-      await ctx.waitFor('everything is made again', async () => {
+      await ctx.waitFor('every object is recreated', async () => {
         const current = await listManagedObjects(ctx, 'Service', 'Deployment', 'StatefulSet');
         const old = new Set(targets.map(({ metadata }) => metadata.uid));
         return current.length === targets.length && current.every(({ metadata }) => !old.has(metadata.uid));
       });
       await ctx.waitFor(
-        'every service is well again',
+        'every service is healthy again',
         async () => {
           const controlPlane = await ctx.getOrThrow('OpenStackControlPlane', 'cloud');
           return valueAtPath(controlPlane, 'status.progress') === '9/9';
@@ -137,18 +137,18 @@ export function registerControlPlaneScenarios(
       expect(await ctx.generatedSecretData()).toEqual(secrets);
     });
 
-    it('takes away what somebody adds to a resource that it made, and what has come of it', async () => {
+    it('removes foreign fields from a nested custom resource and reverts their effects', async () => {
       const ctx = await readyControlPlane();
       const { spec } = await ctx.getOrThrow('Memcached', 'cloud-memcached');
       const { spec: workload } = await ctx.getOrThrow('Deployment', 'cloud-memcached');
-      const added = { image: 'quay.io/openstack.kolla/another:2026.1', nodeSelector: { nobody: 'here' } };
+      const added = { image: 'quay.io/openstack.kolla/another:2026.1', nodeSelector: { unmatched: 'true' } };
       await ctx.patch('Memcached', 'cloud-memcached', { spec: added });
-      await ctx.waitFor('it is as before', async () => {
+      await ctx.waitFor('the added fields are removed', async () => {
         const current = await ctx.getOrThrow('Memcached', 'cloud-memcached');
         return !Object.keys(added).some((field) => field in (current['spec'] as object));
       });
-      // Memcached may have begun with it before it was taken away.
-      await ctx.waitFor('its Deployment is as before', async () => {
+      // The Memcached controller may have applied the fields before they were removed.
+      await ctx.waitFor('the Deployment is reverted', async () => {
         const current = await ctx.getOrThrow('Deployment', 'cloud-memcached');
         return (
           valueAtPath(current, 'spec.template.spec.containers.0.image') ===
@@ -161,7 +161,7 @@ export function registerControlPlaneScenarios(
       expect((await ctx.getOrThrow('Deployment', 'cloud-memcached'))['spec']).toEqual(workload);
     });
 
-    it('leaves it to others how many there are of what it does not say, and lets a node be drained all the same', async () => {
+    it('allows external scaling of a service whose replicas it does not set, and keeps nodes drainable', async () => {
       const ctx = await readyControlPlane({ placement: { replicas: 1 } });
       const [jobs, budgets] = [await ctx.jobUids(), await ctx.list('PodDisruptionBudget')];
       expect(budgets).toEqual([]);
@@ -169,8 +169,11 @@ export function registerControlPlaneScenarios(
         await ctx.patch(kind, `cloud-${kind.toLowerCase()}`, { spec: { replicas: 3 } });
       const readyReplicasOf = async (name: string): Promise<unknown> =>
         valueAtPath(await ctx.get('Deployment', name), 'status.readyReplicas');
-      await ctx.waitFor('Keystone has three', async () => (await readyReplicasOf('cloud-keystone-api')) === 3);
-      await ctx.waitFor('Placement is as it was', async () => {
+      await ctx.waitFor(
+        'Keystone has three ready replicas',
+        async () => (await readyReplicasOf('cloud-keystone-api')) === 3,
+      );
+      await ctx.waitFor('Placement is scaled back to one replica', async () => {
         const placement = await ctx.get('Placement', 'cloud-placement');
         return valueAtPath(placement, 'spec.replicas') === 1 && valueAtPath(placement, 'status.replicas') === 1;
       });
@@ -183,18 +186,21 @@ export function registerControlPlaneScenarios(
         valueAtPath(await ctx.getOrThrow('PodDisruptionBudget', 'cloud-keystone-api'), 'spec.maxUnavailable'),
       ).toBe(1);
       await ctx.patch('Keystone', 'cloud-keystone', { spec: { replicas: 1 } });
-      await ctx.waitFor('the budget is gone', async () => (await ctx.list('PodDisruptionBudget')).length === 0);
+      await ctx.waitFor(
+        'the PodDisruptionBudget is deleted',
+        async () => (await ctx.list('PodDisruptionBudget')).length === 0,
+      );
       await waitForControlPlaneReady(ctx);
       expect(await ctx.jobUids()).toEqual(jobs);
     });
 
-    it('makes a resource again that somebody deleted, with its data, and runs nothing', async () => {
+    it('recreates a deleted custom resource with its data and runs no Job', async () => {
       const ctx = await readyControlPlane();
       const secrets = await ctx.generatedSecretData();
       const jobs = await ctx.jobUids();
       const before = (await ctx.getOrThrow('Nova', 'cloud-nova')).metadata.uid;
       await ctx.delete('Nova', 'cloud-nova');
-      await ctx.waitFor('there is another Nova', async () => {
+      await ctx.waitFor('the Nova is recreated', async () => {
         const uid = (await ctx.get('Nova', 'cloud-nova'))?.metadata.uid;
         return uid !== undefined && uid !== before;
       });
@@ -203,7 +209,7 @@ export function registerControlPlaneScenarios(
       expect(await ctx.jobUids()).toEqual(jobs);
     });
 
-    it('runs nothing again when every status is lost, and every Job, and the operator is killed', async () => {
+    it('reruns no Job after all statuses and Jobs are deleted and the operator is killed', async () => {
       const ctx = await readyControlPlane();
       const secrets = await ctx.generatedSecretData();
       const uuid = valueAtPath(await ctx.getOrThrow('Nova', 'cloud-nova'), 'status.cellUUID');
@@ -219,7 +225,7 @@ export function registerControlPlaneScenarios(
       expect(valueAtPath(await ctx.getOrThrow('Nova', 'cloud-nova'), 'status.cellUUID')).toBe(uuid);
     });
 
-    it('comes up though the operator is killed again and again on the way', async () => {
+    it('becomes Ready even if the operator is killed repeatedly during bring-up', async () => {
       const ctx = await createControlPlane();
       for (let crash = 0; crash < 6; crash++) {
         await harness.sleep(0.7);
@@ -232,7 +238,7 @@ export function registerControlPlaneScenarios(
       expect(retriedJobs.map(formatKindAndName)).toEqual([]);
     });
 
-    it('lets a change flow to the services in every phase, and runs no Job for it', async () => {
+    it('propagates a spec change to the services in every phase without running a Job', async () => {
       const ctx = await createControlPlane();
       await harness.fault(ctx.namespace, 'bootstrap', { hang: true });
       await ctx.waitFor('Keystone is being brought up', async () => {
@@ -242,13 +248,13 @@ export function registerControlPlaneScenarios(
       const limits = { resources: { limits: { memory: '1Gi' } } };
       await ctx.patch('OpenStackControlPlane', 'cloud', { spec: { memcached: limits } });
       await ctx.waitFor(
-        'Memcached has it',
+        'Memcached has the new limit',
         async () =>
           valueAtPath(await ctx.get('Memcached', 'cloud-memcached'), 'spec.resources.limits.memory') === '1Gi',
       );
       await harness.fault(ctx.namespace, 'bootstrap', undefined);
       await waitForControlPlaneReady(ctx);
-      // Also while an earlier phase is not well: what is there is kept as it should be.
+      // Existing resources must also be updated while an earlier phase is unhealthy.
       await harness.fault(ctx.namespace, 'api', { neverReady: true });
       const jobs = await ctx.jobUids();
       await ctx.patch('OpenStackControlPlane', 'cloud', {
@@ -257,7 +263,7 @@ export function registerControlPlaneScenarios(
           glance: { extraConfig: [{ ...debugConfigOption, file: 'glance-api.conf' }] },
         },
       });
-      await ctx.waitFor('both have it', async () => {
+      await ctx.waitFor('Placement and Glance have the new spec', async () => {
         const [placement, glance] = await Promise.all([
           ctx.get('Placement', 'cloud-placement'),
           ctx.get('Glance', 'cloud-glance'),
@@ -271,19 +277,19 @@ export function registerControlPlaneScenarios(
       expect(await ctx.jobUids()).toEqual(jobs);
     });
 
-    it('names what holds it: the service, its object and the cause without any password in it, and heals by itself', async () => {
+    it('reports the blocking service, object and redacted cause, and recovers automatically', async () => {
       const ctx = await createControlPlane();
       await ctx.waitFor(
-        'there is a broker',
+        'the RabbitMQ credentials exist',
         async () => (await ctx.get('Secret', 'cloud-rabbitmq-credentials')) !== undefined,
       );
       const { data } = (await ctx.getOrThrow('Secret', 'cloud-rabbitmq-credentials')) as {
         data?: { password?: string };
       };
       const password = Buffer.from(data?.password ?? '', 'base64').toString();
-      const log = `no such cell, and no way in with ${password}`;
+      const log = `no such cell, and login failed with ${password}`;
       await harness.fault(ctx.namespace, 'cell-setup', { fail: { exitCode: 173, log } });
-      const cause = ['Nova/cloud-nova', 'Job/cloud-nova-cell-setup', '173', 'no way in with ***'];
+      const cause = ['Nova/cloud-nova', 'Job/cloud-nova-cell-setup', '173', 'login failed with ***'];
       await ctx.waitForCondition('OpenStackControlPlane', 'cloud', 'Ready', ...cause);
       await ctx.waitForCondition('OpenStackControlPlane', 'cloud', 'CoreServicesReady', 'no such cell');
       expect(JSON.stringify(await ctx.list('Nova'))).not.toContain(password);
@@ -291,7 +297,7 @@ export function registerControlPlaneScenarios(
       await waitForControlPlaneReady(ctx);
     });
 
-    it('waits for a Secret of the user by name, and goes on when it is there', async () => {
+    it('reports a missing user-provided Secret by name, and continues when it is created', async () => {
       const ctx = await createControlPlane({ nova: { virtType: 'fake', messageQueue: { secretName: 'site-queue' } } });
       await ctx.waitForCondition('Nova', 'cloud-nova', 'Ready', 'SecretNotFound', 'Secret/site-queue', 'transport_url');
       await ctx.create('Secret', 'site-queue', {
@@ -304,7 +310,7 @@ export function registerControlPlaneScenarios(
       );
     });
 
-    it('maps a compute that is added before it is Ready again, and has Nova forget one that is taken away', async () => {
+    it('maps an added compute node before it becomes Ready again, and deregisters a removed one', async () => {
       const ctx = await readyControlPlane();
       const before = await ctx.jobUids();
       const scaleComputes = (computeReplicas: number) =>
@@ -329,7 +335,7 @@ export function registerControlPlaneScenarios(
         await waitForControlPlaneReady(ctx);
         expect(await ctx.jobUids()).toEqual({ ...others, [deregisterJob]: expect.any(String) as string });
         await scaleComputes(2);
-        await ctx.waitFor('it is mapped anew', async () => {
+        await ctx.waitFor('the compute node is mapped again', async () => {
           const { 'cloud-nova-discover-hosts': uid } = await ctx.jobUids();
           return uid !== undefined && uid !== others['cloud-nova-discover-hosts'];
         });
@@ -337,7 +343,7 @@ export function registerControlPlaneScenarios(
       }
     });
 
-    it('takes OVN of its own away when another is named, and makes it again when not', async () => {
+    it('deletes its own OVNNetwork when the spec refers to another one, and recreates it when the reference is removed', async () => {
       const ctx = new ScenarioContext(harness, await harness.createNamespace());
       await ctx.create('OVNNetwork', 'shared');
       await ctx.create('OpenStackControlPlane', 'cloud', { spec: minimalControlPlaneSpec });
@@ -350,32 +356,40 @@ export function registerControlPlaneScenarios(
       await ctx.patch('OpenStackControlPlane', 'cloud', { spec: { ovnNetwork: {}, neutron: { ovnRef: null } } });
       await ctx.waitForReady('OVNNetwork', 'cloud-ovn');
       await ctx.waitFor(
-        'Neutron uses it',
+        'Neutron uses the recreated OVNNetwork',
         async () => valueAtPath(await ctx.getOrThrow('Neutron', 'cloud-neutron'), 'spec.ovnRef') === 'cloud-ovn',
       );
       await waitForControlPlaneReady(ctx);
     });
 
-    itInSample('goes in the reverse of its order and leaves nothing with Delete', async () => {
+    itInSample('deletes its resources in reverse order and leaves nothing behind with the Delete policy', async () => {
       const ctx = await readyControlPlane({ deletionPolicy: 'Delete' });
       await harness.fault(ctx.namespace, 'endpoint-remove', { hang: true });
       await ctx.delete('OpenStackControlPlane', 'cloud');
       await ctx.waitForCondition('OpenStackControlPlane', 'cloud', 'Ready', 'Terminating');
-      // Services hang in their clean-up; nothing that they build on is touched.
+      // While the clean-up Jobs of the services hang, their dependencies must not be deleted.
       expect((await ctx.getOrThrow('Keystone', 'cloud-keystone')).metadata.deletionTimestamp).toBeUndefined();
       expect((await ctx.getOrThrow('MariaDB', 'cloud-mariadb')).metadata.deletionTimestamp).toBeUndefined();
       await harness.fault(ctx.namespace, 'endpoint-remove', undefined);
-      await ctx.waitFor('it is gone', async () => (await ctx.get('OpenStackControlPlane', 'cloud')) === undefined, 300);
+      await ctx.waitFor(
+        'the control plane is deleted',
+        async () => (await ctx.get('OpenStackControlPlane', 'cloud')) === undefined,
+        300,
+      );
       for (const kind of [...kinds.map(({ declaration }) => declaration.kind), ...managedObjectKinds])
         await ctx.waitFor(`no ${kind} is left`, async () => (await ctx.list(kind)).length === 0);
     });
 
-    it('leaves data with Retain, and a new one of its name takes it back', async () => {
+    it('keeps data with the Retain policy, and a new control plane with the same name re-adopts it', async () => {
       const ctx = await readyControlPlane();
       const secrets = await ctx.generatedSecretData();
       const claims = (await ctx.list('PersistentVolumeClaim')).map(({ metadata }) => metadata.uid).sort();
       await ctx.delete('OpenStackControlPlane', 'cloud');
-      await ctx.waitFor('it is gone', async () => (await ctx.get('OpenStackControlPlane', 'cloud')) === undefined, 300);
+      await ctx.waitFor(
+        'the control plane is deleted',
+        async () => (await ctx.get('OpenStackControlPlane', 'cloud')) === undefined,
+        300,
+      );
       expect((await ctx.list('Keystone')).length).toBe(0);
       expect(await ctx.generatedSecretData()).toEqual(secrets);
       await ctx.create('OpenStackControlPlane', 'cloud', { spec: minimalControlPlaneSpec });
@@ -385,7 +399,7 @@ export function registerControlPlaneScenarios(
       expect(await ctx.jobUids()).toEqual({});
     });
 
-    it('has a namesake beside it in the same namespace, and neither touches the other', async () => {
+    it('runs independently of a second control plane in the same namespace', async () => {
       const ctx = await createControlPlane();
       await ctx.create('OpenStackControlPlane', 'other', { spec: minimalControlPlaneSpec });
       await waitForControlPlaneReady(ctx);
@@ -396,7 +410,7 @@ export function registerControlPlaneScenarios(
       const countFor = (name: string): number => owners.filter((owner) => owner.startsWith(`${name}-`)).length;
       expect(countFor('cloud')).toBe(countFor('other'));
       expect(countFor('cloud') + countFor('other')).toBe(owners.length);
-      // A cloud is Ready by the Pods of its Jobs; the Job controller writes a second later.
+      // Readiness is derived from the Pods of the Jobs. The Job controller updates the Job status about a second later.
       await ctx.waitFor('every Job is complete', async () =>
         (await ctx.list('Job')).every((job) => conditionOf(job, 'Complete')?.status === 'True'),
       );
@@ -405,7 +419,7 @@ export function registerControlPlaneScenarios(
         .map(formatVersionedName);
       await ctx.delete('OpenStackControlPlane', 'other');
       await ctx.waitFor(
-        'the other is gone',
+        'the second control plane is deleted',
         async () => (await ctx.get('OpenStackControlPlane', 'other')) === undefined,
         300,
       );

@@ -3,7 +3,7 @@ import { ScenarioContext } from './bench.ts';
 
 export const minimalControlPlaneSpec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
 
-/** What the control plane called `cloud` makes, phase by phase. */
+/** The custom resources that the control plane named `cloud` creates, grouped by phase. */
 export const resourcesByPhase = [
   ['MariaDB/cloud-mariadb', 'RabbitMQ/cloud-rabbitmq', 'Memcached/cloud-memcached', 'OVNNetwork/cloud-ovn'],
   ['Keystone/cloud-keystone'],
@@ -14,6 +14,7 @@ export const managedObjectKinds = ['Secret', 'Service', 'Deployment', 'StatefulS
 
 export const waitForControlPlaneReady = (ctx: ScenarioContext, name = 'cloud'): Promise<void> =>
   ctx.waitForReady('OpenStackControlPlane', name, 300);
+/** Lists the objects of the given kinds that have the operator's managed-by label. Defaults to `managedObjectKinds`. */
 export const listManagedObjects = async (ctx: ScenarioContext, ...kinds: readonly string[]): Promise<KubeObject[]> => {
   const found = await Promise.all(
     (kinds.length === 0 ? managedObjectKinds : kinds).map((kind) =>

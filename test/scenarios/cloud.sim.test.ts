@@ -1,4 +1,4 @@
 import { registerControlPlaneScenarios } from './cloud-scenarios.ts';
 import { createSandboxHarness } from './sandbox-bench.ts';
 
-registerControlPlaneScenarios('whole clouds on the sandbox', createSandboxHarness);
+registerControlPlaneScenarios('control planes on the sandbox', createSandboxHarness);

@@ -5,7 +5,7 @@ import { parse } from 'yaml';
 
 const root = 'config';
 
-/** What is applied by a command of its own, by name. */
+/** Manifests that users apply directly, without a kustomization. */
 const standaloneManifests = ['namespace.yaml', 'namespaced/reader.yaml', 'argocd/health.yaml'];
 
 interface Kustomization {
@@ -15,7 +15,7 @@ interface Kustomization {
 
 const files = readdirSync(root, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.yaml'));
 
-/** Every file that a kustomization lists, also by the folder that it lies in. */
+/** Every file that a kustomization lists, relative to `config/`. */
 const listed = files
   .filter((file) => file.endsWith('kustomization.yaml'))
   .flatMap((file) => {
@@ -24,7 +24,7 @@ const listed = files
   });
 
 describe('config/', () => {
-  it('has no manifest that nothing installs', () => {
+  it('lists every manifest in a kustomization, except the standalone ones', () => {
     const manifests = files.filter(
       (file) => !file.endsWith('kustomization.yaml') && !standaloneManifests.includes(file),
     );

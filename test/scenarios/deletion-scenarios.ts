@@ -16,26 +16,26 @@ type Policy = (typeof policies)[number];
 const resources = ['Keystone', 'Memcached', 'MariaDB'] as const;
 const managedKinds = ['Secret', 'PersistentVolumeClaim', 'Service', 'Deployment', 'StatefulSet', 'Job'] as const;
 
-/** What there is of a cloud: each object of ours with its uid, and what is in the Secrets that were generated. */
+/** The UIDs of the managed objects and Pods in a namespace, and the data of the generated Secrets. */
 interface Inventory {
   readonly pods: Readonly<Record<string, string>>;
   readonly objects: Readonly<Record<string, string>>;
   readonly data: Readonly<Record<string, unknown>>;
 }
 
-/** What a deletion leaves of a cloud, besides the resources themselves. */
+/** The managed objects that remain after a deletion. */
 type Remainder = 'all' | 'data' | 'nothing';
 
-/** A row of the table in docs/concepts/deletion.md: how something is deleted, what is left by each policy, and what is cleaned up. */
+/** A row of the table in docs/concepts/deletion.md: a deletion method and its outcome under each policy. */
 interface DeletionCase {
   readonly method: string;
   readonly perform: (ctx: ScenarioContext) => Promise<void>;
-  /** What a person has to do before the resources can be applied again. */
+  /** The manual step that is required before the custom resources can be applied again. */
   readonly recover?: (ctx: ScenarioContext) => Promise<void>;
   readonly leaves: Readonly<Record<Policy, Remainder>>;
-  /** The Job that drops the database runs. */
+  /** Whether the Job that drops the database runs, by policy. */
   readonly dropsDatabase: Readonly<Record<Policy, boolean>>;
-  /** The resources themselves stay. */
+  /** True if only the operator is removed and the custom resources remain. */
   readonly keepsCustomResources?: boolean;
 }
 
@@ -43,28 +43,28 @@ const deleteEach = (propagation: 'Background' | 'Foreground' | 'Orphan') => asyn
   for (const kind of resources) await ctx.delete(kind, kind.toLowerCase(), propagation);
 };
 
-/** Of one namespace: each policy has a scene of its own. */
+/** Deletions that affect one namespace. Each policy is tested in its own namespace. */
 const namespacedCases: readonly DeletionCase[] = [
   {
-    method: 'in the background',
+    method: 'background deletion',
     perform: deleteEach('Background'),
     leaves: { Retain: 'data', Delete: 'nothing' },
     dropsDatabase: { Retain: false, Delete: true },
   },
   {
-    method: 'in the foreground',
+    method: 'foreground deletion',
     perform: deleteEach('Foreground'),
     leaves: { Retain: 'data', Delete: 'nothing' },
     dropsDatabase: { Retain: false, Delete: false },
   },
   {
-    method: 'as orphans',
+    method: 'orphan deletion',
     perform: deleteEach('Orphan'),
     leaves: { Retain: 'all', Delete: 'all' },
     dropsDatabase: { Retain: false, Delete: false },
   },
   {
-    method: 'with their namespace',
+    method: 'namespace deletion',
     perform: async (ctx) => {
       await ctx.harness.client.delete(Builtin.Namespace, { name: ctx.namespace });
       await ctx.waitForDeletion('Namespace', ctx.namespace);
@@ -74,17 +74,17 @@ const namespacedCases: readonly DeletionCase[] = [
     dropsDatabase: { Retain: false, Delete: false },
   },
   {
-    method: 'by kubectl openstack teardown',
+    method: 'kubectl openstack teardown',
     perform: (ctx) => runTeardownCommand(ctx, '-n', ctx.namespace),
     leaves: { Retain: 'data', Delete: 'nothing' },
     dropsDatabase: { Retain: false, Delete: true },
   },
 ];
 
-/** Of the whole cluster: a cloud of each policy stands there as it happens. */
+/** Deletions that affect the whole cluster. One stack for each policy exists when the deletion runs. */
 const clusterWideCases: readonly DeletionCase[] = [
   {
-    method: 'not, and the operator is removed',
+    method: 'removal of the operator only',
     perform: (ctx) => ctx.harness.removeOperator(),
     recover: (ctx) => ctx.harness.installOperator(),
     leaves: { Retain: 'all', Delete: 'all' },
@@ -92,14 +92,14 @@ const clusterWideCases: readonly DeletionCase[] = [
     keepsCustomResources: true,
   },
   {
-    method: 'with their CRDs',
+    method: 'CRD deletion',
     perform: deleteOperatorCrds,
     recover: applyOperatorCrds,
     leaves: { Retain: 'all', Delete: 'all' },
     dropsDatabase: { Retain: false, Delete: false },
   },
   {
-    method: 'in the order of docs/concepts/deletion.md, the operator and its CRDs after them',
+    method: 'full uninstall in the documented order',
     perform: async (ctx) => {
       await runTeardownCommand(ctx, '--all-namespaces');
       await ctx.harness.removeOperator();
@@ -114,7 +114,10 @@ const clusterWideCases: readonly DeletionCase[] = [
   },
 ];
 
-/** What is left by each kind of deletion, and taken back. Written once; run on the sandbox and on a real kube-apiserver. */
+/**
+ * Registers the scenarios that check which objects each deletion method leaves, and that new resources re-adopt them.
+ * They run on the sandbox and on a real API server.
+ */
 export function registerDeletionScenarios(
   name: string,
   open: () => Promise<ScenarioHarness & { end(): void | Promise<void> }>,
@@ -127,7 +130,7 @@ export function registerDeletionScenarios(
     let harness: Awaited<ReturnType<typeof open>>;
     beforeAll(async () => void (harness = await open()));
     afterAll(async () => {
-      // What a row that failed has left ending must not hold up other suites.
+      // A failed test can leave terminating CRDs, which would block other suites.
       await forceReinstallCrds(harness);
       await harness.end();
     });
@@ -139,32 +142,35 @@ export function registerDeletionScenarios(
     };
     const test = isConcurrent ? it.concurrent : it;
 
-    describe('resources that are deleted', () => {
+    describe('deletion in one namespace', () => {
       // Delete is the policy under which the operator and the garbage collector compete for the same objects.
       const selected = selection === 'all' ? policies : (['Delete'] as const);
       const cells = namespacedCases.flatMap((row) => selected.map((policy) => ({ ...row, row, policy })));
-      test.each(cells)('$how with $policy leave what the table says, and take it back', async ({ row, policy }) => {
-        const manifests = resources.map((kind) => [kind, kind.toLowerCase(), { deletionPolicy: policy }] as const);
-        const stack = await captureStack(await createReadyScenario(harness, manifests), policy);
-        await row.perform(stack.ctx);
-        await expectRemainder(row, stack);
-        await row.recover?.(stack.ctx);
-        await expectReadoption(row, stack);
-      });
+      test.each(cells)(
+        '$method with $policy leaves the documented objects, and new resources re-adopt them',
+        async ({ row, policy }) => {
+          const manifests = resources.map((kind) => [kind, kind.toLowerCase(), { deletionPolicy: policy }] as const);
+          const stack = await captureStack(await createReadyScenario(harness, manifests), policy);
+          await row.perform(stack.ctx);
+          await expectRemainder(row, stack);
+          await row.recover?.(stack.ctx);
+          await expectReadoption(row, stack);
+        },
+      );
     });
 
-    describe.each(selection === 'all' ? clusterWideCases : [])('resources that are deleted $how', (row) => {
+    describe.each(selection === '$method' ? clusterWideCases : [])('resources that are deleted $how', (row) => {
       let stacks: readonly Stack[];
       const stackFor = (policy: Policy): Stack => stacks.find((stack) => stack.policy === policy)!;
-      it('leave both clouds in peace until it is done', async () => {
+      it('completes with one Ready stack for each policy', async () => {
         stacks = isConcurrent
           ? await Promise.all(policies.map(createStack))
           : [await createStack('Retain'), await createStack('Delete')];
         await row.perform(stacks[0]!.ctx);
       });
-      it.each(policies)('leave with %s what the table says', (policy) => expectRemainder(row, stackFor(policy)));
-      it('can be applied again', async () => row.recover?.(stacks[0]!.ctx));
-      it.each(policies)('with %s are taken back', (policy) => expectReadoption(row, stackFor(policy)));
+      it.each(policies)('leaves the documented objects with %s', (policy) => expectRemainder(row, stackFor(policy)));
+      it('allows the resources to be applied again', async () => row.recover?.(stacks[0]!.ctx));
+      it.each(policies)('re-adopts the remaining objects with %s', (policy) => expectReadoption(row, stackFor(policy)));
     });
   });
 }
@@ -186,7 +192,7 @@ function specOf(policy: Policy): object {
 
 async function waitForStack(ctx: ScenarioContext): Promise<void> {
   for (const kind of resources) await ctx.waitForReady(kind, kind.toLowerCase());
-  // Ready is said by the Pods of Jobs; the Job controller writes a second later.
+  // Readiness is derived from the Pods of the Jobs. The Job controller updates the Job status about a second later.
   await ctx.waitFor('every Job is complete', async () =>
     (await ctx.list('Job')).every((job) => conditionOf(job, 'Complete')?.status === 'True'),
   );
@@ -209,7 +215,7 @@ async function generatedData(ctx: ScenarioContext): Promise<Record<string, unkno
   );
 }
 
-/** Secrets that were generated, and claims. */
+/** Returns the UIDs of the generated Secrets and the PVCs. */
 function dataObjectsOf({ objects, data }: Inventory): Record<string, string> {
   const names = Object.keys(data).map((name) => `Secret/${name}`);
   return Object.fromEntries(
@@ -227,7 +233,7 @@ async function expectRemainder(row: DeletionCase, { ctx, policy, before }: Stack
       );
   }
   if (remainder === 'all') {
-    // Whatever would take it away, the garbage collector above all, has the time to.
+    // Give the garbage collector and the operator time to delete something by mistake.
     await ctx.settle();
     expect(await takeInventory(ctx)).toEqual(before);
   } else {
@@ -258,7 +264,7 @@ async function expectReadoption(row: DeletionCase, { ctx, policy, before }: Stac
     expect(await ctx.jobUids()).toEqual({});
     return;
   }
-  // Nothing of the former is known: everything is made, and every Job runs, anew.
+  // Nothing was retained, so all Secrets are regenerated and all Jobs run again.
   expect(Object.keys(after.data)).toEqual(Object.keys(before.data));
   for (const [name, data] of Object.entries(after.data)) expect(data).not.toEqual(before.data[name]);
   const jobs = (inventory: Inventory): string[] =>

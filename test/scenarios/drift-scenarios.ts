@@ -2,7 +2,7 @@ import { describe, expect } from 'vitest';
 import { valueAtPath, keystoneJobNames, type ScenarioContext } from './bench.ts';
 import { testRegistrarsFor, type ScenarioSelection } from './selection.ts';
 
-/** What others edit or delete is brought back. */
+/** Registers the scenarios in which the operator repairs objects that a third party edited or deleted. */
 export function registerDriftScenarios(
   newScenario: () => Promise<ScenarioContext>,
   newKeystoneScenario: () => Promise<ScenarioContext>,
@@ -44,11 +44,11 @@ export function registerDriftScenarios(
           ['Job', 'keystone-db-sync'],
         ] as const
       ).map(([kind, name]) => ({
-        description: `the labels of ${kind}/${name} are taken away`,
+        description: `the labels of ${kind}/${name} are removed`,
         tamper: (ctx: ScenarioContext) =>
           ctx.patch(kind, name, { metadata: { labels: { 'app.kubernetes.io/managed-by': null } } }),
         isRepaired: async (ctx: ScenarioContext) => {
-          // A finished Job is not needed any more: its success is on record.
+          // A finished Job needs no repair, because the checkpoint records its success.
           if (kind === 'Job') return true;
           return (
             (await ctx.get(kind, name))?.metadata.labels?.['app.kubernetes.io/managed-by'] === 'openstack-operator'
@@ -62,7 +62,7 @@ export function registerDriftScenarios(
           ['StatefulSet', 'mariadb'],
         ] as const
       ).map(([kind, name]) => ({
-        description: `the owner reference of ${kind}/${name} is taken away`,
+        description: `the owner reference of ${kind}/${name} is removed`,
         tamper: (ctx: ScenarioContext) => ctx.patch(kind, name, { metadata: { ownerReferences: null } }),
         isRepaired: async (ctx: ScenarioContext) => (await ctx.get(kind, name))?.metadata.ownerReferences?.length === 1,
       })),
@@ -77,9 +77,9 @@ export function registerDriftScenarios(
         isRepaired: async (ctx) => valueAtPath(await ctx.get('StatefulSet', 'mariadb'), 'spec.replicas') === 1,
       },
       {
-        description: 'the port of Service/memcached is changed',
+        description: 'the selector of Service/memcached is changed',
         tamper: (ctx) =>
-          ctx.patch('Service', 'memcached', { spec: { selector: { 'app.kubernetes.io/component': 'nobody' } } }),
+          ctx.patch('Service', 'memcached', { spec: { selector: { 'app.kubernetes.io/component': 'unmatched' } } }),
         isRepaired: async (ctx) =>
           (valueAtPath(await ctx.get('Service', 'memcached'), 'spec.selector') as Record<string, string> | undefined)?.[
             'app.kubernetes.io/component'
@@ -95,7 +95,7 @@ export function registerDriftScenarios(
           ] !== 'eA==',
       },
       {
-        description: 'the finalizer of the Keystone is taken away',
+        description: 'the finalizer of the Keystone is removed',
         tamper: (ctx) => ctx.patch('Keystone', 'keystone', { metadata: { finalizers: null } }),
         isRepaired: async (ctx) => (await ctx.get('Keystone', 'keystone'))?.metadata.finalizers?.length === 1,
       },
@@ -115,7 +115,7 @@ export function registerDriftScenarios(
       expect(await ctx.generatedSecretData()).toEqual(secrets);
     });
 
-    it('repairs the image of a Deployment and ends Ready', async () => {
+    it('reverts the image of a Deployment and becomes Ready', async () => {
       const ctx = await newKeystoneScenario();
       const live = await ctx.getOrThrow('Deployment', 'keystone-api');
       const template = valueAtPath(live, 'spec.template') as { spec: { containers: { image: string }[] } };
@@ -125,7 +125,7 @@ export function registerDriftScenarios(
         image: 'example.com/other:1',
       }));
       await ctx.patch('Deployment', 'keystone-api', { spec: { template: { spec: { containers } } } });
-      await ctx.waitFor('the image is back', async () => {
+      await ctx.waitFor('the image is reverted', async () => {
         const current = valueAtPath(
           await ctx.getOrThrow('Deployment', 'keystone-api'),
           'spec.template.spec.containers',
@@ -137,7 +137,7 @@ export function registerDriftScenarios(
       await ctx.waitForReady('Keystone', 'keystone');
     });
 
-    it.each(['status', 'jobs', 'both'] as const)('runs nothing again when this is deleted: %s', async (deleted) => {
+    it.each(['status', 'jobs', 'both'] as const)('reruns no Job after deleting: %s', async (deleted) => {
       const ctx = await newKeystoneScenario();
       const before = await ctx.jobUids();
       const secrets = await ctx.generatedSecretData();
@@ -161,15 +161,15 @@ export function registerDriftScenarios(
       expect(valueAtPath(await ctx.getOrThrow('Keystone', 'keystone'), 'status.state')).toBe('Ready');
     });
 
-    it('makes a lost database password anew and gives it to the database, and stalls on a lost token key', async () => {
+    it('regenerates and applies a lost database password, and stalls if the credential keys are lost', async () => {
       const ctx = await newKeystoneScenario();
       const jobs = await ctx.jobUids();
       await ctx.delete('Secret', 'keystone-db-password');
       await ctx.waitFor(
-        'the password is made anew',
+        'the password is regenerated',
         async () => (await ctx.get('Secret', 'keystone-db-password')) !== undefined,
       );
-      await ctx.waitFor('the user gets it', async () => {
+      await ctx.waitFor('the db-create Job reruns', async () => {
         const current = (await ctx.jobUids())['keystone-db-create'];
         return current !== undefined && current !== jobs['keystone-db-create'];
       });
@@ -186,7 +186,7 @@ export function registerDriftScenarios(
       await ctx.waitForReady('Keystone', 'keystone');
     });
 
-    it('leaves a stranger of the same name alone and says so', async () => {
+    it('reports a name conflict with an unowned object and does not modify it', async () => {
       const ctx = await newScenario();
       await ctx.create('Service', 'memcached', { spec: { ports: [{ port: 1 }], selector: { app: 'mine' } } });
       await ctx.create('Memcached', 'memcached');

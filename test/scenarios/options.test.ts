@@ -11,12 +11,12 @@ import { kindByConfigFile, formatOptionVerdicts, parseOptionList } from '../supp
 const path = new URL('../config-escaping/options.txt', import.meta.url);
 const options = parseOptionList(readFileSync(path, 'utf8'));
 
-it('admits and refuses each option of OpenStack in extraConfig as the list says', async () => {
-  // After a change of what is refused: `npx vitest run options -u`, and read what became of the list.
+it('accepts or rejects each OpenStack option in extraConfig as the snapshot lists', async () => {
+  // After you change the rejected options, run `npx vitest run options -u` and review the diff of the snapshot.
   await expect(formatOptionVerdicts(options)).toMatchFileSnapshot(path.pathname);
 });
 
-it('refuses no name that no service has, and none twice', () => {
+it('has no unknown or duplicate name among the rejected options', () => {
   const known = new Set(options.flatMap(([, section, key]) => [key, `${section}/${key}`]));
   const texts = [...Object.values(forbiddenConfigOptions).map((category) => category.options), pluginNameOptions];
   for (const file of Object.keys(kindByConfigFile)) {

@@ -32,7 +32,10 @@ interface KeyRef {
 
 type ObjectGetter = (kind: string, name: string) => Promise<KubeObject | undefined>;
 
-/** Every reference of a Pod that leads nowhere, and every way in which it is not `restricted`: simulated nodes run it all the same. */
+/**
+ * Lists the dangling references of a Pod and its violations of the `restricted` security profile. Simulated nodes would
+ * run such a Pod without an error.
+ */
 export async function findPodSpecProblems(pod: KubeObject, getObject: ObjectGetter): Promise<string[]> {
   const spec = pod['spec'] as PodSpec;
   const problems: string[] = [];
@@ -73,8 +76,8 @@ export async function findPodSpecProblems(pod: KubeObject, getObject: ObjectGett
     if (persistentVolumeClaim !== undefined)
       await checkReference('PersistentVolumeClaim', persistentVolumeClaim.claimName);
   }
-  if (spec.securityContext?.runAsNonRoot !== true) report('it may run as root');
+  if (spec.securityContext?.runAsNonRoot !== true) report('the Pod may run as root');
   if (spec.securityContext?.seccompProfile?.type !== 'RuntimeDefault') report('no seccomp profile');
-  if (spec.automountServiceAccountToken !== false) report('it has a token of the API');
+  if (spec.automountServiceAccountToken !== false) report('a ServiceAccount token is mounted');
   return problems;
 }

@@ -26,31 +26,34 @@ import {
 } from '../api-server/refusals/places.ts';
 import { findCelRule } from '../support/cel-rules.ts';
 
-/** The rows that a real API server is asked in test/api-server, asked of the sandbox. */
+/**
+ * Runs the validation cases against the sandbox. The tests in test/api-server run the same cases against a real API
+ * server.
+ */
 // detects-mutation: mariadb-replicas-without-galera
 // detects-mutation: ovn-replicas-without-raft
-it.each(rejectedResourceCases)('$kind › refuses $what', (row) => {
+it.each(rejectedResourceCases)('$kind › rejects $description', (row) => {
   expect(validationErrorsOf(() => admit(row))).toContainEqual(expectedValidationCause(row));
 });
 
-it.each(rejectedUpdateCases)('$kind › refuses $what', ({ patch, ...row }) => {
+it.each(rejectedUpdateCases)('$kind › rejects $description', ({ patch, ...row }) => {
   const old = admit(row);
   expect(validationErrorsOf(() => applyUpdate(old, patch))).toContainEqual(expectedValidationCause(row));
 });
 
-it.each(acceptedResourceCases)('$kind › admits $what, and the operator reads it', (row) => {
+it.each(acceptedResourceCases)('$kind › accepts $description, and the operator parses it', (row) => {
   const { spec } = admit(row);
   expect(getKindDefinition(row).declaration.spec.parse(spec)).toEqual(spec);
 });
 
-it.each(acceptedUpdateCases)('$kind › admits $what, and lets other fields change', ({ patch, ...row }) => {
+it.each(acceptedUpdateCases)('$kind › accepts $description, and allows other fields to change', ({ patch, ...row }) => {
   expect(applyUpdate(admit(row), patch)['spec']).toMatchObject(patch);
 });
 
 it.each([
   { kind: 'Neutron', wrap: (fields: object) => fields },
   { kind: 'OpenStackControlPlane', wrap: (neutron: object) => ({ ovnNetwork: {}, neutron }) },
-])('$kind › keeps a bridge that it was given before its name was refused', ({ kind, wrap }) => {
+])('$kind › keeps an existing bridge whose name is now rejected', ({ kind, wrap }) => {
   const bridge = wrap({ externalBridge: 'cni0' });
   const old = mergePatch(admit({ kind, spec: wrap({}) }), { spec: bridge }) as KubeObject;
   expect(applyUpdate(old, wrap({ replicas: 2 }))['spec']).toMatchObject(bridge);
@@ -60,7 +63,7 @@ describe.each(kinds.map((kind) => kind.type))('$kind', ({ kind }) => {
   const rows = [...rejectedResourceCases, ...rejectedUpdateCases].filter((row) => row.kind === kind);
   const schemaNodes = listFieldConstraints(getCrdForKind(kind));
 
-  it('has a refused resource for every bound of every field', () => {
+  it('has a rejected case for every constraint of every field', () => {
     const isCovered = (path: string, violation: string): boolean =>
       rows.some(
         (row) =>
@@ -74,7 +77,7 @@ describe.each(kinds.map((kind) => kind.type))('$kind', ({ kind }) => {
     expect(missing).toEqual([]);
   });
 
-  it('has a refused resource for every rule', () => {
+  it('has a rejected case for every CEL rule', () => {
     const tested = rows.flatMap(({ field, expectedError }) =>
       typeof expectedError === 'string'
         ? []
@@ -88,7 +91,7 @@ describe.each(kinds.map((kind) => kind.type))('$kind', ({ kind }) => {
     expect(missing).toEqual([]);
   });
 
-  it('has an admitted resource for every field, but for those that this version takes no value for', () => {
+  it('has an accepted case for every field, except those that accept no value in this version', () => {
     const specifiedPaths = acceptedResourceCases
       .filter((row) => row.kind === kind)
       .flatMap((row) => listFieldPaths(row.spec ?? {}, 'spec'));
@@ -102,14 +105,15 @@ describe.each(kinds.map((kind) => kind.type))('$kind', ({ kind }) => {
 });
 
 it.each(Object.entries(controlPlaneSectionKinds))(
-  'OpenStackControlPlane › holds its block %s to every rule of a %s',
+  'OpenStackControlPlane › validates spec.%s with every rule of %s',
   (name, kind) => {
     const section = getCrdSchema(getCrdForKind('OpenStackControlPlane')).properties?.['spec']?.properties?.[name];
     const sectionRules = (section?.['x-kubernetes-validations'] ?? []).map(({ rule }) => rule);
     const rules = getCrdSchema(getCrdForKind(kind)).properties?.['spec']?.['x-kubernetes-validations'] ?? [];
     const fieldsIn = (rule: string): string[] => [...rule.matchAll(/[sS]elf\.(\w+)/g)].map(([, field = '']) => field);
     const dropped = rules.filter(({ rule }) => !sectionRules.includes(rule));
-    // One that speaks only of what the control plane decides has nothing left to say; of clusters it has rules of its own.
+    // Skip rules that refer only to fields that the control plane sets itself. Also skip clustering rules, because the
+    // control plane has its own.
     const isApplicable = (rule: string): boolean =>
       !/(galera|cluster)Enabled|enableRaft/.test(rule) &&
       fieldsIn(rule).some((field) => field in (section?.properties ?? {}));
@@ -129,7 +133,10 @@ function applyUpdate(old: KubeObject, spec: object): KubeObject {
   return admitCustomResource(getCrdForKind(old.kind), type, mergePatch(old, { spec }) as KubeObject, old).object;
 }
 
-/** Field by field; a field that is unknown is named in the message alone. */
+/**
+ * Returns the validation errors that `run` throws, by field. Unknown fields are parsed from the error message, because
+ * the error has no causes for them.
+ */
 function validationErrorsOf(run: () => unknown): readonly { field: string; message: string }[] {
   try {
     run();
@@ -138,5 +145,5 @@ function validationErrorsOf(run: () => unknown): readonly { field: string; messa
     if (error.reason === 'Invalid') return error.causes.map(({ field, message }) => ({ field, message }));
     return [...error.message.matchAll(/unknown field "(.+?)"/g)].map(([message, field = '']) => ({ field, message }));
   }
-  return expect.unreachable('it was admitted');
+  return expect.unreachable('the resource was accepted');
 }

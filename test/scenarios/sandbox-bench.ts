@@ -4,11 +4,11 @@ import type { Operator } from '../../src/runtime/operator.ts';
 import { createReadyCluster, createTestCluster } from '../support/cloud.ts';
 import type { ScenarioHarness, PodFaultSpec } from './bench.ts';
 
-/** As many as a cluster of three members wants. */
+/** Three nodes, as required by a cluster with three members. */
 const nodes = ['a', 'b', 'c'].map((name) => ({ name }));
 const clusterOptions = { historyLength: 1_000_000, nodes };
 
-/** The scenarios' cluster in this process, on virtual time. */
+/** Creates a scenario harness on an in-process simulated cluster that runs on virtual time. */
 export async function createSandboxHarness(): Promise<ScenarioHarness & { end(): void }> {
   let cluster = await createTestCluster(clusterOptions);
   const writes = new Map<string, string[]>();

@@ -20,13 +20,16 @@ import { testRegistrarsFor, type ScenarioSelection } from './selection.ts';
 const folder = join(import.meta.dirname, '..', '..', 'samples');
 const isControlPlaneSample = (file: string): boolean => file.startsWith('controlplane-');
 const files = readdirSync(folder).filter((file) => file !== 'kustomization.yaml');
-/** Control planes each alone, the kinds alone all together. */
+/** Each control plane sample is tested separately. The samples of the standalone kinds are tested together. */
 const samples = [
   ...files.filter(isControlPlaneSample).map((file) => ({ name: file, files: [file] })),
-  { name: 'every kind alone', files: files.filter((file) => !isControlPlaneSample(file)) },
+  { name: 'all standalone kinds', files: files.filter((file) => !isControlPlaneSample(file)) },
 ];
 
-/** What must hold on any cluster. Written once; run on the sandbox and on a real kube-apiserver. */
+/**
+ * Registers the bring-up, drift, spec change, failure, data and deletion scenarios. They run on the sandbox and on a
+ * real API server.
+ */
 export function registerCoreScenarios(
   name: string,
   open: () => Promise<ScenarioHarness & { end(): void | Promise<void> }>,
@@ -70,7 +73,7 @@ export function registerCoreScenarios(
         expect(valueAtPath(await ctx.getOrThrow('MariaDB', 'mariadb'), 'status.dataID')).toBe(claim.metadata.uid);
       });
 
-      it('makes only Pods whose every Secret, key, ConfigMap, claim and account exists, and that are restricted', async () => {
+      it('creates only restricted Pods whose Secrets, keys, ConfigMaps, PVCs and ServiceAccounts exist', async () => {
         const ctx = await newScenario();
         await ctx.createKeystoneStack();
         const pods = await ctx.list('Pod');
@@ -81,7 +84,7 @@ export function registerCoreScenarios(
         expect(problems.flat()).toEqual([]);
       });
 
-      it('writes nothing in rest, and nothing after a crash', async () => {
+      it('makes no writes in steady state or after a crash', async () => {
         const ctx = await newScenario();
         await ctx.createKeystoneStack();
         await ctx.settle();
@@ -92,7 +95,7 @@ export function registerCoreScenarios(
         expect((await harness.writes(ctx.namespace)).slice(before.length)).toEqual([]);
       });
 
-      it('says which object it waits for, from the first second', async () => {
+      it('reports the missing dependency from the first reconcile', async () => {
         const ctx = await newScenario();
         await ctx.create('Keystone', 'keystone');
         await ctx.waitForCondition('Keystone', 'keystone', 'Ready', 'False', 'DependencyNotReady', 'MariaDB/mariadb');
@@ -107,7 +110,7 @@ export function registerCoreScenarios(
         await ctx.waitForReady('Keystone', 'keystone');
       });
 
-      it('keeps two clouds in one namespace apart', async () => {
+      it('gives a second Keystone in the same namespace its own database user', async () => {
         const ctx = await newScenario();
         await ctx.createKeystoneStack();
         await ctx.create('Keystone', 'second-keystone', { spec: {} });
@@ -122,7 +125,7 @@ export function registerCoreScenarios(
 
     describe('samples', () => {
       itInSample.each(selection === 'all' ? samples : samples.slice(-1))(
-        'brings $name to Ready, with Pods that are restricted and lack nothing',
+        'brings $name to Ready with restricted Pods that have no dangling references',
         async ({ files }) => {
           const ctx = await newScenario();
           const objects = files.map((file) => parse(readFileSync(join(folder, file), 'utf8')) as KubeObject);
@@ -167,7 +170,7 @@ export function registerCoreScenarios(
         await ctx.waitForReady('Keystone', 'keystone');
       });
 
-      it('retries at once when asked by annotation', async () => {
+      it('retries a failed Job immediately when the retry annotation is set', async () => {
         const ctx = await newScenario();
         await harness.fault(ctx.namespace, 'db-create', { fail: { exitCode: 1, log: 'no' } });
         await ctx.create('MariaDB', 'mariadb');
@@ -183,7 +186,7 @@ export function registerCoreScenarios(
         await ctx.waitForReady('Keystone', 'keystone');
       });
 
-      it('names a Job whose image cannot be pulled, and replaces it when the image is corrected', async () => {
+      it('reports a Job whose image cannot be pulled, and replaces it when the image is corrected', async () => {
         const ctx = await newScenario();
         await ctx.create('MariaDB', 'mariadb');
         await ctx.create('Memcached', 'memcached');
@@ -200,7 +203,7 @@ export function registerCoreScenarios(
         await ctx.waitForReady('Keystone', 'keystone');
       });
 
-      it('names a Job that hangs, waits for it, and goes on when it ends', async () => {
+      it('reports a hanging Job, waits for it, and continues when it completes', async () => {
         const ctx = await newScenario();
         await harness.fault(ctx.namespace, 'bootstrap', { hang: true });
         await ctx.create('MariaDB', 'mariadb');
@@ -221,7 +224,7 @@ export function registerCoreScenarios(
         await ctx.waitForReady('MariaDB', 'mariadb');
       });
 
-      it('names a Secret, a key and a StorageClass that do not exist, and heals when they appear', async () => {
+      it('reports a missing Secret, key or StorageClass, and recovers when it is created', async () => {
         const ctx = await newScenario();
         await ctx.create('MariaDB', 'mariadb', { spec: { storage: { storageClassName: `later-${ctx.namespace}` } } });
         await ctx.waitForCondition(
@@ -286,7 +289,7 @@ export function registerCoreScenarios(
         await ctx.delete('PersistentVolumeClaim', 'data-mariadb-0');
         await ctx.waitForCondition('MariaDB', 'mariadb', 'Ready', 'False', 'VolumeTerminating', 'data-mariadb-0');
         await ctx.delete('Pod', 'mariadb-0');
-        await ctx.waitFor('another claim is there', async () => {
+        await ctx.waitFor('the PVC is recreated', async () => {
           const uid = (await ctx.get('PersistentVolumeClaim', 'data-mariadb-0'))?.metadata.uid;
           return uid !== undefined && uid !== old;
         });
@@ -299,19 +302,19 @@ export function registerCoreScenarios(
           metadata: { annotations: { 'openstack.k8s.io/accept-data': `${uid}=restored` } },
         });
         await ctx.waitForReady('MariaDB', 'mariadb');
-        await ctx.waitFor('every Job has run anew', async () => {
+        await ctx.waitFor('every Job has run again', async () => {
           const current = await ctx.jobUids();
           return Object.keys(jobs).every((name) => current[name] !== undefined && current[name] !== jobs[name]);
         });
         await ctx.waitForReady('Keystone', 'keystone');
       });
 
-      it('says that nothing is called so when asked to rotate it', async () => {
+      it('emits an Event when the rotation target is unknown', async () => {
         const ctx = await newScenario();
         await ctx.create('MariaDB', 'mariadb');
         await ctx.waitForReady('MariaDB', 'mariadb');
         await ctx.patch('MariaDB', 'mariadb', { metadata: { annotations: { 'openstack.k8s.io/rotate': 'moon=1' } } });
-        await ctx.waitFor('an Event tells it', async () => {
+        await ctx.waitFor('an Event reports the unknown target', async () => {
           const events = await ctx.list('Event');
           return events.some(
             (event) => event['reason'] === 'UnknownRotation' && String(event['note']).includes('moon=1'),
@@ -321,7 +324,7 @@ export function registerCoreScenarios(
     });
 
     describe('deletion', () => {
-      it('leaves data and keys with Retain, and takes them back for a new resource of that name', async () => {
+      it('keeps data and keys with Retain, and re-adopts them for a new resource with the same name', async () => {
         const ctx = await newScenario();
         await ctx.createKeystoneStack();
         const secrets = await ctx.generatedSecretData();
@@ -336,7 +339,7 @@ export function registerCoreScenarios(
         expect(await ctx.jobUids()).toEqual({});
       });
 
-      it('waits while another resource refers to it, and says which', async () => {
+      it('blocks deletion while another resource refers to it, and reports that resource', async () => {
         const ctx = await newScenario();
         await ctx.createKeystoneStack();
         await ctx.delete('MariaDB', 'mariadb');
@@ -368,15 +371,18 @@ export function registerCoreScenarios(
         }
       });
 
-      it.each([0, 1, 3, 6])('ends with its namespace, begun %i s after the resources were made', async (seconds) => {
-        const ctx = await newScenario();
-        await ctx.create('MariaDB', 'mariadb', { spec: { deletionPolicy: 'Delete' } });
-        await ctx.create('Memcached', 'memcached');
-        await ctx.create('Keystone', 'keystone', { spec: { deletionPolicy: 'Delete' } });
-        await harness.sleep(seconds);
-        await ctx.delete('Namespace', ctx.namespace);
-        await ctx.waitForDeletion('Namespace', ctx.namespace);
-      });
+      it.each([0, 1, 3, 6])(
+        'does not block the deletion of its namespace %i s after the resources are created',
+        async (seconds) => {
+          const ctx = await newScenario();
+          await ctx.create('MariaDB', 'mariadb', { spec: { deletionPolicy: 'Delete' } });
+          await ctx.create('Memcached', 'memcached');
+          await ctx.create('Keystone', 'keystone', { spec: { deletionPolicy: 'Delete' } });
+          await harness.sleep(seconds);
+          await ctx.delete('Namespace', ctx.namespace);
+          await ctx.waitForDeletion('Namespace', ctx.namespace);
+        },
+      );
     });
   });
 }

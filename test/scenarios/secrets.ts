@@ -1,6 +1,9 @@
 import type { KubeObject } from '../../src/kube/object.ts';
 
-/** Every value that was generated, as it is and as it may stand in a URL or in base64. Configuration is made of them. */
+/**
+ * Returns the decoded values of the generated Secrets that have at least 12 characters. Config Secrets are skipped,
+ * because they only embed these values.
+ */
 export function generatedSecretValues(secrets: readonly KubeObject[]): string[] {
   const values = secrets
     .filter(({ metadata }) => !metadata.name.endsWith('-config'))
@@ -9,6 +12,7 @@ export function generatedSecretValues(secrets: readonly KubeObject[]): string[] 
   return [...new Set(values)].filter((value) => value.length >= 12);
 }
 
+/** Returns true if `text` contains one of the secrets in plain, URL-encoded or base64 form. */
 export function containsSecretValue(text: string, secrets: readonly string[]): boolean {
   return secrets.some((secret) =>
     [secret, encodeURIComponent(secret), Buffer.from(secret).toString('base64').replace(/=+$/, '')].some((form) =>

@@ -10,12 +10,13 @@ import { serviceWorkloads } from './workloads.ts';
 export interface CampaignSampleSize {
   /** Number of random runs, on consecutive seeds. */
   readonly randomRuns: number;
-  /** Runs one in this many single faults of each workload, and at least one. Absent: none. */
+  /** Runs one in this many single faults of each workload, and at least one. If it is omitted, no single faults run. */
   readonly faultStride?: number;
-  /** The same for pauses of the leader while a second process is on standby. */
+  /** Runs one in this many leader pauses, with a second process on standby. If it is omitted, no pauses run. */
   readonly pauseStride?: number;
 }
 
+/** A group of workloads and the number of runs that each test tier performs on them. */
 export interface SimulationCampaign {
   /** A seed selects a workload by index, so a change to this list changes the run that each seed produces. */
   readonly workloads: readonly SimulationWorkload[];

@@ -10,7 +10,7 @@ import { getPath } from './truth.ts';
 import type { ScenarioContext, SimulationWorkload } from './workload.ts';
 import { buildLifecycleWorkloads, isJobRunning, type KindFixture } from './workloads.ts';
 
-/** The other kinds, and whole clouds. They take longer, so they are a list of their own: `--clouds`. */
+/** Workloads of the `clouds` campaign. They cover whole control planes and the kinds that `services` omits. */
 
 const keystoneStack = ['MariaDB/mariadb', 'Memcached/memcached', 'Keystone/keystone'];
 const brokerAndOvn = ['RabbitMQ/rabbitmq', 'OVNNetwork/ovn'];
@@ -66,6 +66,7 @@ const controlPlane = 'OpenStackControlPlane';
 const cloud = `${controlPlane}/cloud`;
 const minimalSpec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
 
+/** The kinds that an OpenStackControlPlane creates. */
 export const componentKindNames = [
   'MariaDB',
   'RabbitMQ',
@@ -78,12 +79,13 @@ export const componentKindNames = [
   'Nova',
 ];
 
+/** Creates the control plane `cloud` with a minimal spec plus `spec`, and waits until it is Ready. */
 export async function deployControlPlane(ctx: ScenarioContext, spec: object = {}): Promise<void> {
   await ctx.apply(controlPlane, 'cloud', { ...minimalSpec, ...spec });
   await ctx.waitForReady(cloud);
 }
 
-/** A whole cloud, up and undisturbed; then what is asked of it. */
+/** Returns a workload that deploys a control plane without faults and then patches its spec. */
 function specChangeWorkload(
   name: string,
   patch: object,
@@ -122,11 +124,11 @@ const placementSecrets = ['Secret/placement-db-password', 'Secret/placement-serv
 const specialWorkloads: readonly SimulationWorkload[] = [
   controlPlaneWorkload('bring-up', { run: deployControlPlane }),
   specChangeWorkload('upgrade', { keystone: { image: 'quay.io/openstack.kolla/keystone:2026.1-newer' } }),
-  specChangeWorkload('another release', { release: '2026.2' }),
-  controlPlaneWorkload('another release, and back', {
+  specChangeWorkload('release upgrade', { release: '2026.2' }),
+  controlPlaneWorkload('release upgrade and rollback', {
     // The rollback can overlap with the upgrade, so the number of spec changes varies.
     ignoreGenerations: true,
-    // The rollback starts when it is Placement's turn, so Placement may or may not have migrated its schema.
+    // The rollback starts when the upgrade reaches Placement, so Placement may or may not have migrated its schema.
     mayDiffer: {
       always: [
         ...jobRunDiffIds('cloud-placement-db-sync'),
@@ -144,7 +146,7 @@ const specialWorkloads: readonly SimulationWorkload[] = [
     run: async (ctx) => {
       await ctx.patch(controlPlane, 'cloud', { spec: { release: '2026.2' } });
       await ctx.waitFor(
-        'Placement is to be of it',
+        'the upgrade has reached Placement',
         () => getPath(findComponent(ctx, 'Placement', 'placement'), 'spec', 'release') === '2026.2',
       );
       // A delayed watch must not let the upgrade reach Nova, whose schema does not allow a rollback.
@@ -156,18 +158,20 @@ const specialWorkloads: readonly SimulationWorkload[] = [
       });
       resume();
       await ctx.waitFor(
-        'Keystone is back',
+        'Keystone is rolled back',
         () => getPath(findComponent(ctx, 'Keystone', 'keystone'), 'spec', 'release') === '2026.1',
       );
       await ctx.waitForReady(cloud);
     },
   }),
   specChangeWorkload('change', { memcached: { resources: { limits: { memory: '1Gi' } } }, placement: { replicas: 2 } }),
-  specChangeWorkload('computes', { nova: { virtType: 'fake', computeReplicas: 2 } }),
-  controlPlaneWorkload('networks', {
-    // Who has not heard that the first network is gone tells Neutron of it once more, before the new one.
+  specChangeWorkload('compute scale-up', { nova: { virtType: 'fake', computeReplicas: 2 } }),
+  controlPlaneWorkload('network switch', {
+    // If the operator has not yet observed the deletion of the first OVNNetwork, it applies that reference to Neutron
+    // again before it applies the new one.
     ignoreGenerations: true,
-    // A late apply names the other network once more, and the finished Job is cleared away for it. None may run for it.
+    // A late apply restores the previous `ovnRef`, so the operator deletes the finished Job. No new Job may run for
+    // that reference.
     mayDiffer: {
       afterLateWrite: [
         'deleted Job/cloud/cloud-neutron-ovn-sync',
@@ -183,16 +187,16 @@ const specialWorkloads: readonly SimulationWorkload[] = [
       await ctx.patch(controlPlane, 'cloud', { spec: { ovnNetwork: null, neutron: { ovnRef: 'shared' } } });
       await ctx.waitForDeletion('OVNNetwork/cloud-ovn');
       await ctx.waitForReady(cloud);
-      // Back again; meanwhile what has come after it is kept as it should be.
+      // Switch back to a managed OVNNetwork. While it is not Ready, the operator must still update the later phases.
       const restorePods = ctx.setPodBehavior('nb-db', { neverReady: true });
       const revertedSpec = { ovnNetwork: {}, neutron: { ovnRef: null }, placement: { replicas: 2 } };
       await ctx.patch(controlPlane, 'cloud', { spec: revertedSpec });
       await ctx.waitFor(
-        'Neutron uses it',
+        'Neutron refers to the managed OVNNetwork',
         () => getPath(findComponent(ctx, 'Neutron', 'neutron'), 'spec', 'ovnRef') === 'cloud-ovn',
       );
       await ctx.waitFor(
-        'Placement has two',
+        'Placement has two replicas',
         () => getPath(findComponent(ctx, 'Placement', 'placement'), 'spec', 'replicas') === 2,
       );
       restorePods();
@@ -234,7 +238,7 @@ const specialWorkloads: readonly SimulationWorkload[] = [
     },
   }),
   {
-    // Two identity services on one MariaDB, at the same time.
+    // Two Keystone resources are deployed concurrently on one MariaDB.
     name: 'two clouds on one MariaDB',
     kinds: ['MariaDB', 'Memcached', 'Keystone', 'Placement'],
     setup: async (ctx) => {
@@ -256,7 +260,7 @@ const specialWorkloads: readonly SimulationWorkload[] = [
     },
   },
   {
-    name: 'placement deletion on the way',
+    name: 'placement deletion during bring-up',
     kinds: placement.kinds,
     mayDiffer: {
       // The bring-up continues until the operator observes the deletion.
@@ -270,7 +274,7 @@ const specialWorkloads: readonly SimulationWorkload[] = [
     setup: async (ctx) => buildLifecycleWorkloads(placement)[0]?.setup?.(ctx),
     run: async (ctx) => {
       await ctx.apply('Placement', 'placement', { deletionPolicy: 'Delete' });
-      await ctx.waitFor('its database is being made', () => ctx.find(Builtin.Job, 'placement-db-create') !== undefined);
+      await ctx.waitFor('the db-create Job exists', () => ctx.find(Builtin.Job, 'placement-db-create') !== undefined);
       await ctx.remove(ctx.typeOf('Placement'), 'placement');
       await ctx.waitForDeletion('Placement/placement');
     },
@@ -289,15 +293,15 @@ const upgradeDuringMigration: SimulationWorkload = {
     await ctx.patch('Nova', 'nova', image('newer'));
     await ctx.waitFor('data is being migrated', () => isJobRunning(ctx, 'nova-online-migrations'));
     await ctx.patch('Nova', 'nova', image('newest'));
-    await ctx.waitFor('that has ended', () => !isJobRunning(ctx, 'nova-online-migrations'));
+    await ctx.waitFor('the migration has finished', () => !isJobRunning(ctx, 'nova-online-migrations'));
     restorePods();
     await ctx.waitForReady('Nova/nova');
   },
 };
 
-/** It is taken away, and is back at any moment of being forgotten. */
+/** Removes a compute node and adds it again while the Job that deregisters it can be at any stage. */
 const computeRemovedAndReadded: SimulationWorkload = {
-  name: 'nova compute that comes and goes',
+  name: 'nova compute removed and re-added',
   kinds: nova.kinds,
   setup: async (ctx) => {
     await buildLifecycleWorkloads(nova)[1]?.setup?.(ctx);
@@ -307,7 +311,7 @@ const computeRemovedAndReadded: SimulationWorkload = {
   run: async (ctx) => {
     for (const _ of ['first', 'again']) {
       await ctx.patch('Nova', 'nova', { spec: { computeReplicas: 1 } });
-      await ctx.waitFor('Nova is told', () => ctx.find(Builtin.Job, 'nova-forget-hosts') !== undefined);
+      await ctx.waitFor('the forget-hosts Job exists', () => ctx.find(Builtin.Job, 'nova-forget-hosts') !== undefined);
       await ctx.patch('Nova', 'nova', { spec: { computeReplicas: 2 } });
       await ctx.waitForReady('Nova/nova');
     }

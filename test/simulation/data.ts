@@ -7,7 +7,7 @@ import { revertedChangeWorkloads } from './taken-back.ts';
 import type { SimulationWorkload } from './workload.ts';
 import { serviceFixtures } from './workloads.ts';
 
-/** What becomes of data, and whose it is: `--data`. */
+/** Workloads of the `data` campaign, which tests data retention and object ownership. */
 export const dataSafetyWorkloads: readonly SimulationWorkload[] = [
   ...revertedChangeWorkloads,
   ...buildDeletionWorkloads(serviceFixtures),
@@ -16,5 +16,5 @@ export const dataSafetyWorkloads: readonly SimulationWorkload[] = [
   ...foreignWriterWorkloads,
 ];
 
-/** The same of the other kinds and of whole clouds: `--data --clouds`. */
+/** Workloads of the `cloud-data` campaign, which tests data safety for Glance, Nova and whole control planes. */
 export const cloudDataSafetyWorkloads: readonly SimulationWorkload[] = cloudRevertWorkloads;

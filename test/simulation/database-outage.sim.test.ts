@@ -66,7 +66,7 @@ function statusField(cr: KubeObject | undefined, field: string): unknown {
   return (cr?.['status'] as Record<string, unknown> | undefined)?.[field];
 }
 
-/** Counts what is written to each status, and what is told of each resource. */
+/** Wraps a client to count the status writes and collect the Events of each resource, keyed by `Kind/name`. */
 function recordingClient(client: KubeClient, writes: Map<string, number>, events: Map<string, string[]>): KubeClient {
   return new Proxy(client, {
     get: (target, name: keyof KubeClient) => {

@@ -3,12 +3,12 @@ import { jobRunDiffIds, recreationDiffIds } from './may-differ.ts';
 import type { DeletionPropagation, ScenarioContext, SimulationWorkload } from './workload.ts';
 import type { KindFixture } from './workloads.ts';
 
-/** Every kind of deletion with either policy; then the same resource again, which finds what was left. */
+/** Workloads that delete a resource with each propagation policy and deletion policy, and then recreate it. */
 
 const dataTypes: readonly ResourceType[] = [Builtin.Secret, Builtin.PersistentVolumeClaim];
 const runtimeTypes: readonly ResourceType[] = [Builtin.Deployment, Builtin.StatefulSet, Builtin.Service];
 
-/** Name → uid, and the text of a Secret that no configuration is made from. */
+/** Maps the `Kind/name` of each Secret and PVC without an owner reference to its UID and data. */
 function snapshotData(ctx: ScenarioContext): ReadonlyMap<string, string> {
   const isData = ({ metadata }: KubeObject): boolean => (metadata.ownerReferences ?? []).length === 0;
   const found = dataTypes.flatMap((type) => ctx.list(type)).filter(isData);
@@ -33,7 +33,7 @@ function isUnchanged(before: ReadonlyMap<string, string>, after: ReadonlyMap<str
   return [...before].every(([name, value]) => after.get(name) === value);
 }
 
-/** Jobs of one of the kinds that were made since. */
+/** Returns the names and UIDs of all Jobs as one string, which changes if a Job is created or deleted. */
 const snapshotJobs = (ctx: ScenarioContext): string =>
   ctx
     .list(Builtin.Job)
@@ -55,7 +55,7 @@ const ownedObjects: Readonly<Record<string, readonly string[]>> = {
 interface DeletionVariant {
   readonly propagation: DeletionPropagation;
   readonly deletionPolicy: 'Retain' | 'Delete';
-  /** The operator sees it only when all that the garbage collector does is done. */
+  /** If true, the operator is stopped until the garbage collector has finished. */
   readonly isOperatorStopped?: boolean;
 }
 
@@ -67,9 +67,10 @@ export function deleteAndRecreateWorkload(
   const self = `${kind}/${name}`;
   const isOrphan = propagation === 'Orphan';
   return {
-    name: `${kind.toLowerCase()} deletion, ${propagation}, ${deletionPolicy}, and back${isOperatorStopped ? ', the operator dead' : ''}`,
+    name: `${kind.toLowerCase()} deletion, ${propagation}, ${deletionPolicy}, then recreation${isOperatorStopped ? ', with the operator stopped' : ''}`,
     kinds,
-    // What the garbage collector takes is made again until the operator has heard why it goes.
+    // The operator recreates the objects that the garbage collector deletes until it observes the deletion of their
+    // owner.
     mayDiffer: { inRandomRuns: propagation === 'Foreground' ? (ownedObjects[kind] ?? []) : [] },
     setup: async (ctx) => {
       for (const resource of resources) {
@@ -89,14 +90,15 @@ export function deleteAndRecreateWorkload(
       await ctx.waitForDeletion(self);
       await ctx.advanceTime(10_000);
       if (isOrphan || deletionPolicy === 'Retain')
-        ctx.check(`all data of ${self} is there after its deletion`, isUnchanged(data, snapshotData(ctx)));
-      if (isOrphan) ctx.check(`nothing of ${self} was stopped by its deletion`, isUnchanged(uids, snapshotUids(ctx)));
+        ctx.check(`all data of ${self} still exists after its deletion`, isUnchanged(data, snapshotData(ctx)));
+      if (isOrphan)
+        ctx.check(`no workload of ${self} was stopped by its deletion`, isUnchanged(uids, snapshotUids(ctx)));
       await ctx.apply(kind, name, { ...baseSpec, deletionPolicy });
       await ctx.waitForReady(self);
       if (isOrphan || deletionPolicy === 'Retain')
-        ctx.check(`all data of ${self} was taken back`, isUnchanged(data, snapshotData(ctx)));
+        ctx.check(`all data of ${self} was re-adopted`, isUnchanged(data, snapshotData(ctx)));
       if (!isOrphan) return;
-      ctx.check(`what ran of ${self} was taken back`, isUnchanged(uids, snapshotUids(ctx)));
+      ctx.check(`each workload of ${self} was re-adopted`, isUnchanged(uids, snapshotUids(ctx)));
       ctx.check(`no Job of ${self} ran again`, snapshotJobs(ctx) === jobs);
     },
   };

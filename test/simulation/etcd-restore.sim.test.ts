@@ -5,14 +5,14 @@ import { describeCampaign } from './suite.ts';
 
 describeCampaign('etcd-restore');
 
-describe('etcd that is put back to a copy under the operator', () => {
+describe('an etcd restore while the operator is running', () => {
   it.each(
     etcdRestoreWorkloads.map((workload, index) => ({
       workload,
       baselineWorkload: etcdRestoreBaselineWorkloads[index]!,
       name: workload.name,
     })),
-  )('leaves what an undisturbed run of the same wishes has: $name', async ({ workload, baselineWorkload }) => {
+  )('reaches the same state as a run without the restore: $name', async ({ workload, baselineWorkload }) => {
     for (const size of [1, 2]) {
       const [report, baseline] = [
         await runSimulation(workload, { seed: 1, size, faultProfile: undefined }),

@@ -9,7 +9,7 @@ import type { FaultProfile } from './network.ts';
 import type { SimulationReport } from './simulation.ts';
 import type { SimulationWorkload } from './workload.ts';
 
-/** One fault at one place of a workload; `pair` with two processes, of which one leads. */
+/** One fault at one request or watch event of a workload. With `hasStandby`, two operator processes run. */
 export interface SingleFault {
   readonly workload: SimulationWorkload;
   readonly hasStandby: boolean;
@@ -19,8 +19,8 @@ export interface SingleFault {
 }
 
 /**
- * Every fault that each request can have, once at each request, and each fault of a stream at each event. Pauses need two
- * processes, of which the second takes over.
+ * Returns every applicable fault for each request and each watch event of a fault-free run. With `hasStandby`, returns
+ * only pauses, which need a second process that can become the leader.
  */
 export function enumerateSingleFaults(
   workload: SimulationWorkload,

@@ -4,7 +4,9 @@ import type { SimulatedProcess } from './process.ts';
 
 export type RequestVerb = 'get' | 'list' | 'watch' | 'create' | 'apply' | 'replace' | 'mergePatch' | 'delete';
 
-/** What an operator sends. Numbers count from 1, from the moment that faults may happen; before that they are 0. */
+/**
+ * An API request from an operator process. `number` counts from 1 once fault injection starts, and is 0 before that.
+ */
 export interface SimulatedRequest {
   readonly number: number;
   readonly process: SimulatedProcess;
@@ -15,11 +17,11 @@ export interface SimulatedRequest {
   readonly body: unknown;
 }
 
-/** What can happen to one request. */
+/** A fault that can be injected into one API request. */
 export type RequestFault =
-  /** No connection: the server never heard of it. */
+  /** The connection fails, so the request never reaches the server. */
   | 'unsent'
-  /** Answers of the server that change nothing. */
+  /** This and the next six faults are error responses. The request has no effect. */
   | 'conflict'
   | 'expired'
   | 'forbidden'
@@ -27,36 +29,43 @@ export type RequestFault =
   | 'throttled'
   | 'broken'
   | 'unavailable'
-  /** It was done, and the answer got lost. */
+  /** The request takes effect, but the response is lost. */
   | 'unanswered'
-  /** The connection broke or nothing came for 30 s; it is done a little later, if the server still takes it. */
+  /**
+   * The connection resets (`late`) or times out after 30 s (`very late`). The server processes the request afterwards.
+   */
   | 'late'
   | 'very late'
-  /** It is done at once, the answer takes 5 s. */
+  /** The request takes effect immediately, but the response takes 5 s. */
   | 'slow'
-  /** The process ends before it is sent, or after it was done and before the answer. */
+  /**
+   * The process crashes before it sends the request, or after the request takes effect but before the response arrives.
+   */
   | 'crash before'
   | 'crash after'
-  /** The process stands still for longer than its lease, before it is sent (it goes out then), or before the answer. */
+  /** The process pauses for longer than its lease, either before the request leaves or before the response arrives. */
   | 'pause before'
   | 'pause after';
 
-/** What can happen as one event is about to be delivered. A stream keeps its order; it loses events only by ending. */
+/**
+ * A fault that can be injected when a watch event is delivered. A watch never reorders events, and it loses them only
+ * by closing.
+ */
 export type WatchEventFault =
-  /** The stream breaks; it is resumed where it was. */
+  /** The connection resets. The watch can resume from its last resourceVersion. */
   | 'cut'
-  /** The stream ends, and the server remembers no version before this event any more: 410, list again. */
+  /** The watch closes and the server compacts its history. Resuming fails with HTTP 410, which forces a relist. */
   | 'lost'
-  /** This event and all after it come 3 s later. */
+  /** This event and all later events arrive 3 s late. */
   | 'delayed'
   | 'duplicated'
-  /** The connection is half dead: nothing more comes until somebody gives it up. */
+  /** The connection stays open but delivers no more events until the client aborts it. */
   | 'silent'
   | 'crash';
 
 export const watchEventFaults: readonly WatchEventFault[] = ['cut', 'lost', 'delayed', 'duplicated', 'silent', 'crash'];
 
-/** The faults that a real API server, or the way to it, can have with this request. */
+/** Returns the faults that a real API server or network can produce for the verb of the request. */
 export function requestFaultsFor({ verb }: Pick<SimulatedRequest, 'verb'>): readonly RequestFault[] {
   const commonFaults: readonly RequestFault[] = [
     'unsent',
@@ -82,9 +91,10 @@ export function requestFaultsFor({ verb }: Pick<SimulatedRequest, 'verb'>): read
   }
 }
 
-/** What pauses do matters only where another process can take over meanwhile. */
+/** Pauses matter only if a standby process can become the leader during the pause. */
 export const processPauseFaults: readonly RequestFault[] = ['pause before', 'pause after'];
 
+/** A request fault that returns an error and has no effect on the server. */
 export type RejectionFault =
   'unsent' | 'conflict' | 'expired' | 'forbidden' | 'invalid' | 'throttled' | 'broken' | 'unavailable';
 
@@ -99,7 +109,7 @@ export function apiErrorForFault(fault: RejectionFault, description: string): Ap
     case 'forbidden':
       return new ApiError('Forbidden', `${description}: not allowed at the moment`, { code: 403 });
     case 'invalid':
-      return new ApiError('Invalid', `${description}: an admission webhook refuses it`, { code: 422 });
+      return new ApiError('Invalid', `${description}: an admission webhook denied the request`, { code: 422 });
     case 'throttled':
       return new ApiError('TooManyRequests', `${description}: too many requests`, { code: 429, retryAfterMs: 1000 });
     case 'broken':

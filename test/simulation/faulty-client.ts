@@ -5,7 +5,7 @@ import type { SimulatedNetwork } from './network.ts';
 import type { SimulatedProcess } from './process.ts';
 import { watchWithFaults } from './watch-faults.ts';
 
-/** The client of one process: what it sends goes over the network, and so does what it gets. */
+/** Returns the API client of one process. All requests and responses pass through the simulated network. */
 export function createFaultyClient(
   process: SimulatedProcess,
   network: SimulatedNetwork,

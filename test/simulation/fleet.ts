@@ -17,14 +17,14 @@ import { SimulatedProcess } from './process.ts';
 
 await loadX509();
 
-/** A mistake put into the operator from outside, through one of its ports. */
+/** Injects a bug into the unmodified operator by wrapping one of its dependencies. */
 export interface BugInjection {
   readonly kinds?: (kinds: readonly KindDefinition[]) => readonly KindDefinition[];
   readonly client?: (client: KubeClient, clock: Clock) => KubeClient;
   readonly clock?: (process: SimulatedProcess) => Clock;
   readonly fence?: (client: KubeClient, canWrite: () => boolean) => KubeClient;
-  /** `nobody asks`: each process leads as it starts. `nobody yields`: who has led once leads for ever. */
-  readonly election?: 'nobody asks' | 'nobody yields';
+  /** With `skip election`, every process acts as the leader. With `never step down`, a former leader keeps writing. */
+  readonly election?: 'skip election' | 'never step down';
 }
 
 export interface OperatorReplicasOptions {
@@ -33,22 +33,24 @@ export interface OperatorReplicasOptions {
   readonly network: SimulatedNetwork;
   readonly kinds: readonly KindDefinition[];
   readonly seed: number;
-  /** How many processes there are; more than one elect a leader. */
+  /** Number of operator processes. Leader election runs only if there is more than one. */
   readonly size: number;
   readonly injection: BugInjection;
-  /** Where the lines of their logs go. */
+  /** Receives the log lines of all processes. */
   readonly log: string[];
-  /** Where it is installed; `ownNamespace` unless said otherwise. */
+  /** The namespace in which the operator is installed. Defaults to `operatorNamespace`. */
   readonly namespace?: string;
-  /** Something that should never happen to a process happened. */
+  /** Called when a process fails unexpectedly or reports an etcd restore that did not happen. */
   readonly onProcessError: (message: string) => void;
 }
 
 export const operatorNamespace = 'operator';
-/** Where an operator of somebody else lives. */
+/** The namespace of a second, independent installation of the operator. */
 export const secondOperatorNamespace = 'rival';
 
-/** The operator's processes, put together as `main.ts` does it; one that dies is started again, as a kubelet would. */
+/**
+ * Runs the operator processes with the same wiring as `main.ts`. Like the kubelet, it restarts a process that exits.
+ */
 export class OperatorReplicas {
   readonly #options: OperatorReplicasOptions;
   readonly #processes = new Map<number, SimulatedProcess>();
@@ -63,7 +65,7 @@ export class OperatorReplicas {
     return this.#started;
   }
 
-  /** Every place has a process that runs. */
+  /** True if no replica is dead or paused. */
   get areAllRunning(): boolean {
     const { size } = this.#options;
     const running = [...this.#processes.values()].filter((process) => !process.isDead && !process.isPaused);
@@ -97,7 +99,7 @@ export class OperatorReplicas {
     let shutDown = (): void => {};
     process.onDeath = () => {
       shutDown();
-      // Whoever is halted meanwhile has another process in this place, or none.
+      // Skip the restart if the replicas were stopped, or stopped and started again, during the delay.
       const shouldRestart = (): boolean => !this.#isStopped && this.#processes.get(slot) === process;
       if (!this.#isStopped) clock.after(1_000, () => void (shouldRestart() && this.#startProcess(slot)));
     };
@@ -126,15 +128,15 @@ export class OperatorReplicas {
         wasLeader = true;
         resolveLeadership();
       },
-      onStoppedLeading: () => void (injection.election === 'nobody yields' || process.kill()),
+      onStoppedLeading: () => void (injection.election === 'never step down' || process.kill()),
       onVersionRegression: (reason, ref) => restoreDetector?.reportRegression(reason, { type: Builtin.Lease, ref }),
       onError: (error) => log.warn({ err: error }, 'the Lease could not be read or renewed'),
     });
-    const skipsElection = size === 1 || injection.election === 'nobody asks';
+    const skipsElection = size === 1 || injection.election === 'skip election';
     let wasLeader = false;
     let restoreDetector: EtcdRestoreDetector | undefined;
     const isLeader = (): boolean =>
-      skipsElection || elector.isLeader() || (wasLeader && injection.election === 'nobody yields');
+      skipsElection || elector.isLeader() || (wasLeader && injection.election === 'never step down');
     const electionAbort = new AbortController();
     createOperator({
       client,
@@ -165,7 +167,7 @@ export class OperatorReplicas {
           .then(() => operator.runAsLeader())
           .catch((error: unknown) => onProcessError(`the operator failed: ${String(error)}`));
       },
-      // As main.ts, which ends with an error.
+      // Like `main.ts`, exit if the startup fails.
       () => process.kill(),
     );
   }

@@ -2,7 +2,7 @@ import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/obje
 import { revertCounterDiffIds } from './may-differ.ts';
 import type { UserAction, ScenarioContext, SimulationWorkload } from './workload.ts';
 
-/** People and programs that write to what is ours, and another operator that thinks the same of it. */
+/** Workloads in which users, other controllers or a second operator write to managed objects. */
 
 const kinds = ['MariaDB', 'Memcached', 'Keystone'];
 const resources = ['MariaDB/mariadb', 'Memcached/memcached', 'Keystone/keystone'];
@@ -19,12 +19,14 @@ const editedObjects: readonly (readonly [ResourceType, string])[] = [
   [Builtin.Deployment, 'memcached'],
 ];
 
-/** What takes away one sign of whose an object is. Both at once of data is to take it away for good. */
+/**
+ * Patches that each remove one ownership marker. Removing both markers from a data object would disown it permanently.
+ */
 const markerRemovals: readonly ((object: KubeObject) => object)[] = [
   () => ({ metadata: { labels: null } }),
   ({ metadata }) =>
     metadata.annotations?.['openstack.k8s.io/signature'] === undefined ? {} : { metadata: { ownerReferences: null } },
-  // Of what has an owner reference: the reference says enough.
+  // Remove annotations only from an object with an owner reference, which is sufficient to establish ownership.
   ({ metadata }) => ({
     metadata: (metadata.ownerReferences ?? []).length === 0 ? { labels: null } : { annotations: null },
   }),
@@ -63,7 +65,7 @@ const foreignWriters: SimulationWorkload = {
   },
 };
 
-/** What there is, and how often it was changed. */
+/** Returns the names and resourceVersions of the relevant objects as one string. */
 function snapshotVersions(ctx: ScenarioContext): string {
   const types = [...kinds.map((kind) => ctx.typeOf(kind)), ...editedObjects.map(([type]) => type)];
   const found = [...new Set(types)].flatMap((type) => ctx.list(type));
@@ -80,8 +82,8 @@ const secondOperator: SimulationWorkload = {
     const isSame = (): boolean => snapshotVersions(ctx) === before;
     for (let second = 0; second < 60 && isSame(); second++) await ctx.advanceTime(1_000);
     const isUnchanged = isSame();
-    ctx.check('another operator leaves all as it is', isUnchanged);
-    // Two that fight write without end.
+    ctx.check('the second operator changes no object', isUnchanged);
+    // Two operators that revert each other's changes would write forever.
     if (!isUnchanged) installation.stop();
     await ctx.patch('Keystone', 'keystone', { spec: { replicas: 2 } });
     await ctx.waitForReady(...resources);

@@ -15,15 +15,15 @@ describe('the simulation', () => {
     expect(first.faults).toEqual(second.faults);
   });
 
-  // What random runs have found, once in some thousands: kept as the faults that bring it about.
-  it('does not let a leader with an old view of a resource run its old schema change again', async () => {
+  // Regression test. Random runs hit this combination of faults about once in several thousand runs.
+  it('does not rerun an old schema migration when the new leader has a stale cache', async () => {
     const upgrade = serviceWorkloads.find(({ name }) => name === 'keystone upgrade')!;
     let deliveredEvents = 0;
     const report = await runSimulation(upgrade, {
       seed: 1,
       size: 2,
       faultProfile: {
-        // Who stands by never hears of the new image; then the one that leads stands still.
+        // The standby never receives the event with the new image. Then the leader pauses and loses its lease.
         event: (_, process) => (process === 'operator-2' && deliveredEvents++ === 0 ? 'silent' : undefined),
         request: ({ verb, type, process }) =>
           process.identity === 'operator-1' && verb === 'apply' && type.kind === 'Deployment'
@@ -35,7 +35,7 @@ describe('the simulation', () => {
     });
     expect(report.faults.map((fault) => fault.split(' at ')[0])).toEqual(['silent', 'pause after']);
     expect(report.violations).toEqual([]);
-    // The one of the old image, and no other.
+    // Only the Job of the old image is deleted.
     expect(report.counts.get('deleted Job/cloud/keystone-db-sync')).toBe(1);
     expect(report.counts.get('created Job/cloud/keystone-db-sync')).toBe(2);
   });

@@ -15,28 +15,35 @@ import { createWriteRateChecker } from './invariants/traffic.ts';
 import type { InvariantChecker, InvariantContext } from './truth.ts';
 
 /**
- * What always holds, looked at with each request and each change of the world:
+ * Creates the checkers for the safety invariants. They run on every API request and every change of a stored object.
  *
- * | I1 | jobs       | a workload has an image only after db-sync of that image, or of the one it belongs to, succeeded on that data
- * | I2 | jobs       | of the Jobs on one database at most one has a Pod that runs; those of the catalog are not on it
- * | I3 | jobs, rollouts | no Job runs again for what it succeeded with, unless another run was begun since: db-sync and online-migrations the image and the data, cell-setup the data; no Pod restarts for the configuration it has
- * | I4 | data       | a generated Secret keeps its data, unless a rotation was asked for
- * | I5 | data       | data goes only with `Delete` or its namespace, and with orphan neither data nor what runs; every delete names a uid; a resource only with the one that made it, or when its block is gone
- * | I6 | ownership  | what is made has one owner, which controls it; what has another owner is not touched
- * | I7 | deletion   | the finalizer goes when all else has gone, outside of Kubernetes too, and is not put back; phases go in reverse
- * | I8 | status     | Ready at a generation: every child is there, and complete for that generation; a control plane's were Ready at theirs
- * | I9 | taint      | no value of a Secret outside of Secrets
- * | I10 | leadership | writes come from the holder of the Lease, within its deadline
- * | I11 | leadership | one status, one write at a time
- * | I12 | traffic    | writes are bounded, and change something; none at all once it is quiet (`simulation.ts`)
- * | I13 | status     | states follow arrows; a transition time changes with its status
- * | I14 | jobs, phases | what uses another resource is begun after that was Ready once, a phase after all of the one before
- * | I15 | effects    | when Ready is said, what the Jobs that began have left is what is wanted, and none may still do anything
- * | I16 | outsiders  | what somebody else has made is neither used nor touched, unless a resource is told to adopt it
- * | I17 | members    | of a cluster one member at a time is taken away, and only while all others answer; it grows out of one that belongs to it
- * | I18 | releases   | a service of a control plane goes to another release after those before it, one at a time
+ * - I1 (jobs): A workload uses an image only after a compatible db-sync Job has succeeded on the same data.
+ * - I2 (jobs): At most one Job per database has a running Pod. Catalog Jobs do not count.
+ * - I3 (jobs, rollouts): A Job does not rerun with inputs that already succeeded, unless another run has started since.
+ * The inputs are the image and data for db-sync and online-migrations, and the data for cell-setup.
+ * Pods do not restart if their configuration is unchanged.
+ * - I4 (data): A generated Secret keeps its data unless a rotation is requested.
+ * - I5 (data): Data is deleted only with the `Delete` policy or with its namespace.
+ * An orphan deletion removes neither data nor workloads. Every delete request has a UID precondition.
+ * The operator deletes a custom resource only if its control plane is deleted or no longer specifies it.
+ * - I6 (ownership): Every created object has one controlling owner. Objects of other owners are not modified.
+ * - I7 (deletion, phases): The finalizer is removed last, after external clean-up, and is never added again.
+ * Control plane phases are deleted in reverse order.
+ * - I8 (status): Ready means that every managed resource exists and is complete for that generation.
+ * Each component of a Ready control plane has been Ready at its own current generation.
+ * - I9 (secret-leaks): No Secret value appears outside a Secret.
+ * - I10 (leadership): Only the Lease holder writes, and only before its renew deadline.
+ * - I11 (leadership): A process has at most one write in flight per status.
+ * - I12 (traffic): Writes are bounded and change something. An idle operator does not write (`simulation.ts`).
+ * - I13 (status): State changes follow declared transitions. `lastTransitionTime` changes only with the status.
+ * - I14 (jobs, phases): Jobs, workloads and phases start only after their dependencies have been Ready.
+ * - I15 (job-effects): At Ready, the effects of all started Jobs match the spec, and no Job is pending or running.
+ * - I16 (unowned-objects): An unowned object is neither used nor modified unless its adoption is requested.
+ * - I17 (members): Cluster members are removed one at a time, and only while all other members are ready.
+ * A cluster scales up only after its first Pod runs in clustered mode.
+ * - I18 (releases): The services of a control plane change their release one at a time, in order.
  *
- * Liveness (L1, L3, L5), end state and counts are the oracle's.
+ * Liveness (L1, L3, L5), the final state and the object counts are checked at the end of a run.
  */
 export function createInvariantCheckers(ctx: InvariantContext, log: readonly string[]) {
   const trafficChecker = createWriteRateChecker(ctx);

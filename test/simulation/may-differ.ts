@@ -1,15 +1,17 @@
 import { Annotation } from '../../src/machines/engine/annotations.ts';
 
-/** Builds entries for `Workload.mayDiffer`. Objects are given as `Kind/name` and are in the namespace `cloud`. */
+/**
+ * Builds entries for `SimulationWorkload.mayDiffer`. Objects are given as `Kind/name` and are in the namespace `cloud`.
+ */
 
 const keyOf = (object: string): string => object.replace('/', '/cloud/');
 
-/** The number of times that the objects were created and deleted. */
+/** Returns the difference IDs for the number of times that the objects were created and deleted. */
 export function recreationDiffIds(...objects: readonly string[]): string[] {
   return objects.flatMap((object) => [`created ${keyOf(object)}`, `deleted ${keyOf(object)}`]);
 }
 
-/** The number of times that the Jobs with these names ran. */
+/** Returns the difference IDs for the number of times that the named Jobs ran. */
 export function jobRunDiffIds(...names: readonly string[]): string[] {
   return names.flatMap((name) => [
     ...recreationDiffIds(`Job/${name}`),
@@ -18,25 +20,31 @@ export function jobRunDiffIds(...names: readonly string[]): string[] {
   ]);
 }
 
-/** Whether the objects exist at the end. If they exist in both runs, their content is still compared. */
+/**
+ * Returns the difference IDs for whether the objects exist at the end. Objects that exist in both runs are still
+ * compared.
+ */
 export function existenceDiffIds(...objects: readonly string[]): string[] {
   return objects.map((object) => `${keyOf(object)} exists`);
 }
 
 /**
- * The runs and the existence of a Job whose input is changed and then reverted. If the operator observes the revert
- * after deleting the old Job and before creating the new one, the checkpoint is still valid and no Job is created.
+ * Returns the difference IDs for the runs and the existence of a Job whose input is changed and then reverted. If the
+ * operator observes the revert after deleting the old Job and before creating the new one, the checkpoint is still
+ * valid and no Job is created.
  */
 export function revertedJobDiffIds(name: string): string[] {
   return [...jobRunDiffIds(name), ...existenceDiffIds(`Job/${name}`)];
 }
 
-/** These fields of an object, including their subfields. */
+/** Returns the difference IDs for the given fields of an object. Each ID also covers subfields. */
 export function fieldDiffIds(object: string, ...paths: readonly string[]): string[] {
   return paths.map((path) => `${keyOf(object)} ${path}`);
 }
 
-/** These fields of the checkpoint of a service, which is stored in its status and on its database password Secret. */
+/**
+ * Returns the difference IDs for checkpoint fields of a service, in both its status and its database password Secret.
+ */
 export function checkpointFieldDiffIds(kind: string, name: string, ...paths: readonly string[]): string[] {
   return paths.flatMap((path) => [
     ...fieldDiffIds(`${kind}/${name}`, `status.machine.checkpoint.${path}`),
@@ -44,7 +52,7 @@ export function checkpointFieldDiffIds(kind: string, name: string, ...paths: rea
   ]);
 }
 
-/** The annotation in which the operator counts how often it reverted a change to the objects. */
+/** Returns the difference IDs for the annotation that counts how often the operator reverted drift on the objects. */
 export function revertCounterDiffIds(...objects: readonly string[]): string[] {
   return objects.flatMap((object) => fieldDiffIds(object, `metadata.annotations.${Annotation.restored}`));
 }

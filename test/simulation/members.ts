@@ -7,16 +7,19 @@ import { maxObservationDelayMs } from './truth.ts';
 import type { UserAction, ScenarioContext, SimulationWorkload } from './workload.ts';
 import { buildLifecycleWorkloads, newerImage, type KindFixture } from './workloads.ts';
 
-/** Clusters, of which any one member may be lost: `--members`. */
+/**
+ * Workloads of the `clusters` campaign, which tests Galera, RabbitMQ and Raft clusters that tolerate the loss of one
+ * member.
+ */
 
 interface ClusterFixture extends KindFixture {
-  /** The StatefulSet whose members are looked at. */
+  /** The name of the StatefulSet whose Pods the workloads inspect. */
   readonly statefulSet: string;
-  /** What makes a cluster of so many. */
+  /** Returns the spec of a cluster with the given number of members. */
   readonly specForSize: (members: number) => object;
-  /** The field that asks for larger volumes. */
+  /** The spec field that configures the volume size. */
   readonly storageField: string;
-  /** Entries for `mayDiffer` when scaling up is reverted as soon as `set` has a second member. */
+  /** Entries for `mayDiffer` when a scale-up is reverted as soon as `statefulSet` has a second Pod. */
   readonly mayGrowBeforeRollback: readonly string[];
 }
 
@@ -43,10 +46,10 @@ const clusters: readonly ClusterFixture[] = [
   }),
 ];
 
-/** Each member on a node of its own, and none that is back within a moment. */
+/** Each member runs on its own node. Realistic delays keep a restarted Pod from becoming ready immediately. */
 const world: SimulationWorkload['world'] = { nodes: ['a', 'b', 'c'].map((name) => ({ name })), delays: 'real-looking' };
 
-/** One that dies, at any moment. */
+/** Returns one user action per member that deletes its Pod. */
 const podDeletions = ({ statefulSet }: ClusterFixture): UserAction[] =>
   [0, 1, 2].map((ordinal) => (ctx) => ctx.remove(Builtin.Pod, `${statefulSet}-${ordinal}`));
 
@@ -54,7 +57,10 @@ function workloadsFor(cluster: ClusterFixture): SimulationWorkload[] {
   const { kind, name, kinds, statefulSet, specForSize, newerImage: image = newerImage } = cluster;
   const self = `${kind}/${name}`;
   const patchSpec = (ctx: ScenarioContext, spec: object): Promise<void> => ctx.patch(kind, name, { spec });
-  /** The first one answers nobody, and that is known. */
+  /**
+   * Makes the first member unready and waits until the operator must have observed it. Returns a function that undoes
+   * this.
+   */
   const breakFirstMember = async (ctx: ScenarioContext): Promise<() => void> => {
     const restorePods = ctx.setPodBehavior(`${statefulSet}-0`, { neverReady: true });
     await ctx.advanceTime(maxObservationDelayMs);
@@ -74,24 +80,24 @@ function workloadsFor(cluster: ClusterFixture): SimulationWorkload[] {
     },
   });
   return [
-    defineWorkload('growth', {}, (ctx) => patchSpec(ctx, specForSize(3))),
-    defineWorkload('shrinking', specForSize(3), (ctx) => patchSpec(ctx, specForSize(1))),
+    defineWorkload('scale-up', {}, (ctx) => patchSpec(ctx, specForSize(3))),
+    defineWorkload('scale-down', specForSize(3), (ctx) => patchSpec(ctx, specForSize(1))),
     {
-      ...defineWorkload('growth taken back', {}, async (ctx) => {
+      ...defineWorkload('scale-up reverted', {}, async (ctx) => {
         await patchSpec(ctx, specForSize(3));
-        await ctx.waitFor('there is another member', () => ctx.find(Builtin.Pod, `${statefulSet}-1`) !== undefined);
+        await ctx.waitFor('a second member exists', () => ctx.find(Builtin.Pod, `${statefulSet}-1`) !== undefined);
         await patchSpec(ctx, specForSize(1));
       }),
       ignoreGenerations: true,
       mayDiffer: { always: cluster.mayGrowBeforeRollback },
     },
-    defineWorkload('shrinking while one is away', specForSize(3), async (ctx) => {
+    defineWorkload('scale-down with an unavailable member', specForSize(3), async (ctx) => {
       const restorePods = await breakFirstMember(ctx);
       await patchSpec(ctx, specForSize(1));
       await ctx.advanceTime(120_000);
       restorePods();
     }),
-    defineWorkload('larger volumes', specForSize(3), (ctx) =>
+    defineWorkload('volume expansion', specForSize(3), (ctx) =>
       patchSpec(ctx, { [cluster.storageField]: { size: '20Gi' } }),
     ),
     defineWorkload('volume lost', specForSize(3), async (ctx) => {
@@ -99,17 +105,17 @@ function workloadsFor(cluster: ClusterFixture): SimulationWorkload[] {
       const before = claim();
       await ctx.remove(Builtin.PersistentVolumeClaim, `data-${statefulSet}-1`);
       await ctx.remove(Builtin.Pod, `${statefulSet}-1`);
-      await ctx.waitFor('there is another', () => ![undefined, before].includes(claim()));
+      await ctx.waitFor('the PVC is recreated', () => ![undefined, before].includes(claim()));
     }),
-    defineWorkload('set lost', specForSize(3), async (ctx) => {
+    defineWorkload('StatefulSet deleted', specForSize(3), async (ctx) => {
       const before = ctx.find(Builtin.StatefulSet, statefulSet)?.metadata.uid;
       await ctx.remove(Builtin.StatefulSet, statefulSet);
-      await ctx.waitFor('there is another', () => {
+      await ctx.waitFor('the StatefulSet is recreated', () => {
         const currentUid = ctx.find(Builtin.StatefulSet, statefulSet)?.metadata.uid;
         return currentUid !== undefined && currentUid !== before;
       });
     }),
-    defineWorkload('upgrade while one is away', specForSize(3), async (ctx) => {
+    defineWorkload('upgrade with an unavailable member', specForSize(3), async (ctx) => {
       const restorePods = await breakFirstMember(ctx);
       await patchSpec(ctx, { image });
       await ctx.advanceTime(120_000);
@@ -123,12 +129,15 @@ function workloadsFor(cluster: ClusterFixture): SimulationWorkload[] {
       );
       const restorePods = await breakFirstMember(ctx);
       await patchSpec(ctx, { image });
-      await ctx.waitFor('the first is to be replaced', () => delayed.count() > 0 || pod(0)?.metadata.uid !== oldUid);
+      await ctx.waitFor(
+        'the operator requests the deletion of the first Pod',
+        () => delayed.count() > 0 || pod(0)?.metadata.uid !== oldUid,
+      );
       restorePods();
-      await ctx.waitFor('it answers', () => isPodServing(pod(0)));
+      await ctx.waitFor('the first Pod is ready', () => isPodServing(pod(0)));
       const isRaceOver = (): boolean => delayed.count() === 0 || pod(0)?.metadata.uid !== oldUid;
       await ctx.waitFor(
-        'it is the turn of another',
+        'the rollout reaches another Pod',
         () => !isPodServing(pod(1)) || !isPodServing(pod(2)) || isRaceOver(),
       );
       delayed.deliver();
@@ -154,7 +163,7 @@ export const clusterWorkloads: readonly SimulationWorkload[] = [
   },
   {
     ...controlPlaneOptions,
-    name: 'control plane HA from now on',
+    name: 'control plane switch to HA',
     setup: deployControlPlane,
     run: async (ctx) => {
       await ctx.patch(controlPlane, 'cloud', { spec: { availability: 'HA' } });

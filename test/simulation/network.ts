@@ -4,47 +4,48 @@ import type { ObjectStore } from '../../src/sandbox/store/store.ts';
 import { apiErrorForFault, type WatchEventFault, type SimulatedRequest, type RequestFault } from './faults.ts';
 import type { DelayedRequests } from './workload.ts';
 
-/** What happens on the way between operators and their API server. */
+/** Determines the faults and delays between the operator processes and the API server. */
 export interface FaultProfile {
   request(request: SimulatedRequest): RequestFault | undefined;
   event(number: number, process: string): WatchEventFault | undefined;
-  /** From sending to the effect. */
+  /** Returns the time between sending a request and its effect on the server. */
   latencyMs(): number;
-  /** From a change to its event. */
+  /** Returns the time between a change and the delivery of its watch event. */
   lagMs(): number;
 }
 
-/** Told of everything that goes over the wire, as the wire sees it. */
+/** Receives a callback at each stage of every API request. */
 export interface RequestObserver {
-  /** A request leaves its process. */
+  /** Called when a process sends the request. */
   onRequestSent(request: SimulatedRequest): void;
-  /** Its process has an answer, or waits no more. */
+  /** Called when the process receives the response or stops waiting for it. */
   onRequestSettled(request: SimulatedRequest): void;
-  /** It took effect, or was refused, at the server. */
+  /** Called when the server has executed or rejected the request. */
   onRequestProcessed(request: SimulatedRequest, changed: boolean, error: unknown): void;
 }
 
-/** Longer than a lease, so that another process leads when a paused one goes on. */
+/** Longer than the lease, so that another process is the leader when a paused process resumes. */
 const pauseMs = 25_000;
 
+/** Carries API requests on virtual time, numbers them, and injects the faults of a `FaultProfile`. */
 export class SimulatedNetwork {
   readonly #clock: Clock;
   readonly #store: ObjectStore;
   readonly #observer: RequestObserver;
-  /** May be exchanged at any time; undefined: nothing goes wrong. */
+  /** Can be replaced at any time. If it is undefined, no faults are injected. */
   faultProfile: FaultProfile | undefined;
-  /** Faults happen, and are counted, only while this holds. */
+  /** Faults are injected, and requests and events are numbered, only while this is true. */
   areFaultsEnabled = false;
-  /** The operator whose request is taking effect at this moment. */
+  /** The operator request that the server is currently executing. */
   currentRequest: SimulatedRequest | undefined;
   requests = 0;
   events = 0;
-  /** Requests sent and not yet done. */
+  /** Number of requests that were sent but have not reached the server yet. */
   pending = 0;
   readonly faults: { readonly at: string; readonly fault: RequestFault | WatchEventFault }[] = [];
   readonly log: SimulatedRequest[] = [];
   steps = 0;
-  /** How often the server was put back to a copy: what it remembered before says nothing of what it does now. */
+  /** Number of etcd restores so far. Requests and resourceVersions from an earlier epoch are invalid. */
   epoch = 0;
 
   #delay: { readonly matches: (request: SimulatedRequest) => boolean; readonly deliveries: (() => void)[] } | undefined;
@@ -55,7 +56,7 @@ export class SimulatedNetwork {
     this.#observer = observer;
   }
 
-  /** Numbers a request and tells what happens to it. */
+  /** Assigns a number to a request and selects its fault, if any. */
   send(request: Omit<SimulatedRequest, 'number'>): { request: SimulatedRequest; fault: RequestFault | undefined } {
     this.steps += 1;
     const numbered: SimulatedRequest = { ...request, number: this.areFaultsEnabled ? ++this.requests : 0 };
@@ -66,7 +67,7 @@ export class SimulatedNetwork {
     return { request: numbered, fault };
   }
 
-  /** The same for an event. */
+  /** Assigns a number to a watch event and returns its fault, if any. */
   deliver(identity: string, description: string): WatchEventFault | undefined {
     this.steps += 1;
     if (!this.areFaultsEnabled) return undefined;
@@ -76,7 +77,7 @@ export class SimulatedNetwork {
     return fault;
   }
 
-  /** See `Stage.operator.delay`. */
+  /** Implements `ScenarioContext.operator.delayRequests`. */
   delay(matches: (request: SimulatedRequest) => boolean): DelayedRequests {
     const deliveries: (() => void)[] = [];
     this.#delay = { matches, deliveries };
@@ -89,7 +90,9 @@ export class SimulatedNetwork {
     };
   }
 
-  /** Carries one request out as its fault says. Whoever gives up waiting hears so at once; the request goes its way. */
+  /**
+   * Executes a request with its selected fault. Aborting rejects immediately, but the request still reaches the server.
+   */
   async execute<T>(
     unnumbered: Omit<SimulatedRequest, 'number'>,
     run: () => Promise<T>,
@@ -144,7 +147,7 @@ export class SimulatedNetwork {
       }
       case 'crash before':
         process.kill();
-        return process.receive(Promise.reject(new Error('it is dead')));
+        return process.receive(Promise.reject(new Error('the process has crashed')));
       case 'crash after': {
         const response = this.#processAfter(latency, request, run);
         const die = (): void => process.kill();
@@ -163,18 +166,18 @@ export class SimulatedNetwork {
     }
   }
 
-  /** The server takes it after `ms`: the effect is there at that instant, whoever still waits for the answer. */
+  /** Executes the request on the server after `ms`, even if the sender has stopped waiting for the response. */
   #processAfter<T>(ms: number, request: SimulatedRequest, run: () => Promise<T>): Promise<T> {
     this.pending += 1;
     const { epoch } = this;
     return this.#after(ms, () => {
       this.pending -= 1;
       if (this.epoch !== epoch) {
-        return Promise.reject(new ApiError('Network', `${describeRequest(request)}: the server was started anew`));
+        return Promise.reject(new ApiError('Network', `${describeRequest(request)}: the server was restarted`));
       }
       const before = this.#store.version;
       this.currentRequest = request;
-      // The sandbox does all of it before it returns its promise.
+      // The sandbox applies the write synchronously, before it returns the promise.
       const response = run();
       this.currentRequest = undefined;
       const changed = this.#store.version !== before;

@@ -4,11 +4,11 @@ import { Annotation } from '../../src/machines/engine/annotations.ts';
 import type { SandboxApi } from '../../src/sandbox/api/api.ts';
 import { getPath } from './truth.ts';
 
-/** How a run ended, without what differs from run to run, and what it took. */
+/** The normalized final state of a run, with its creation and deletion counts. */
 export interface RunOutcome {
-  /** Object → its text. */
+  /** Maps `Kind/namespace/name` to the normalized JSON of the object. */
   readonly state: ReadonlyMap<string, string>;
-  /** `created Job/keystone-db-sync` → how often. */
+  /** Maps a key such as `created Job/cloud/keystone-db-sync` to the number of occurrences. */
   readonly counts: ReadonlyMap<string, number>;
 }
 
@@ -25,7 +25,10 @@ const comparedTypes: readonly ResourceType[] = [
   Builtin.Job,
 ];
 
-/** Everything that was asked for by the operator, or could have been hurt by it. Events are told at best. */
+/**
+ * Returns the normalized JSON of every object that the operator creates or could damage. Events are excluded because
+ * their delivery is best-effort.
+ */
 export function captureNormalizedState(
   api: SandboxApi,
   types: readonly ResourceType[],
@@ -45,23 +48,24 @@ export function captureNormalizedState(
   return state;
 }
 
-/** The object with names in the place of what is random, and without times and versions. */
+/** Serializes an object without timestamps and versions. Random values are replaced with stable placeholders. */
 function normalizeObject(api: SandboxApi, object: KubeObject, secrets: ReadonlyMap<string, string>): string {
   const { resourceVersion: _1, uid: _2, creationTimestamp: _3, managedFields: _4, ...metadata } = object.metadata;
   const copy = structuredClone({ ...object, metadata }) as KubeObject & { status?: Record<string, unknown> };
   const { annotations } = copy.metadata;
   const checkpoint = annotations?.[Annotation.record];
   if (annotations !== undefined && checkpoint !== undefined) {
-    // These travel with the next write that is worth one, so how old they are is up to the run.
+    // These fields are persisted only together with the next required checkpoint write, so their values depend on
+    // timing.
     const { completed: _5, digests: _6, owner: _7, ...rest } = JSON.parse(checkpoint) as Record<string, unknown>;
     annotations[Annotation.record] = JSON.stringify(rest);
   }
-  // A failure of the weather and its end are two more lines of history.
+  // An injected fault and the recovery from it add entries to the history and the outage list.
   const machine = getPath(copy, 'status', 'machine') as Record<string, unknown> | undefined;
   if (machine !== undefined) delete machine['history'];
   delete copy.status?.['outages'];
   if (object.kind === 'Secret') decodeSecretData(copy, secrets);
-  // A Deployment's conditions name a ReplicaSet, whose name is a hash; addresses go by turn.
+  // Deployment conditions contain the hashed name of a ReplicaSet, and cluster IPs depend on the allocation order.
   if (object.kind === 'Deployment') delete copy.status?.['conditions'];
   if (object.kind === 'StatefulSet') {
     delete copy.status?.['currentRevision'];
@@ -83,13 +87,13 @@ function normalizeObject(api: SandboxApi, object: KubeObject, secrets: ReadonlyM
       .replaceAll(/\d{4}-\d\d-\d\dT[0-9:.]+Z/g, '<time>')
       .replaceAll(/pvc-[0-9a-f-]{36}/g, '<volume>')
       .replaceAll(/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g, (uid) => nameOfUid(api, uid))
-      // The Job that made a database may have been followed by another one since.
+      // The Job that created a database may have been replaced since.
       .replaceAll(/(db-create|dataID)(\W+)<uid of (Job\/[^>]*-db-create|one that is gone)>/g, '$1$2<uid of its Job>')
       .replaceAll(/\b10(\.\d{1,3}){3}\b/g, (address) => nameOfAddress(api, address))
   );
 }
 
-/** Without what tells how often it was changed on the way. */
+/** Returns a copy without the fields that count spec changes. */
 function withoutGenerations(object: KubeObject): KubeObject {
   const copy = structuredClone(object) as KubeObject & { status?: Record<string, unknown> };
   delete copy.metadata.generation;
@@ -100,7 +104,7 @@ function withoutGenerations(object: KubeObject): KubeObject {
   return copy;
 }
 
-/** Equal objects give equal text, whatever order their fields came in. */
+/** A `JSON.stringify` replacer that sorts keys, so that equal objects produce equal text. */
 function sortKeys(_: string, value: unknown): unknown {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
   // This annotation only records that Pod creation was rejected for a while.
@@ -111,12 +115,12 @@ function sortKeys(_: string, value: unknown): unknown {
 function nameOfUid(api: SandboxApi, uid: string): string {
   const found = api.store.byUid(uid);
   if (found === undefined) return '<uid of one that is gone>';
-  // Names of Pods are random.
+  // Pod names are random, so a Pod is identified by its owner.
   const { kind, name } = found.metadata.ownerReferences?.[0] ?? {};
   return found.kind === 'Pod' ? `<uid of a Pod of ${kind}/${name}>` : `<uid of ${found.kind}/${found.metadata.name}>`;
 }
 
-/** Addresses go by turn. */
+/** Returns a placeholder with the name of the Service, because cluster IPs depend on the allocation order. */
 function nameOfAddress(api: SandboxApi, address: string): string {
   const found = api.list(Builtin.Service).items.find((service) => getPath(service, 'spec', 'clusterIP') === address);
   return `<address of ${found?.metadata.name ?? 'one that is gone'}>`;

@@ -1,8 +1,8 @@
 import type { Clock } from '../../src/kube/ports.ts';
 
 /**
- * One operator process as its machine sees it. Everything that reaches it, a timer, an answer or an event, comes through
- * here: a paused process gets it when it goes on, a dead one never. What it has sent already is on its way all the same.
+ * Simulates one operator process. All timers, responses and watch events pass through it. A paused process receives
+ * them when it resumes, and a dead process never does. Requests that it has already sent still reach the server.
  */
 export class SimulatedProcess {
   readonly identity: string;
@@ -10,7 +10,7 @@ export class SimulatedProcess {
   readonly #pendingCallbacks: (() => void)[] = [];
   #isDead = false;
   #isPaused = false;
-  /** Called once when it dies. */
+  /** Called once when the process is killed. */
   onDeath: () => void = () => {};
 
   constructor(identity: string, worldClock: Clock) {
@@ -26,7 +26,7 @@ export class SimulatedProcess {
     return this.#isPaused;
   }
 
-  /** Its clock goes on while it is paused, as CLOCK_BOOTTIME does; its timers ring late. */
+  /** Like CLOCK_BOOTTIME, this clock advances while the process is paused. Timers fire only after it resumes. */
   readonly clock: Clock = {
     now: () => this.#worldClock.now(),
     monotonic: () => this.#worldClock.monotonic(),
@@ -60,14 +60,14 @@ export class SimulatedProcess {
     });
   }
 
-  /** Runs it now, or when the process goes on, or never. */
+  /** Runs the callback immediately, defers it while the process is paused, or drops it if the process is dead. */
   dispatch(run: () => void): void {
     if (this.#isDead) return;
     if (this.#isPaused) this.#pendingCallbacks.push(run);
     else run();
   }
 
-  /** The same answer, when the process can take it. */
+  /** Returns a promise that settles like `promise`, but only while the process is running. */
   async receive<T>(promise: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       promise.then(

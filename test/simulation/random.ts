@@ -5,17 +5,17 @@ import type { FaultProfile } from './network.ts';
 import { runSimulation, type SimulationReport, type SimulationOptions } from './simulation.ts';
 import type { UserAction, SimulationWorkload } from './workload.ts';
 
-/** What a seed stands for: a workload, one process or two, and how bad the weather is. */
+/** The parameters that a seed determines: the workload, the number of processes, the faults and the user actions. */
 export interface RandomFaultSchedule {
   readonly seed: number;
   readonly workload: SimulationWorkload;
   readonly hasStandby: boolean;
   readonly faultProfile: FaultProfile;
-  /** What people do besides, and when, in milliseconds from the beginning of the story. */
+  /** Concurrent user actions. `atMs` is relative to the start of the workload's `run` function. */
   readonly userActions: readonly { readonly atMs: number; readonly action: UserAction }[];
 }
 
-/** The schedule of a seed; `among` narrows the workloads, and with it what a seed means. */
+/** Derives a schedule from a seed. The selected workload also depends on the `workloads` list. */
 export function generateFaultSchedule(seed: number, workloads: readonly SimulationWorkload[]): RandomFaultSchedule {
   const random = seededRandom(seed);
   const pick = <T>(list: readonly T[]): T => list[Math.floor(random.fraction() * list.length)]!;
@@ -24,7 +24,7 @@ export function generateFaultSchedule(seed: number, workloads: readonly Simulati
   const faultProbability = pick([0.01, 0.03, 0.1, 0.25]);
   const maxLatencyMs = pick([1, 1, 20, 500]);
   const maxLagMs = pick([0, 5, 50, 2_000]);
-  /** A storm passes: it all ends well only where it may end at all. */
+  /** The number of faults is limited, because the operator can converge only after the faults stop. */
   let remainingFaults = pick([2, 5, 20, 60]);
   const shouldInjectFault = (): boolean =>
     remainingFaults > 0 && random.fraction() < faultProbability && remainingFaults-- > 0;
@@ -56,7 +56,7 @@ export function runFaultSchedule(
   injection: BugInjection = {},
 ): Promise<SimulationReport> {
   const scheduleUserActions: SimulationOptions['scheduleUserActions'] = (ctx, after) => {
-    // What is not there at that moment cannot be harmed.
+    // An action fails if its target does not exist at that time. Such failures are ignored.
     for (const { atMs, action } of userActions) after(atMs, () => action(ctx).catch(() => undefined));
   };
   return runSimulation(workload, { seed, faultProfile, size: hasStandby ? 2 : 1, injection, scheduleUserActions });

@@ -4,12 +4,12 @@ import { getPath } from './truth.ts';
 import type { ScenarioContext, SimulationWorkload } from './workload.ts';
 
 /**
- * A cloud from a backup: everything of it is gone, and made again from copies without uids, owners, versions, statuses
- * and finished Jobs; then the operator starts. All is taken back as it is; only of the volume a person has to say that
- * it holds the data.
+ * Workloads that delete a namespace and restore it from a backup before the operator starts. The backup has no UIDs,
+ * owner references, resourceVersions, statuses or finished Jobs. The operator must re-adopt all objects unchanged. An
+ * administrator only has to confirm that the new volume contains the restored data.
  */
 
-/** In the order in which backup tools make them. */
+/** Listed in the order in which backup tools restore them. */
 const restoredTypes: readonly ResourceType[] = [
   Builtin.Secret,
   Builtin.ConfigMap,
@@ -30,7 +30,7 @@ function toBackupObject({ metadata, ...rest }: KubeObject): KubeObject {
   const copy = structuredClone(rest) as Record<string, unknown>;
   delete copy['status'];
   const spec = copy['spec'] as Record<string, unknown> | undefined;
-  // These are given anew.
+  // The cluster assigns new values to these fields.
   for (const field of ['volumeName', 'clusterIP', 'clusterIPs']) if (spec?.[field] !== 'None') delete spec?.[field];
   return {
     ...copy,
@@ -50,7 +50,7 @@ function takeBackup(ctx: ScenarioContext, isIncluded: (object: KubeObject) => bo
       .filter(isIncluded)
       .map((object) => [type, toBackupObject(object)] as const);
   return {
-    // Every namespace has this one of its own.
+    // Kubernetes creates this ConfigMap in every namespace.
     managedObjects: restoredTypes
       .flatMap(backUpType)
       .filter(([, { metadata }]) => metadata.name !== 'kube-root-ca.crt'),
@@ -58,7 +58,7 @@ function takeBackup(ctx: ScenarioContext, isIncluded: (object: KubeObject) => bo
   };
 }
 
-/** The namespace with everything in it, as a cluster is lost: nobody cleans up. */
+/** Deletes the namespace without running finalizers, which simulates the loss of the cluster. */
 async function destroyNamespace(ctx: ScenarioContext): Promise<void> {
   for (const kind of kinds) {
     for (const { metadata } of ctx.list(ctx.typeOf(kind)))
@@ -72,7 +72,7 @@ async function createAll(ctx: ScenarioContext, objects: Backup['managedObjects']
   for (const [type, object] of objects) await ctx.userClient.create(type, object);
 }
 
-/** Secrets that no configuration is made from, by name, with what is in them. */
+/** Returns the names and data of the generated password and key Secrets as one string. */
 function snapshotGeneratedSecrets(ctx: ScenarioContext): string {
   const found = ctx.list(Builtin.Secret).filter(({ metadata }) => /-(password|keys)$/.test(metadata.name));
   return JSON.stringify(found.map((object) => [object.metadata.name, object['data']]).sort());
@@ -86,7 +86,7 @@ const stalledReasonOf = (ctx: ScenarioContext, resource: string): unknown => {
   )?.reason;
 };
 
-/** Hands all objects over that stand in the way of a resource, and has it ask for them. */
+/** Allows the adoption of all objects that have the labels of a resource, and lists them in its `adopt` annotation. */
 async function adopt(ctx: ScenarioContext, resource: string): Promise<void> {
   const [kind = '', name = ''] = resource.split('/');
   const belongsToResource = ({ metadata: { labels } }: KubeObject): boolean =>
@@ -113,7 +113,7 @@ function restoreWorkload({ name, isIncluded, isKeyLost = false }: RestoreVariant
   return {
     name: `keystone restored ${name}`,
     kinds,
-    // The copies ask again for what they have: how often something is applied is not compared.
+    // The operator applies the restored objects again, so the number of updates varies.
     ignoreGenerations: true,
     setup: async (ctx) => {
       for (const resource of resources) {
@@ -142,18 +142,24 @@ function restoreWorkload({ name, isIncluded, isKeyLost = false }: RestoreVariant
       ctx.operator.start();
       if (isKeyLost) {
         for (const resource of resources) {
-          await ctx.waitFor(`${resource} says NameConflict`, () => stalledReasonOf(ctx, resource) === 'NameConflict');
+          await ctx.waitFor(
+            `${resource} reports NameConflict`,
+            () => stalledReasonOf(ctx, resource) === 'NameConflict',
+          );
           await adopt(ctx, resource);
         }
       }
-      await ctx.waitFor('MariaDB says DataReplaced', () => stalledReasonOf(ctx, 'MariaDB/mariadb') === 'DataReplaced');
+      await ctx.waitFor(
+        'MariaDB reports DataReplaced',
+        () => stalledReasonOf(ctx, 'MariaDB/mariadb') === 'DataReplaced',
+      );
       const uid = ctx.find(Builtin.PersistentVolumeClaim, 'data-mariadb-0')?.metadata.uid;
       const annotations = { 'openstack.k8s.io/accept-data': `${uid}=restored` };
       await ctx.patch('MariaDB', 'mariadb', { metadata: { annotations } });
       await ctx.waitForReady(...resources);
-      ctx.check('all passwords and keys are as they were', snapshotGeneratedSecrets(ctx) === secrets);
+      ctx.check('all passwords and keys are unchanged', snapshotGeneratedSecrets(ctx) === secrets);
       ctx.check(
-        'the schema was seen to, for a copy may be older',
+        'db-sync ran, because the backup can have an older schema',
         ctx.find(Builtin.Job, 'keystone-db-sync') !== undefined,
       );
     },
@@ -161,11 +167,11 @@ function restoreWorkload({ name, isIncluded, isKeyLost = false }: RestoreVariant
 }
 
 export const backupRestoreWorkloads: readonly SimulationWorkload[] = [
-  restoreWorkload({ name: 'with all that ran', isIncluded: () => true }),
-  // What bears the label can be made again, and backup tools leave it out.
+  restoreWorkload({ name: 'with all objects', isIncluded: () => true }),
+  // Backup tools skip the objects with this label, and the operator recreates them.
   restoreWorkload({
-    name: 'with what is not made again',
+    name: 'without excluded objects',
     isIncluded: ({ metadata }) => metadata.labels?.[excludeFromBackupLabel] !== 'true',
   }),
-  restoreWorkload({ name: 'without the key of the operator', isIncluded: () => true, isKeyLost: true }),
+  restoreWorkload({ name: 'without the digest key', isIncluded: () => true, isKeyLost: true }),
 ];

@@ -30,15 +30,17 @@ async function rotatePassword(ctx: ScenarioContext, nonce: string): Promise<void
 
 interface RestoreCase {
   readonly name: string;
-  /** Done, and undone by the copy that is put back; leaves nothing behind that it would not do again. */
+  /**
+   * Makes changes that the restore discards. They must have no side effects that `afterRestore` would not also have.
+   */
   readonly beforeRestore: (ctx: ScenarioContext) => Promise<void>;
-  /** Wished for afterwards. */
+  /** Makes the changes that follow the restore. */
   readonly afterRestore: (ctx: ScenarioContext) => Promise<void>;
 }
 
 const restoreCases: readonly RestoreCase[] = [
   {
-    name: 'a change, and another',
+    name: 'a configuration change, then a different one',
     beforeRestore: async (ctx) => {
       await ctx.patch('Keystone', 'keystone', debugConfigPatch('true'));
       await ctx.apply('Memcached', 'undone');
@@ -50,7 +52,7 @@ const restoreCases: readonly RestoreCase[] = [
     },
   },
   {
-    name: 'a Job, and the same again',
+    name: 'an upgrade, then the same upgrade',
     beforeRestore: async (ctx) => {
       await ctx.patch('Keystone', 'keystone', { spec: { image: newerImage } });
       await ctx.waitForReady(keystone);
@@ -61,24 +63,24 @@ const restoreCases: readonly RestoreCase[] = [
     },
   },
   {
-    name: 'a rotation, and another',
+    name: 'a rotation, then a second rotation',
     beforeRestore: (ctx) => rotatePassword(ctx, '1'),
     afterRestore: (ctx) => rotatePassword(ctx, '2'),
   },
 ];
 
-/** etcd is put back to a copy under the operator; what is wished for then comes about as if nothing had been undone. */
+/** Workloads that restore etcd from a snapshot while the operator runs. Later changes must have their normal effect. */
 export const etcdRestoreWorkloads: readonly SimulationWorkload[] = restoreCases.map(
   ({ name, beforeRestore, afterRestore }) => ({
-    name: `keystone undone: ${name}`,
+    name: `keystone etcd restore: ${name}`,
     kinds: services,
-    // What was under way for a resource that never was is made for nobody, and collected.
+    // Requests in flight can create objects for a resource that the restore removed. The garbage collector deletes them.
     mayDiffer: { inRandomRuns: recreationDiffIds('Service/undone', 'Deployment/undone') },
     setup: bringUp,
     run: async (ctx) => {
       const restoreEtcd = ctx.snapshotEtcd();
       await beforeRestore(ctx);
-      // The time that never was is long: by their numbers its versions are far ahead.
+      // Advance the resourceVersion far beyond that of the snapshot, so that it decreases noticeably at the restore.
       for (let change = 0; change < 40; change++) {
         await ctx.userClient.mergePatch(
           Builtin.Namespace,
@@ -93,7 +95,7 @@ export const etcdRestoreWorkloads: readonly SimulationWorkload[] = restoreCases.
   }),
 );
 
-/** The same wishes where nothing was undone: what the end has to be like. */
+/** The same workloads without the restore and the discarded changes. They define the expected final state. */
 export const etcdRestoreBaselineWorkloads: readonly SimulationWorkload[] = restoreCases.map(
   ({ name, afterRestore }) => ({
     name: `keystone: ${name}`,

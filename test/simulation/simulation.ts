@@ -17,14 +17,14 @@ import type { ScenarioContext, SimulationWorkload } from './workload.ts';
 export interface SimulationOptions {
   readonly seed: number;
   readonly faultProfile: FaultProfile | undefined;
-  /** Processes; 1 unless said otherwise. */
+  /** Number of operator processes. Defaults to 1. */
   readonly size?: number;
   readonly injection?: BugInjection;
-  /** Done by people while the story goes on, at times they choose. */
+  /** Schedules user actions that run concurrently with the workload. */
   readonly scheduleUserActions?: (ctx: ScenarioContext, after: (ms: number, run: () => Promise<void>) => void) => void;
 }
 
-/** What one run was, and what was wrong with it. */
+/** The result of one run, including its invariant violations and injected faults. */
 export interface SimulationReport extends RunOutcome {
   readonly violations: readonly string[];
   readonly requests: number;
@@ -36,11 +36,12 @@ export interface SimulationReport extends RunOutcome {
 
 const minuteMs = 60_000;
 const namespace = 'cloud';
-/** Longer than any back-off, lease, watchdog and retry of a Job together. */
+/** Longer than all back-offs, leases, watchdogs and Job retries combined. */
 const waitTimeoutMs = 90 * minuteMs;
 
 /**
- * One workload in one weather, from an empty cluster to half an hour of quiet. The same options give the same run.
+ * Runs one workload with one fault profile, from an empty cluster until the operator has been idle for 30 minutes of
+ * virtual time. The same options always produce the same run.
  */
 export async function runSimulation(
   workload: SimulationWorkload,
@@ -96,7 +97,7 @@ export async function runSimulation(
   const userClient = world.client({ manager: 'kubectl' });
   const runAsUser = <T>(run: () => Promise<T>): Promise<T> => {
     isUserWriting = true;
-    // The sandbox does all of it before it returns its promise.
+    // The sandbox applies the write synchronously, before it returns the promise.
     const response = run();
     isUserWriting = false;
     return response;
@@ -113,7 +114,8 @@ export async function runSimulation(
       isRestoring = true;
       world.api.restore(snapshot);
       isRestoring = false;
-      // What was seen of the time that never was says nothing: who looks on begins anew, with what is there.
+      // The restore invalidates the history that the checkers recorded. Start new checkers and replay the restored
+      // objects.
       checkers = createInvariantCheckers(invariantContext, log);
       restoreEvents.sort((left, right) => replayOrderOf(left) - replayOrderOf(right));
       for (const event of restoreEvents)
@@ -141,7 +143,7 @@ export async function runSimulation(
   const ctx = createScenarioContext(world, clock, kinds, runAsUser, {
     snapshotEtcd,
     onInjected: (uid) => void injectedUids.add(uid),
-    check: (description, isTrue) => void (isTrue || reportViolation('as told', description)),
+    check: (description, isTrue) => void (isTrue || reportViolation('assertion', description)),
     operator: {
       stop: () => replicas.stop(),
       start: () => replicas.start(),
@@ -191,10 +193,10 @@ export async function runSimulation(
     log: network.log,
   };
 
-  /** What is under way ends, and then nothing is written for half an hour. */
+  /** Waits for requests in flight, and then checks that the operator does not write for 30 minutes. */
   async function verifyIdle(): Promise<void> {
     await ctx.waitFor(
-      'every process runs, and every request has ended',
+      'all processes are running and all requests have finished',
       () => replicas.areAllRunning && network.pending === 0,
     );
     await clock.advance(3 * minuteMs);
@@ -207,7 +209,7 @@ export async function runSimulation(
   }
 }
 
-/** Something that has to come never came. */
+/** A condition that the workload waits for did not become true in time. */
 class WaitTimeoutError extends Error {}
 
 function createScenarioContext(
@@ -242,7 +244,7 @@ function createScenarioContext(
         const { state, waitingFor } = (cr['status'] ?? {}) as { state?: string; waitingFor?: string };
         return `${cr.kind} is ${state ?? 'new'}${waitingFor === undefined ? '' : `, waiting for: ${waitingFor}`}`;
       });
-    throw new WaitTimeoutError(`it never came that ${description}: ${waiting.join('; ')}`);
+    throw new WaitTimeoutError(`timed out waiting until ${description}: ${waiting.join('; ')}`);
   };
   return {
     userClient: Object.fromEntries(
@@ -284,7 +286,7 @@ function createScenarioContext(
   };
 }
 
-/** In which order things came about: a Job, its Pods, and then what needs that it has succeeded. */
+/** Returns the sort key for replaying restored objects in causal order: Jobs, their Pods, and then workloads. */
 function replayOrderOf({ object }: StoreEvent): number {
   return ['Job', 'Pod', 'StatefulSet', 'Deployment', 'DaemonSet'].indexOf(object.kind);
 }
@@ -309,7 +311,7 @@ const countedKinds: readonly string[] = [
   ...allKinds.map(({ declaration }) => declaration.kind),
 ];
 
-/** Creations and deletions by name; Pods by who controls them, for their names are random. */
+/** Counts creations and deletions by object name. Pod names are random, so Pods are counted by their Job. */
 function countEvent(counts: Map<string, number>, type: string, object: KubeObject, isUserWrite: boolean): void {
   if (type === 'MODIFIED' || isUserWrite) return;
   const verb = type === 'ADDED' ? 'created' : 'deleted';
@@ -323,11 +325,11 @@ function countEvent(counts: Map<string, number>, type: string, object: KubeObjec
   if (subject !== undefined) counts.set(`${verb} ${subject}`, (counts.get(`${verb} ${subject}`) ?? 0) + 1);
 }
 
-/** Every value that was ever in a generated Secret, to be told by its name. */
+/** Maps every value of a generated Secret to `secret/key`, so that the oracle can replace it with a placeholder. */
 function recordSecretValues(secretValues: Map<string, string>, secret: KubeObject): void {
   const { name, ownerReferences = [] } = secret.metadata;
   const isDigestKey = [operatorNamespace, secondOperatorNamespace].includes(secret.metadata.namespace ?? '');
-  // One that was put together from others may have lost its owner.
+  // A rendered configuration Secret can lose its owner reference, so the name is checked too.
   const isRendered = ownerReferences.length > 0 || name.endsWith('-config');
   if (isRendered || (parseOwnerAnnotation(secret) === undefined && !isDigestKey)) return;
   for (const [key, value] of Object.entries((secret['data'] ?? {}) as Record<string, string>))

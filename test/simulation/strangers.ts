@@ -3,13 +3,14 @@ import { getPath } from './truth.ts';
 import type { ScenarioContext, SimulationWorkload } from './workload.ts';
 
 /**
- * What has a name that a resource wants, and is somebody else's: made before the resource, with all labels and
- * annotations that can be guessed. It is not used, and said to be in the way; it goes, or a person has it adopted.
+ * Workloads in which an unowned object has a name that a resource needs, and has every label and annotation that an
+ * attacker can guess. The resource must report NameConflict and must not use the object until a user deletes it or
+ * requests its adoption.
  */
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 
-/** Somebody else's object. */
+/** An object that the operator did not create. */
 interface UnownedObject {
   readonly type: ResourceType;
   readonly name: string;
@@ -18,7 +19,7 @@ interface UnownedObject {
   readonly content: object;
 }
 
-/** As one of ours of `Kind/name` would look, but for what only the operator can make. */
+/** Returns a Secret that imitates a generated Secret of `owner` (`Kind/name`), but has an invalid signature. */
 function forgedSecret(
   owner: string,
   name: string,
@@ -73,7 +74,7 @@ function toKubeObject({ type, name, labels, annotations, content }: UnownedObjec
 interface ConflictCase {
   readonly name: string;
   readonly kinds: readonly string[];
-  /** Up before. */
+  /** Resources that are Ready before the scenario starts. */
   readonly prerequisites: readonly string[];
   readonly resource: string;
   readonly unownedObjects: readonly UnownedObject[];
@@ -102,7 +103,7 @@ const cases: readonly ConflictCase[] = [
       forgedSecret('Keystone/keystone', 'keystone-fernet-keys', { '0': forgedFernetKey, '1': forgedFernetKey }),
     ],
   },
-  { name: 'its database password and record', ...keystone, unownedObjects: [dbPassword] },
+  { name: 'its database password and checkpoint', ...keystone, unownedObjects: [dbPassword] },
   {
     name: 'its Deployment and Service',
     kinds: ['Memcached'],
@@ -142,23 +143,23 @@ function hasNameConflict(ctx: ScenarioContext, resource: string): boolean {
   return stalled?.reason === 'NameConflict';
 }
 
-/** It stands in the way of a new resource, and then it goes or is adopted. */
+/** Returns a workload in which unowned objects block a new resource until they are deleted or adopted. */
 function nameConflictWorkload(
   { name, kinds, prerequisites, resource, unownedObjects }: ConflictCase,
-  resolution: 'taken away' | 'adopted',
+  resolution: 'deleted' | 'adopted',
 ): SimulationWorkload {
   const [kind = '', instance = ''] = resource.split('/');
   return {
-    name: `${kind.toLowerCase()} planted ${name}, ${resolution}`,
+    name: `${kind.toLowerCase()} name conflict on ${name}, ${resolution}`,
     kinds,
     setup: (ctx) => applyAndWait(ctx, prerequisites),
     run: async (ctx) => {
       const created: KubeObject[] = [];
       for (const object of unownedObjects) created.push(await ctx.createUnowned(object.type, toKubeObject(object)));
       await ctx.apply(kind, instance);
-      await ctx.waitFor(`${resource} says NameConflict`, () => hasNameConflict(ctx, resource));
+      await ctx.waitFor(`${resource} reports NameConflict`, () => hasNameConflict(ctx, resource));
       await ctx.advanceTime(60_000);
-      if (resolution === 'taken away') {
+      if (resolution === 'deleted') {
         for (const object of unownedObjects) await ctx.remove(object.type, object.name);
       } else {
         const allowAdoption = { metadata: { annotations: { 'openstack.k8s.io/allow-adoption-by': resource } } };
@@ -179,9 +180,9 @@ function nameConflictWorkload(
   };
 }
 
-/** A password of a cloud that runs is deleted, and there is another at once. */
+/** The database password Secret of a running Keystone is deleted and immediately replaced with a forged one. */
 const replacedPassword: SimulationWorkload = {
-  name: 'keystone planted its password in the place of the one it has',
+  name: 'keystone name conflict on its password after the Secret is replaced',
   kinds: keystoneKinds,
   setup: (ctx) => applyAndWait(ctx, [...keystone.prerequisites, keystone.resource]),
   run: async (ctx) => {
@@ -194,21 +195,21 @@ const replacedPassword: SimulationWorkload = {
     const podsBefore = pods();
     await ctx.remove(Builtin.Secret, dbPassword.name);
     await ctx.createUnowned(Builtin.Secret, toKubeObject(dbPassword));
-    await ctx.waitFor('Keystone/keystone says NameConflict', () => hasNameConflict(ctx, keystone.resource));
+    await ctx.waitFor('Keystone/keystone reports NameConflict', () => hasNameConflict(ctx, keystone.resource));
     await ctx.advanceTime(60_000);
-    ctx.check('every Pod runs as it did', pods() === podsBefore);
+    ctx.check('no Pod was replaced', pods() === podsBefore);
     await ctx.remove(Builtin.Secret, dbPassword.name);
     await ctx.advanceTime(60_000);
     await ctx.waitForReady(keystone.resource);
   },
 };
 
-/** Data can be adopted; what is made again from the spec is better taken away. */
+/** Only data objects are worth adopting. The operator can recreate all other objects from the spec. */
 const hasOnlyDataObjects = ({ unownedObjects }: ConflictCase): boolean =>
   unownedObjects.every(({ type }) => type === Builtin.Secret || type === Builtin.PersistentVolumeClaim);
 
 export const nameConflictWorkloads: readonly SimulationWorkload[] = [
-  ...cases.map((object) => nameConflictWorkload(object, 'taken away')),
+  ...cases.map((object) => nameConflictWorkload(object, 'deleted')),
   replacedPassword,
   ...cases.filter(hasOnlyDataObjects).map((object) => nameConflictWorkload(object, 'adopted')),
 ];

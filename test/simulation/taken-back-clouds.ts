@@ -5,14 +5,17 @@ import { revertedJobDiffIds } from './may-differ.ts';
 import type { DeletionPropagation, ScenarioContext, SimulationWorkload } from './workload.ts';
 import { prerequisiteSetupFor, isJobRunning, type KindFixture } from './workloads.ts';
 
-/** Changes of an image that are taken back, of the other kinds and of a block of a control plane; and a cloud left as it is. */
+/**
+ * Workloads that revert an image change of Glance, Nova or a control plane, or delete a control plane with orphan
+ * propagation.
+ */
 
 interface ImageTarget {
-  /** The resource whose Jobs run. */
+  /** The name of the resource whose Jobs run. */
   readonly resourceName: string;
   readonly kinds: readonly string[];
   readonly setup: (ctx: ScenarioContext) => Promise<void>;
-  /** Says that its image is this one, or the one it has by itself. */
+  /** Sets the image in the spec. Null restores the default image. */
   readonly setImage: (ctx: ScenarioContext, image: string | null) => Promise<void>;
   readonly image: string;
   readonly readyResource: string;
@@ -28,7 +31,7 @@ function revertWorkload(name: string, target: ImageTarget, job: string, behavior
     return found !== undefined && found.metadata.uid !== old?.metadata.uid;
   };
   return {
-    name: `${name} taken back while ${job} ${behavior === slowJob ? 'runs' : 'cannot be had'}`,
+    name: `${name} reverted while ${job} ${behavior === slowJob ? 'runs' : 'cannot pull its image'}`,
     kinds: target.kinds,
     // Whether the Jobs run again for the old image depends on how far they got with the new image.
     mayDiffer: { always: [id, `${target.resourceName}-db-sync`].flatMap(revertedJobDiffIds) },
@@ -38,7 +41,7 @@ function revertWorkload(name: string, target: ImageTarget, job: string, behavior
       const old = ctx.find(Builtin.Job, id);
       const restorePods = ctx.setPodBehavior(job, behavior);
       await target.setImage(ctx, target.image);
-      await ctx.waitFor(`Job/${id} is there again`, () => hasNewJob(ctx, old));
+      await ctx.waitFor(`Job/${id} is recreated`, () => hasNewJob(ctx, old));
       if (behavior === slowJob) await ctx.waitFor(`Job/${id} runs`, () => isJobRunning(ctx, id));
       else await ctx.advanceTime(20_000);
       await target.setImage(ctx, null);
@@ -80,7 +83,10 @@ const controlPlaneKeystone: ImageTarget = {
   readyResource: `${controlPlane}/cloud`,
 };
 
-/** The whole cloud stays as it is, and the next control plane of the name has it. */
+/**
+ * Returns a workload that orphans all objects of a control plane. A new control plane with the same name must re-adopt
+ * them.
+ */
 function orphanDeletionWorkload(
   deletionPolicy: 'Retain' | 'Delete',
   propagation: DeletionPropagation = 'Orphan',
@@ -92,7 +98,7 @@ function orphanDeletionWorkload(
       .sort()
       .join();
   return {
-    name: `control plane deletion, ${propagation}, ${deletionPolicy}, and back`,
+    name: `control plane deletion, ${propagation}, ${deletionPolicy}, then recreation`,
     kinds: controlPlaneKeystone.kinds,
     setup: (ctx) => deployControlPlane(ctx, { deletionPolicy }),
     run: async (ctx) => {
@@ -100,9 +106,9 @@ function orphanDeletionWorkload(
       await ctx.remove(ctx.typeOf(controlPlane), 'cloud', propagation);
       await ctx.waitForDeletion(controlPlaneKeystone.readyResource);
       await ctx.advanceTime(30_000);
-      ctx.check('nothing of the cloud was touched by the deletion', uids(ctx) === before);
+      ctx.check('the deletion removed no Pod, Secret or PVC', uids(ctx) === before);
       await deployControlPlane(ctx, { deletionPolicy });
-      ctx.check('all of the cloud was taken back', uids(ctx) === before);
+      ctx.check('all objects were re-adopted', uids(ctx) === before);
     },
   };
 }

@@ -5,8 +5,8 @@ import { getPath, isConditionTrue } from './truth.ts';
 import type { UserAction, ScenarioContext, SimulationWorkload } from './workload.ts';
 
 /**
- * A change that is taken back: at each step that it goes through, and at any moment between. In the end database, Pods
- * and records are as if nobody had touched anything.
+ * Workloads that revert a change at each stage of its Job and rollout, or at random times. At the end, the database,
+ * the Pods and the checkpoint must match the original spec.
  */
 
 const newerImage = 'quay.io/openstack.kolla/keystone:2026.1-newer';
@@ -14,7 +14,7 @@ const kinds = ['MariaDB', 'Memcached', 'Keystone'];
 const resources = ['MariaDB/mariadb', 'Memcached/memcached', 'Keystone/keystone'];
 const credentialsSecretName = 'credentials';
 
-/** What is changed, and back; `job` is what a change sets off before Pods are replaced. */
+/** A reversible change. `job` is the ID of the Job that the change triggers before the rollout. */
 interface Change {
   readonly name: string;
   readonly job: string | undefined;
@@ -63,7 +63,7 @@ const replicasChange: Change = {
   revert: patchSpec({ replicas: 2 }),
 };
 
-/** Up, with a password that a person looks after. */
+/** Deploys Keystone with a user-provided database password. */
 async function bringUp(ctx: ScenarioContext): Promise<void> {
   const metadata = { name: credentialsSecretName, namespace: 'cloud' };
   const data = { password: Buffer.from(oldPassword).toString('base64') };
@@ -78,22 +78,22 @@ async function bringUp(ctx: ScenarioContext): Promise<void> {
   await ctx.waitForReady(...resources);
 }
 
-/** How far a change has come, and how its Job has to behave for that to be seen. */
+/** The stage at which a change is reverted, and the Job behavior that makes this stage last long enough to observe. */
 interface RevertPoint {
   readonly name: string;
   readonly behavior?: PodBehavior;
   readonly isReached: (progress: ChangeProgress) => boolean;
 }
 
-/** A change as it goes on. */
+/** The observed progress of a change. */
 interface ChangeProgress {
-  /** There was one before the change, and it is gone. */
+  /** True if the Job from before the change has been deleted. */
   readonly isOldJobDeleted: boolean;
-  /** Of the change, not the one before. */
+  /** The Job that the change triggered. */
   readonly job: KubeObject | undefined;
   readonly pod: KubeObject | undefined;
   readonly deployment: KubeObject | undefined;
-  /** The Pods of the Deployment are to be others than before the change. */
+  /** True if the spec of the Deployment differs from its spec before the change. */
   readonly isRolling: boolean;
 }
 
@@ -102,9 +102,9 @@ const updatedReplicasOf = ({ deployment }: ChangeProgress): number =>
   Number(getPath(deployment, 'status', 'updatedReplicas') ?? 0);
 
 const jobRevertPoints: readonly RevertPoint[] = [
-  { name: 'before its Job is there', isReached: ({ isOldJobDeleted }) => isOldJobDeleted },
+  { name: 'before its Job exists', isReached: ({ isOldJobDeleted }) => isOldJobDeleted },
   {
-    name: 'while its image cannot be had',
+    name: 'while its image cannot be pulled',
     behavior: { imageMissing: true },
     isReached: (progress) =>
       phaseOf(progress) === 'Pending' && getPath(progress.pod, 'status', 'containerStatuses') !== undefined,
@@ -114,18 +114,21 @@ const jobRevertPoints: readonly RevertPoint[] = [
     behavior: { runMs: 60_000 },
     isReached: (progress) => phaseOf(progress) === 'Running',
   },
-  { name: 'as its Pod has ended', isReached: (progress) => phaseOf(progress) === 'Succeeded' },
-  { name: 'as its Job is complete', isReached: ({ job }) => isConditionTrue(job, 'Complete') },
+  { name: 'after its Pod succeeds', isReached: (progress) => phaseOf(progress) === 'Succeeded' },
+  { name: 'after its Job completes', isReached: ({ job }) => isConditionTrue(job, 'Complete') },
 ];
 
 const rolloutRevertPoints: readonly RevertPoint[] = [
-  { name: 'as Pods begin to be replaced', isReached: ({ isRolling }) => isRolling },
-  { name: 'half way', isReached: (progress) => progress.isRolling && updatedReplicasOf(progress) >= 1 },
+  { name: 'when the rollout starts', isReached: ({ isRolling }) => isRolling },
+  {
+    name: 'halfway through the rollout',
+    isReached: (progress) => progress.isRolling && updatedReplicasOf(progress) >= 1,
+  },
 ];
 
 const [, duringImagePull, duringJobRun] = jobRevertPoints as readonly [RevertPoint, RevertPoint, RevertPoint];
 
-/** What goes wrong besides, as it is taken back. */
+/** An additional failure that happens around the revert. */
 interface Disruption {
   readonly name: string;
   readonly around: (ctx: ScenarioContext, change: Change, revert: () => Promise<void>) => Promise<void>;
@@ -135,7 +138,7 @@ const noDisruption: Disruption = { name: '', around: (_, __, revert) => revert()
 
 const disruptions: readonly Disruption[] = [
   {
-    name: ', the operator dead',
+    name: ', with the operator stopped',
     around: async (ctx, _, revert) => {
       ctx.operator.stop();
       await ctx.advanceTime(5_000);
@@ -145,14 +148,14 @@ const disruptions: readonly Disruption[] = [
     },
   },
   {
-    name: ', the Job deleted by hand',
+    name: ', with the Job deleted manually',
     around: async (ctx, { job }, revert) => {
       await revert();
       await ctx.remove(Builtin.Job, `keystone-${job}`);
     },
   },
   {
-    name: ', the status lost',
+    name: ', with the status lost',
     around: async (ctx, _, revert) => {
       ctx.operator.stop();
       const type = ctx.typeOf('Keystone');
@@ -166,9 +169,10 @@ const disruptions: readonly Disruption[] = [
 
 function revertWorkload(change: Change, point: RevertPoint, disruption = noDisruption): SimulationWorkload {
   return {
-    name: `keystone ${change.name} taken back ${point.name}${disruption.name}`,
+    name: `keystone ${change.name} reverted ${point.name}${disruption.name}`,
     kinds,
-    // Whether it runs once more for the old is up to how far it had come when that was seen.
+    // Whether the Job reruns with the old inputs depends on how far the change got before the operator observed the
+    // revert.
     mayDiffer: { always: change.job === undefined ? [] : revertedJobDiffIds(`keystone-${change.job}`) },
     ignoreGenerations: true,
     setup: bringUp,
@@ -177,7 +181,9 @@ function revertWorkload(change: Change, point: RevertPoint, disruption = noDisru
       const restorePods =
         point.behavior === undefined ? () => {} : ctx.setPodBehavior(change.job ?? '', point.behavior);
       await change.apply(ctx);
-      await ctx.waitFor(`it is the moment ${point.name}`, () => point.isReached(observeProgress(ctx, change, old)));
+      await ctx.waitFor(`the change reaches the revert point ${point.name}`, () =>
+        point.isReached(observeProgress(ctx, change, old)),
+      );
       await disruption.around(ctx, change, () => change.revert(ctx));
       await waitForConvergence(ctx);
       restorePods();
@@ -186,7 +192,7 @@ function revertWorkload(change: Change, point: RevertPoint, disruption = noDisru
   };
 }
 
-/** A Secret that changes is no new generation: Ready may be an old word. */
+/** Waits for a fixed time. A Secret change does not increase the generation, so the Ready condition can be stale. */
 async function waitForConvergence(ctx: ScenarioContext): Promise<void> {
   await ctx.advanceTime(90_000);
 }
@@ -211,9 +217,9 @@ function observeProgress(
   };
 }
 
-/** Whatever was begun, taken back or not: it ends as it should be. */
+/** Applies and reverts changes at random times, and reverts all of them at the end. */
 const randomRevertWorkload: SimulationWorkload = {
-  name: 'keystone changes taken back at any moment',
+  name: 'keystone changes reverted at random times',
   kinds,
   // Each change of the image or the password that the operator observes runs a Job.
   mayDiffer: { inRandomRuns: ['keystone-db-sync', 'keystone-db-create'].flatMap(revertedJobDiffIds) },

@@ -60,12 +60,12 @@ export function randomTrials(
   });
 }
 
-/** Returns every single fault of a workload. With `pair`, returns every pause of the leader instead. */
+/** Returns every single fault of a workload. With `hasStandby`, returns every pause of the leader instead. */
 export async function listSingleFaults(workload: SimulationWorkload, hasStandby: boolean): Promise<SingleFault[]> {
   return enumerateSingleFaults(workload, await baselineOf(workload, hasStandby), hasStandby);
 }
 
-/** Returns one in `stride` of the strikes, rounded up. The seed determines the offset. */
+/** Returns one in `stride` of the faults, rounded up. The seed determines the offset. */
 export function sampleSingleFaults(singleFaults: readonly SingleFault[], stride: number, seed: number): SingleFault[] {
   const offset = Math.floor(seededRandom(seed + singleFaults.length).fraction() * singleFaults.length);
   return singleFaults.filter((_, index) => ((index + offset) % singleFaults.length) % stride === 0);

@@ -6,41 +6,48 @@ import type { SandboxApi } from '../../src/sandbox/api/api.ts';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';
 import type { SimulatedRequest } from './faults.ts';
 
-/** One promise, watched from outside: it sees the wire and the store, never what the operator thinks. */
+/**
+ * Checks one or more invariants. It observes only API requests and stored objects, never the operator's internal state.
+ */
 export interface InvariantChecker {
   onRequestSent?(request: SimulatedRequest): void;
-  /** The process has its answer, or waits no more. */
+  /** Called when the process receives the response or stops waiting for it. */
   onRequestSettled?(request: SimulatedRequest): void;
-  /** At the server; `refused` is its own refusal, never one of the weather. */
+  /**
+   * Called when the server has processed the request. `error` is a rejection by the server, never an injected fault.
+   */
   onRequestProcessed?(request: SimulatedRequest, changed: boolean, error: unknown): void;
-  /** `by` is the operator's request that did it; undefined: a person, a controller or the garbage collector. */
+  /**
+   * `request` is the operator request that caused the change. It is undefined for users, controllers and the garbage
+   * collector.
+   */
   onObjectChanged?(event: StoreEvent, request: SimulatedRequest | undefined): void;
-  /** The workload has ended, and all was quiet for a while. */
+  /** Called after the workload has finished and the operator has been idle. */
   onRunEnd?(): void;
 }
 
-/** What the checks may ask. */
+/** The simulation state that is available to the invariant checkers. */
 export interface InvariantContext {
   readonly api: SandboxApi;
   readonly clock: Clock;
   readonly kinds: readonly KindDefinition[];
-  /** How many processes there are. */
+  /** Number of operator processes. */
   readonly processCount: number;
-  /** A person is at work at this very moment. */
+  /** Returns true while the server is executing a write by a simulated user. */
   isUserWrite(): boolean;
-  /** There was a resource with this uid, also in a time that was undone since. */
+  /** Returns true if an object with this UID has ever existed, even if an etcd restore has removed it. */
   hasEverExisted(uid: string): boolean;
-  /** It was put there by somebody who has nothing to do with us. */
+  /** Returns true if the workload created the object with `ScenarioContext.createUnowned`. */
   isInjected(object: KubeObject): boolean;
-  /** The story takes back what it changes, at moments of its own. */
+  /** See `SimulationWorkload.ignoreGenerations`. */
   readonly ignoreGenerations: boolean;
-  /** See `Workload.hasDrift`. */
+  /** See `SimulationWorkload.hasDrift`. */
   readonly hasDrift: boolean;
   faultCount(): number;
   reportViolation(invariant: string, message: string): void;
 }
 
-/** By then the operator has heard of everything, however bad the weather was. */
+/** The time within which the operator must observe any change, regardless of the injected faults. */
 export const maxObservationDelayMs = 600_000;
 
 export const writeVerbs: readonly string[] = ['create', 'apply', 'replace', 'mergePatch', 'delete'];
@@ -54,7 +61,9 @@ export function findStoredObject(
   return ctx.api.find(type, type.namespaced ? { namespace, name } : { name });
 }
 
-/** The kind whose label an object carries. */
+/**
+ * Returns the kind that the labels of a managed object name, or undefined if the operator does not manage the object.
+ */
 export function findManagingKind(ctx: InvariantContext, object: KubeObject): KindDefinition | undefined {
   const { labels } = object.metadata;
   if (labels?.[Label.managedBy] !== MANAGED_BY) return undefined;
@@ -66,11 +75,13 @@ export function listCustomResources(ctx: InvariantContext, kind: string, namespa
   return type === undefined ? [] : ctx.api.list(type, { namespace }).items;
 }
 
+/** Returns true if the namespace is being deleted or no longer exists. */
 export function isNamespaceTerminating(ctx: InvariantContext, namespace: string): boolean {
   const found = ctx.api.find(Builtin.Namespace, { name: namespace });
   return found === undefined || found.metadata.deletionTimestamp !== undefined;
 }
 
+/** Returns the nested property at `path`, or undefined if any segment is missing. */
 export function getPath(object: unknown, ...path: string[]): unknown {
   let value = object;
   for (const name of path) value = (value as Record<string, unknown> | null | undefined)?.[name];
@@ -81,13 +92,13 @@ export function formatKindAndName(object: KubeObject): string {
   return `${object.kind}/${object.metadata.name}`;
 }
 
-/** The value of a key of a Secret, as text. */
+/** Returns the base64-decoded value of a Secret key, or undefined if the Secret or the key is missing. */
 export function decodeSecretValue(secret: KubeObject | undefined, key: string): string | undefined {
   const value = getPath(secret, 'data', key);
   return typeof value === 'string' ? Buffer.from(value, 'base64').toString('latin1') : undefined;
 }
 
-/** Files of Secrets that a container reads as it starts and never again, as `secret/key`. */
+/** Returns the Secret files that a Pod mounts with `subPath`, as `secret/key`. The kubelet never updates such files. */
 export function subPathSecretFiles(pod: KubeObject): readonly string[] {
   const { volumes = [], containers = [] } = pod['spec'] as {
     volumes?: { name: string; secret?: { secretName: string } }[];
@@ -101,7 +112,7 @@ export function subPathSecretFiles(pod: KubeObject): readonly string[] {
     });
 }
 
-/** Names a resource as the annotation `owner` of its data does. */
+/** Parses the `openstack.k8s.io/owner` annotation, which has the form `Kind/name`. */
 export function parseOwnerAnnotation(object: KubeObject): { kind: string; name: string } | undefined {
   const annotation = object.metadata.annotations?.['openstack.k8s.io/owner'];
   const [kind, name] = annotation?.split('/') ?? [];
@@ -113,12 +124,18 @@ export function firstContainerImage(object: KubeObject): string | undefined {
   return containers?.[0]?.image;
 }
 
-/** What an image is of: those of one service with several are told by one name. */
+/**
+ * Maps all Nova images, and all OVN images, with the same tag to one name such as `nova-*:TAG`. Other images are
+ * unchanged.
+ */
 export function normalizeServiceImage(image: string): string {
   return image.replace(/(^|\/)(nova|ovn)-[a-z-]+(?=[:@]|$)/, '$1$2-*');
 }
 
-/** Whether what an image runs does its work on data that this other one has made: its own, and by hand those of a release after it. */
+/**
+ * Returns true if `image` can use the schema that `schemaImage` created. Compatibility of 2026.1 with the 2026.2 schema
+ * is hard-coded.
+ */
 export function isImageCompatibleWithSchema(image: string, schemaImage: string): boolean {
   const [release, schemaRelease] = [image, schemaImage].map((each) => /:(\d{4}\.\d)-/.exec(each)?.[1]);
   return (
@@ -127,7 +144,7 @@ export function isImageCompatibleWithSchema(image: string, schemaImage: string):
   );
 }
 
-/** The value of a variable of the environment of a Job. */
+/** Returns the value of an environment variable of the first container of a Job. */
 export function getJobEnvValue(job: KubeObject, name: string): string | undefined {
   const containers = getPath(job, 'spec', 'template', 'spec', 'containers') as {
     env?: { name: string; value?: string }[];
@@ -135,7 +152,10 @@ export function getJobEnvValue(job: KubeObject, name: string): string | undefine
   return containers?.[0]?.env?.find((item) => item.name === name)?.value;
 }
 
-/** By the declaration all Jobs of a kind with a database, but those that speak to Keystone only. */
+/**
+ * Returns true if the Job uses the database. This applies to all Jobs of a kind that depends on MariaDB, except catalog
+ * Jobs.
+ */
 export function isDatabaseJob({ plan, managedResources }: KindDefinition, id: string): boolean {
   const usesDatabase = Object.values(plan.dependencies ?? {}).some(({ kind }) => kind === 'MariaDB');
   const isJob = [...managedResources, ...(plan.cleanUp ?? [])].some(
@@ -147,8 +167,8 @@ export function isDatabaseJob({ plan, managedResources }: KindDefinition, id: st
 const catalogJobIds: readonly string[] = ['endpoint-create', 'endpoint-remove'];
 
 /**
- * Resources whose deletion is of one kind: `orphan`, so that what they made stays as it is, or `foregroundDeletion`, so
- * that it goes first. The finalizer that tells may go before the resource does. One that is made anew is none.
+ * Tracks the custom resources that were deleted with orphan or foreground propagation. The finalizer that indicates the
+ * policy can be removed before the resource is, so it must be recorded. Recreating a resource clears its entry.
  */
 export class DeletionPropagationTracker {
   readonly #names = new Set<string>();
@@ -158,7 +178,7 @@ export class DeletionPropagationTracker {
     this.#finalizer = finalizer;
   }
 
-  /** Told of each change of a resource of ours. */
+  /** Must be called for every change of a custom resource. */
   observe({ type, object }: StoreEvent): void {
     const name = `${object.metadata.namespace}/${formatKindAndName(object)}`;
     if (type === 'ADDED') this.#names.delete(name);
@@ -170,7 +190,10 @@ export class DeletionPropagationTracker {
   }
 }
 
-/** Whether people have told a resource to take over that very object, and handed it over. */
+/**
+ * Returns true if the object allows adoption by a custom resource, and that resource lists the object's UID for
+ * adoption.
+ */
 export function isAdoptionRequested(ctx: InvariantContext, { kind, metadata }: KubeObject): boolean {
   const { namespace = '', name, uid, annotations } = metadata;
   return ctx.kinds
@@ -180,12 +203,12 @@ export function isAdoptionRequested(ctx: InvariantContext, { kind, metadata }: K
     .includes(`${kind}/${name}=${uid}`);
 }
 
-/** Whether the end of a resource is the end of its data too. */
+/** Returns true if deleting the custom resource also deletes its data. */
 export function isDataDeletedWithResource(cr: KubeObject): boolean {
   return getPath(cr, 'spec', 'deletionPolicy') === 'Delete' && cr.metadata.finalizers?.includes('orphan') !== true;
 }
 
-/** The resource that an object was made by, with its kind: the one that controls it. */
+/** Returns the custom resource that controls the object, together with its kind. */
 export function findControllingResource(
   ctx: InvariantContext,
   object: KubeObject,
@@ -196,7 +219,7 @@ export function findControllingResource(
   return kind === undefined || cr === undefined || cr.metadata.uid !== owner?.uid ? undefined : { kind, cr };
 }
 
-/** All resources of our kinds in a namespace that this one made. */
+/** Returns the custom resources that `owner` controls. */
 export function listControlledResources(ctx: InvariantContext, owner: KubeObject): readonly KubeObject[] {
   return ctx.kinds
     .flatMap((kind) => listCustomResources(ctx, kind.declaration.kind, owner.metadata.namespace ?? ''))
@@ -205,18 +228,19 @@ export function listControlledResources(ctx: InvariantContext, owner: KubeObject
     );
 }
 
-/** A control plane's phases, in order: kinds, which are the blocks of its spec. */
+/** The kinds in each phase of a control plane, in deployment order. */
 export const controlPlanePhases: readonly (readonly string[])[] = [
   ['MariaDB', 'RabbitMQ', 'Memcached', 'OVNNetwork'],
   ['Keystone'],
   ['Glance', 'Placement', 'Neutron', 'Nova'],
 ];
 
+/** Returns the index of the phase that contains the kind, or -1. */
 export function controlPlanePhaseOf(kind: string): number {
   return controlPlanePhases.findIndex((phase) => phase.includes(kind));
 }
 
-/** What a control plane says of a service; undefined: it is to have none. */
+/** Returns the section of a control plane's spec that configures a kind, or undefined if the component is disabled. */
 export function componentSpecFor(
   controlPlane: KubeObject,
   kind: string,
@@ -230,7 +254,10 @@ export function isConditionTrue(object: KubeObject | undefined, type: string): b
   return conditions.some((condition) => condition.type === type && condition.status === 'True');
 }
 
-/** The Job of which a change tells that it has succeeded: by its own condition, or earlier by its Pod's phase. */
+/**
+ * Returns the Job whose success this object shows: a Complete Job, or the Job of a Succeeded Pod (which is visible
+ * earlier).
+ */
 export function findSucceededJob(ctx: Pick<InvariantContext, 'api'>, object: KubeObject): KubeObject | undefined {
   if (object.kind === 'Job') return isConditionTrue(object, 'Complete') ? object : undefined;
   if (object.kind !== 'Pod' || getPath(object, 'status', 'phase') !== 'Succeeded') return undefined;
@@ -240,7 +267,7 @@ export function findSucceededJob(ctx: Pick<InvariantContext, 'api'>, object: Kub
   return isOwnJob && !isConditionTrue(job, 'Failed') ? job : undefined;
 }
 
-/** The names of the resources of a kind that this one uses. */
+/** Returns the names of the resources of the given kind that `cr` depends on. */
 export function dependencyNamesOf(ctx: InvariantContext, cr: KubeObject, kind: string): readonly string[] {
   const definition = ctx.kinds.find((candidate) => candidate.declaration.kind === cr.kind);
   const dependencies = definition?.plan.dependencies ?? {};

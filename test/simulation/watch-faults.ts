@@ -10,13 +10,13 @@ interface WatchConnection {
   readonly process: SimulatedProcess;
   readonly network: SimulatedNetwork;
   readonly server: KubeClient;
-  /** Stream → the oldest version that the server still remembers for it. */
+  /** Maps each watch stream to the oldest resourceVersion from which it can resume. */
   readonly oldestVersions: Map<string, number>;
 }
 
 /**
- * A watch as it arrives at a process. What an API server promises is kept: events in order, none left out between two of
- * one stream, none twice but after a list that had them. What goes wrong is the connection, and the server's memory.
+ * Watches a resource type through the simulated network. Events stay in order and a stream has no gaps. The injected
+ * faults break, stall or delay the connection, duplicate an event, compact the server's history, or crash the process.
  */
 export async function* watchWithFaults<T extends KubeObject>(
   { process, network, server, oldestVersions }: WatchConnection,
@@ -85,7 +85,7 @@ function isRejection(fault: string): fault is Parameters<typeof apiErrorForFault
   );
 }
 
-/** A dead process waits for ever. */
+/** Returns a promise that never settles, because a dead process must not continue. */
 function hangForever(): Promise<never> {
   return new Promise(() => {});
 }

@@ -4,85 +4,98 @@ import type { PodBehavior } from '../../src/sandbox/nodes/behaviour.ts';
 import type { SimulatedClusterOptions } from '../../src/sandbox/world.ts';
 import type { SimulatedRequest } from './faults.ts';
 
-/** What people do in a workload, and what they see. */
+/** The API through which a workload acts as a user, inspects the cluster and advances virtual time. */
 export interface ScenarioContext {
   readonly userClient: KubeClient;
   typeOf(kind: string): ResourceType;
   apply(kind: string, name: string, spec?: object): Promise<void>;
   patch(kind: string, name: string, patch: object): Promise<void>;
-  /** As `kubectl delete` does, with `--cascade` as it is by default, or said otherwise. */
+  /** Deletes an object like `kubectl delete`. The propagation policy defaults to Background. */
   remove(type: ResourceType, name: string, propagation?: DeletionPropagation): Promise<void>;
   /**
-   * Makes an object that is none of ours, whatever it is called and says of itself. Nothing of ours may use or touch it,
-   * unless a resource is told to adopt it.
+   * Creates an object that the operator does not own, regardless of its name and metadata. The operator must not use or
+   * modify the object unless its adoption is requested.
    */
   createUnowned(type: ResourceType, object: KubeObject): Promise<KubeObject>;
   find(type: ResourceType, name: string): KubeObject | undefined;
-  /** All of a type, of the cloud's namespace where it is in one. */
+  /** Lists all objects of a type. Namespaced types are listed in the namespace `cloud`. */
   list(type: ResourceType): readonly KubeObject[];
-  /** Makes the Pods of a component of any resource, or the one Pod of that name, behave so, until the returned function is called. */
+  /**
+   * Overrides the behavior of the Pods whose name or component label is `target`. Returns a function that removes the
+   * override.
+   */
   setPodBehavior(target: string, behavior: PodBehavior): () => void;
-  /** Lets time pass until it holds; that it never does is the end of the run. */
+  /** Advances virtual time until the condition is true. A timeout fails the run. */
   waitFor(description: string, condition: () => boolean): Promise<void>;
-  /** All of these are Ready at their present generation. */
+  /** Waits until all resources, given as `Kind/name`, are Ready at their current generation. */
   waitForReady(...resources: string[]): Promise<void>;
-  /** None of these is there. */
+  /** Waits until none of the resources, given as `Kind/name`, exists. */
   waitForDeletion(...resources: string[]): Promise<void>;
   advanceTime(ms: number): Promise<void>;
-  /** What has to hold at this moment; the run goes on where it does not. */
+  /** Records a violation if `isTrue` is false. The run continues. */
   check(description: string, isTrue: boolean): void;
   readonly operator: {
-    /** No process runs any more; what is on its way arrives all the same. */
+    /** Kills all operator processes. Requests in flight still reach the server. */
     stop(): void;
-    /** They run again, with the keys and records they find. */
+    /** Starts new operator processes, which load the digest key and checkpoints from the cluster. */
     start(): void;
-    /** Such requests fail for their sender, and are still on their way: for races that chance seldom brings. */
+    /**
+     * Makes matching requests fail for the sender but stay in flight. This reproduces races that random runs rarely
+     * hit.
+     */
     delayRequests(matches: (request: SimulatedRequest) => boolean): DelayedRequests;
-    /** Another installation, in a namespace and with a key of its own, begins to work on the same resources. */
+    /** Starts a second installation, with its own namespace and digest key, that watches the same resources. */
     startSecondOperator(): { readonly stop: () => void };
   };
-  /** A copy of all that the API server has; what it returns puts it back under whatever runs. */
+  /**
+   * Takes a snapshot of the API server's state. Returns a function that restores it while the operator keeps running.
+   */
   snapshotEtcd(): () => void;
 }
 
-/** Requests that are on their way until a story has them arrive. */
+/** Requests that stay in flight until the workload delivers them. */
 export interface DelayedRequests {
   count(): number;
-  /** No more are held from then on. */
+  /** Delivers the delayed requests to the server and stops delaying new ones. */
   deliver(): void;
 }
 
 export type DeletionPropagation = 'Background' | 'Foreground' | 'Orphan';
 
-/** Something that people do on their own in the middle of a story. */
+/** An action that a simulated user performs concurrently with a workload. */
 export type UserAction = (ctx: ScenarioContext) => Promise<void>;
 
-/** A short story on virtual time: something that is there already, and what people do to it then. */
+/**
+ * A test scenario that runs on virtual time. It consists of a fault-free setup and a part in which faults are injected.
+ */
 export interface SimulationWorkload {
   readonly name: string;
-  /** The kinds that the operator knows; the fewer, the quicker. */
+  /** The kinds that the operator manages in this workload. Fewer kinds make the run faster. */
   readonly kinds: readonly string[];
-  /** Its nodes, and how long things take there; one node, and next to nothing, unless said otherwise. */
+  /** The nodes and delays of the simulated cluster. Defaults to one node and minimal delays. */
   readonly world?: Pick<SimulatedClusterOptions, 'nodes' | 'delays'>;
-  /** Undisturbed. */
+  /** Creates the initial state. No faults are injected while it runs. */
   readonly setup?: (ctx: ScenarioContext) => Promise<void>;
   /**
    * Differences from the fault-free run that depend on timing and are therefore correct. Each entry is the `id` of a
-   * `Difference`. An entry that names a field also covers its subfields. The invariants apply regardless.
+   * `RunDifference`. An entry that names a field also covers its subfields. The invariants apply regardless.
    */
   readonly mayDiffer?: {
     readonly always?: readonly string[];
-    /** Only in a random run, which has several faults. */
+    /** Differences that are allowed only in random runs, which have several faults. */
     readonly inRandomRuns?: readonly string[];
-    /** Only in a run with a late write or a paused process. */
+    /** Differences that are allowed only in runs with a late write or a paused process. */
     readonly afterLateWrite?: readonly string[];
   };
-  /** How often the spec of something changed is up to who sees which change: generations are not compared. */
+  /**
+   * Set this if the number of spec updates depends on timing, as it does when a change is reverted. Generations are
+   * then not compared, and a rollout back to an earlier configuration is allowed.
+   */
   readonly ignoreGenerations?: boolean;
   /** Users edit or delete managed objects during the bring-up, so an edit can race with the first Ready status. */
   readonly hasDrift?: boolean;
-  /** Of these some happen in bad weather, at any moment; the story has to come to the same end. */
+  /** Random runs perform some of these actions at random times. The workload must still reach the same final state. */
   readonly userActions?: readonly UserAction[];
-  /** Here faults happen. */
+  /** Runs the scenario while faults are injected. */
   readonly run: (ctx: ScenarioContext) => Promise<void>;
 }

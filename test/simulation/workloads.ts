@@ -7,19 +7,20 @@ import type { ScenarioContext, SimulationWorkload } from './workload.ts';
 
 export const newerImage = 'quay.io/openstack.kolla/other:2026.1-newer';
 
+/** Describes how the lifecycle workloads deploy and change one kind. */
 export interface KindFixture {
   readonly kind: string;
   readonly kinds: readonly string[];
-  /** There and Ready, undisturbed, before the story begins. */
+  /** Resources that are deployed without faults and are Ready before the scenario starts. */
   readonly prerequisites?: readonly string[];
-  /** Names of all resources of the story, the one of interest last. */
+  /** The resources that the scenario creates, as `Kind/name`. The resource under test is last. */
   readonly resources: readonly string[];
   readonly name: string;
-  /** What the one of interest has to say at least. */
+  /** The minimal spec of the resource under test. */
   readonly spec?: object;
-  /** Another image; one of no service we know unless said otherwise. */
+  /** The image to upgrade to. Defaults to an image that belongs to no known service. */
   readonly newerImage?: string;
-  /** A change of the spec that is no other image. */
+  /** A merge patch that changes a spec field other than the image. */
   readonly change: object;
 }
 
@@ -47,7 +48,7 @@ export const serviceFixtures: readonly KindFixture[] = [
   },
 ];
 
-/** What is given, and then all the others. */
+/** Returns a function that deploys the prerequisites and then the resources of a fixture. */
 const bringUp =
   (fixture: KindFixture, spec: object = {}) =>
   async (ctx: ScenarioContext): Promise<void> => {
@@ -55,6 +56,7 @@ const bringUp =
     await deployResources(fixture, spec)(ctx);
   };
 
+/** Returns a setup function that deploys the prerequisites of a fixture, or undefined if it has none. */
 export const prerequisiteSetupFor = ({ prerequisites = [] }: KindFixture): SimulationWorkload['setup'] =>
   prerequisites.length === 0 ? undefined : (ctx) => applyAndWait(ctx, prerequisites, () => ({}));
 
@@ -75,7 +77,7 @@ async function applyAndWait(
   await ctx.waitForReady(...resources);
 }
 
-/** What is done to every kind. */
+/** Returns the workloads that apply to every kind: bring-up, upgrade, spec change, deletion and status loss. */
 export function buildLifecycleWorkloads(fixture: KindFixture): SimulationWorkload[] {
   const { kind, kinds, name, resources, change, prerequisites = [] } = fixture;
   const setup = prerequisiteSetupFor(fixture);
@@ -139,7 +141,7 @@ const [memcached, , keystone] = serviceFixtures as [KindFixture, KindFixture, Ki
 
 const specialWorkloads: readonly SimulationWorkload[] = [
   {
-    name: 'memcached stranger',
+    name: 'memcached name conflict',
     kinds: memcached.kinds,
     setup: async (ctx) => {
       const metadata = { name: 'memcached', namespace: 'cloud' };
@@ -154,9 +156,9 @@ const specialWorkloads: readonly SimulationWorkload[] = [
     },
   },
   {
-    // Its Job fails twice, and says what it should not.
-    name: 'keystone trouble',
-    // How often a Job that fails is tried, and which try it was: the count of a failure can be lost with a status.
+    // The db-sync Job fails twice and logs the database password, which the operator must not leak.
+    name: 'keystone failing Job',
+    // The number of attempts can vary, because the failure count is lost if a status write is lost.
     mayDiffer: {
       inRandomRuns: [
         ...jobRunDiffIds('keystone-db-sync'),
@@ -169,7 +171,10 @@ const specialWorkloads: readonly SimulationWorkload[] = [
         const [kind = '', name = ''] = resource.split('/');
         await ctx.apply(kind, name);
       }
-      await ctx.waitFor('there is a password', () => ctx.find(Builtin.Secret, 'keystone-db-password') !== undefined);
+      await ctx.waitFor(
+        'the password Secret exists',
+        () => ctx.find(Builtin.Secret, 'keystone-db-password') !== undefined,
+      );
       const data = ctx.find(Builtin.Secret, 'keystone-db-password')?.['data'] as { password: string } | undefined;
       const password = Buffer.from(data?.password ?? '', 'base64').toString();
       const restorePods = ctx.setPodBehavior('db-sync', {
@@ -215,24 +220,24 @@ const specialWorkloads: readonly SimulationWorkload[] = [
   { name: 'keystone outage', kinds: keystone.kinds, setup: bringUp(keystone), run: runOutage },
 ];
 
-/** Ten minutes without an answer: by then every watch that was silent is begun anew. */
+/** Keeps the API unready for ten minutes, which is long enough for the operator to restart every stalled watch. */
 async function runOutage(ctx: ScenarioContext): Promise<void> {
   const status = () =>
     (ctx.find(ctx.typeOf('Keystone'), 'keystone')?.['status'] ?? {}) as Partial<CustomResourceStatus>;
   const restorePods = ctx.setPodBehavior('api', { neverReady: true });
   await ctx.advanceTime(500_000);
   const available = status().conditions?.find(({ type }) => type === 'Available');
-  ctx.check('Keystone is not Available while nothing answers', available?.status === 'False');
-  ctx.check('Keystone is Degraded while nothing answers', status().state === 'Degraded');
+  ctx.check('Keystone is not Available while no API Pod is ready', available?.status === 'False');
+  ctx.check('Keystone is Degraded while no API Pod is ready', status().state === 'Degraded');
   await ctx.advanceTime(100_000);
   restorePods();
-  await ctx.waitFor('it is well', () => status().state === 'Ready');
+  await ctx.waitFor('Keystone is Ready again', () => status().state === 'Ready');
   const last = status().outages?.at(-1);
   const durationMs = Date.parse(last?.endTime ?? '') - Date.parse(last?.startTime ?? '');
-  ctx.check('the outage is told from when to when', durationMs > 400_000 && durationMs < 800_000);
+  ctx.check('the status records the start and end of the outage', durationMs > 400_000 && durationMs < 800_000);
 }
 
-/** The Job has a Pod that has begun. */
+/** Returns true if the Job has a ready Pod. */
 export function isJobRunning(ctx: ScenarioContext, job: string): boolean {
   return ((ctx.find(Builtin.Job, job)?.['status'] ?? {}) as { active?: number; ready?: number }).ready === 1;
 }

@@ -13,13 +13,16 @@ export const stubDeployment: KubeObject = {
   metadata: stubObjectRef,
 };
 
-/** A server that answers as a test says, and notes what it was asked; and clients of it. */
+/**
+ * An HTTP server that records requests and responds with the test's `handler`. It also creates Kubernetes clients that
+ * connect to it.
+ */
 export class StubApiServer {
   readonly server: Server;
   handler: (request: IncomingMessage, response: ServerResponse) => void = (_, response) =>
     sendJson(response, 200, stubDeployment);
   readonly received: (Pick<IncomingMessage, 'method' | 'url' | 'headers'> & { readonly body: unknown })[] = [];
-  /** What the clients told of their requests. */
+  /** The requests that the clients reported through `onRequest`. */
   readonly requests: ApiRequestInfo[] = [];
   connections = 0;
   readonly clients: HttpKubeClient[] = [];
@@ -76,7 +79,7 @@ export function sendJson(
   response.writeHead(code, { 'Content-Type': 'application/json', ...headers }).end(JSON.stringify(body));
 }
 
-/** What a request is refused with. */
+/** Returns the error with which a request is rejected. */
 export async function captureApiError(promise: Promise<unknown>): Promise<ApiError> {
   return (await promise.catch((error: unknown) => error)) as ApiError;
 }

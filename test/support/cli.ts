@@ -7,7 +7,10 @@ import { loadDiagrams } from '../../src/web/diagrams.ts';
 
 const diagrams = loadDiagrams(kinds, join(import.meta.dirname, '..', '..', 'visualizations'));
 
-/** The plugin's world: a cluster, nobody who could be asked, and a kubectl that does nothing and says nothing. */
+/**
+ * Creates the CLI's dependencies for a test. Prompts are declined, `kubectl` succeeds without output, and both output
+ * streams go to `print`.
+ */
 export function createTestCli(
   connection: { readonly client: KubeClient; readonly clock: Clock; readonly namespace?: string },
   print: (text: string) => void,

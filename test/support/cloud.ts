@@ -19,12 +19,12 @@ await loadX509();
 
 export const silentLogger = pino({ level: 'silent' });
 
-/** A world on virtual time with the CRDs in it, and operators that can be started, killed and started again. */
+/** A simulated cluster on virtual time with the CRDs installed. Tests can start, kill and restart operators in it. */
 export interface TestCluster {
   readonly world: SimulatedCluster;
   readonly clock: VirtualClock;
   readonly random: Random;
-  /** The cluster as a person with all rights sees it, without lag. */
+  /** A client with admin permissions and no watch lag. */
   readonly admin: KubeClient;
   start(options?: Partial<OperatorOptions>): Promise<Operator>;
   apply(kind: string, name: string, spec?: object, metadata?: object): Promise<KubeObject>;
@@ -33,8 +33,10 @@ export interface TestCluster {
   typeOf(kind: string): ResourceType;
 }
 
+/** The namespace in which tests create their resources. */
 export const namespace = 'default';
 
+/** Creates a simulated cluster with the CRDs installed. No operator is running in it: call `start`. */
 export async function createTestCluster(
   options: Partial<SimulatedClusterOptions> & { seed?: number; kinds?: readonly KindDefinition[] } = {},
 ): Promise<TestCluster> {
@@ -69,9 +71,9 @@ export const keystoneStack: readonly ResourceManifest[] = [
 
 /** Must be JSON, because the options are part of the cache key. */
 interface ReadyClusterOptions extends Pick<SimulatedClusterOptions, 'nodes' | 'delays' | 'historyLength'> {
-  /** Settings of the operator that brings the resources up. */
+  /** The configuration of the operator that brings the resources up. */
   readonly settings?: OperatorConfig;
-  /** Namespace of the resources. `TestCloud.apply`, `get` and `cr` always use `default`. */
+  /** The namespace of the resources. `TestCluster.apply`, `get` and `cr` always use `default`. */
   readonly namespace?: string;
   /** Labels of that namespace. */
   readonly namespaceLabels?: Readonly<Record<string, string>>;
@@ -80,11 +82,11 @@ interface ReadyClusterOptions extends Pick<SimulatedClusterOptions, 'nodes' | 'd
 const snapshots = new Map<string, ReturnType<typeof bringUp>>();
 
 /**
- * Returns a new cloud in which the resources have just become Ready. No operator is running in it: call `start`.
+ * Returns a new cluster in which the resources have just become Ready. No operator is running in it: call `start`.
  *
  * The resources are brought up once per process and arguments. Every call, including the first, restores a snapshot of
- * that cloud, so the result does not depend on the order of the tests. The snapshot has no watch history.
- * Rejects if the resources are not Ready after one hour of virtual time.
+ * that cluster, so the result does not depend on the order of the tests. The snapshot has no watch history. Rejects if
+ * the resources are not Ready after one hour of virtual time.
  */
 export async function createReadyCluster(
   resources: readonly ResourceManifest[],
@@ -130,7 +132,7 @@ function wrapSandbox(
   const admin = world.client({ manager: 'kubectl' });
   const typeOf = (name: string): ResourceType => {
     const kind = kinds.find((candidate) => candidate.declaration.kind === name);
-    if (kind === undefined) throw new Error(`no kind ${name}`);
+    if (kind === undefined) throw new Error(`unknown kind ${name}`);
     return kind.type;
   };
   return {
@@ -184,7 +186,7 @@ export function conditionOf(object: KubeObject | undefined, type: string) {
   return conditions.find((condition) => condition.type === type);
 }
 
-/** As where the definition is of a later version than the operator. */
+/** Patches a CRD to accept any spec. This simulates a CRD that is newer than the operator. */
 export async function disableSpecValidation(admin: KubeClient, { plural, group }: ResourceType): Promise<void> {
   const name = `${plural}.${group}`;
   const definition = await admin.get(Builtin.CustomResourceDefinition, { name });
@@ -200,7 +202,7 @@ interface CrdSpec {
   }[];
 }
 
-/** The same client, but for these verbs. */
+/** Returns a client that uses the methods in `overrides` and delegates all others to `client`. */
 export function withClientOverrides(client: KubeClient, overrides: Partial<KubeClient>): KubeClient {
   return new Proxy(client, {
     get: (target, name) => Reflect.get(overrides, name) ?? Reflect.get(target, name).bind(target),

@@ -20,7 +20,7 @@ export class ReplicationModel {
   readonly violations: string[] = [];
   readonly #cluster: TestCluster;
   readonly #statefulSet: string;
-  /** By the UID of the PVC. */
+  /** The volumes, keyed by the UID of their PVC. */
   readonly #volumes = new Map<string | undefined, Volume>();
   readonly #stopped: string[] = [];
   #synced: readonly KubeObject[] = [];

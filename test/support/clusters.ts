@@ -1,4 +1,4 @@
-/** What each kind that may be a cluster says to be one of so many members. */
+/** For each kind that supports clustering, builds the spec of a cluster with the given number of members. */
 export const clusteredSpecByKind: Readonly<Record<string, (members: number) => object>> = {
   MariaDB: (replicas) => ({ galeraEnabled: true, replicas }),
   RabbitMQ: (replicas) => ({ clusterEnabled: true, replicas }),

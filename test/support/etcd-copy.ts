@@ -3,7 +3,7 @@ import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RealCluster } from './real-cluster.ts';
 
-/** The state of a whole cluster at one moment: as a snapshot of etcd, taken from a process that stands still meanwhile. */
+/** A snapshot of the etcd data of a real cluster. The constructor suspends etcd while it copies the data directory. */
 export class EtcdSnapshot {
   readonly #cluster: RealCluster;
 
@@ -20,8 +20,10 @@ export class EtcdSnapshot {
   }
 
   /**
-   * Puts it back under whatever runs on the cluster. `everything`: all of the control plane is started anew, as it should
-   * be; `etcd`: the API server is left running, and lists from then on what was undone. Resolves when it answers.
+   * Restores the snapshot while the clients of the cluster keep running. Resolves when the API server is available.
+   *
+   * `everything` restarts the whole Kubernetes control plane, which is the correct procedure. `etcd` leaves the API
+   * server running, so its lists keep returning objects that the restore rolled back.
    */
   async restore(restart: 'everything' | 'etcd'): Promise<void> {
     if (restart === 'everything') this.stop();
@@ -31,12 +33,12 @@ export class EtcdSnapshot {
     this.start();
   }
 
-  /** All of the control plane, its data kept. */
+  /** Stops the Kubernetes control plane and keeps its data. */
   stop(): void {
     execFileSync('bash', ['cluster/stop.sh', '--name', this.#cluster.name]);
   }
 
-  /** What does not run of it. */
+  /** Starts the control plane components that are not running. */
   start(): void {
     const { name, nodes } = this.#cluster;
     execFileSync('bash', ['cluster/start.sh', '--name', name, '--kwok', String(nodes)]);

@@ -8,7 +8,7 @@ import { createSandboxClient } from '../../src/sandbox/api/client.ts';
 import { buildObject, seededRandom, createTestApi } from '../../src/sandbox/test-world.ts';
 import { digest } from './scope.ts';
 
-/** What the effects act through, on an API server of their own; `calls` are the requests they made. */
+/** An effect context with its own simulated API server. `calls` records the API requests that the effects made. */
 export interface TestEffectContext extends EffectContext {
   readonly api: SandboxApi;
   readonly admin: KubeClient;
@@ -44,7 +44,7 @@ export function createTestEffectContext(): TestEffectContext {
 
 export const defaultNamespaceRef = (name: string) => ({ namespace: 'default', name });
 
-/** A child that holds data, so that an annotation tells whose it is. */
+/** Builds an object that `Keystone/a` owns through annotations, as is the case for objects that hold data. */
 export function ownedObject(type: ResourceType, name: string, rest: Record<string, unknown> = {}): KubeObject {
   const signature = ownershipSignature(
     { sign: digest, namespace: 'default', kind: 'Keystone', name: 'a' },

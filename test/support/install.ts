@@ -1,7 +1,7 @@
 import { Builtin, type ResourceType } from '../../src/kube/object.ts';
 import type { TestCluster } from './cloud.ts';
 
-/** As somebody installs Gateway API, or what else the sandbox lacks. */
+/** Installs a CRD that accepts any spec and status, for an API that the sandbox lacks, such as Gateway API. */
 export async function installStubCrd(
   cluster: TestCluster,
   { group, kind, plural, version }: ResourceType,

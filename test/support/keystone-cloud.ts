@@ -7,7 +7,10 @@ const resources = ['MariaDB', 'Memcached', 'Keystone'] as const;
 
 export const testObjectRef = (name: string) => ({ namespace, name });
 
-/** MariaDB, Memcached and Keystone, up, on virtual time; `before` what is there already. */
+/**
+ * Starts an operator on a simulated cluster and waits until a MariaDB, a Memcached and a Keystone are Ready. `prepare`
+ * runs on the empty cluster first.
+ */
 export async function startKeystoneStack(
   specs: Partial<Record<(typeof resources)[number], object>> = {},
   prepare?: (cluster: TestCluster) => Promise<void>,
@@ -29,7 +32,7 @@ export async function startKeystoneStack(
   });
   return {
     cluster,
-    /** Names of the Jobs that were made since it was up. */
+    /** The names of the Jobs that were created after the stack became Ready. */
     createdJobs,
     apply,
     isStackReady,
@@ -37,11 +40,11 @@ export async function startKeystoneStack(
       cluster.clock.advanceUntil(() => cluster.cr(kind, kind.toLowerCase()) === undefined, 600_000),
     remove: (kind: string, propagationPolicy: 'Background' | 'Foreground' | 'Orphan' = 'Background') =>
       cluster.admin.delete(cluster.typeOf(kind), testObjectRef(kind.toLowerCase()), { propagationPolicy }),
-    /** Every process of the operator dies. */
+    /** Kills all running operators. */
     kill: () => operators.splice(0).forEach((operator) => operator.kill()),
     start: async (options: Parameters<typeof cluster.start>[0] = {}) =>
       void operators.push(await cluster.start(options)),
-    /** Pods that run, by uid. */
+    /** Returns the sorted UIDs of all Pods that do not belong to a Job. */
     pods: () =>
       cluster.world.api
         .list(Builtin.Pod, { namespace })

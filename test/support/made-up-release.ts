@@ -1,9 +1,12 @@
 import { supportedReleases, type OpenStackRelease } from '../../src/machines/parts/data/releases.ts';
 
-/** A release of this name takes something away from the schema of Keystone; that of 2026.2 works until then. */
+/**
+ * A fictional release with a contract migration for Keystone. Keystone 2026.2 can use its schema until that migration
+ * runs.
+ */
 export const fakeReleaseName = '2099.1';
 
-/** Has the operator know it; resolves to what takes it away again. */
+/** Adds the fake release to the operator's known releases. Returns a function that removes it. */
 export function registerFakeRelease(): () => void {
   const known = supportedReleases as Record<string, OpenStackRelease>;
   known[fakeReleaseName] = {

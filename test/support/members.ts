@@ -4,14 +4,17 @@ import { conditionOf, isReady, createTestCluster, type TestCluster } from './clo
 
 export interface ClusteredResourceFixture {
   readonly cluster: TestCluster;
-  /** Those of its Pods that `pods` names, as they go and come. */
+  /** The creations and deletions of the Pods whose names match `pods`, in order, as `ADDED name` or `DELETED name`. */
   readonly log: string[];
   readonly cr: () => KubeObject | undefined;
-  /** Resolves when it is Ready as its spec says now, and nothing has to follow. */
+  /** Waits until the resource is Ready at its current generation, and then for 30 more seconds of virtual time. */
   readonly waitUntilSettled: () => Promise<void>;
 }
 
-/** An operator on three nodes, and what becomes of the members of one resource. */
+/**
+ * Starts an operator on a simulated cluster with three nodes, and records the Pod events of one clustered resource. The
+ * caller creates the resource.
+ */
 export async function startClusteredResourceFixture(
   kind: string,
   name: string,

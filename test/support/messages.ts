@@ -51,7 +51,7 @@ export function messageThrownBy(action: () => unknown): string | undefined {
   return undefined;
 }
 
-/** The message that explains the pending action of a finding, or undefined if there is none. */
+/** Returns the message that explains the pending action of an observation, or undefined if there is none. */
 export function actionCause({ action }: Observation): string | undefined {
   return action !== undefined && 'why' in action ? action.why : undefined;
 }

@@ -4,7 +4,7 @@ import { getCompiledMachine } from '../../src/machines/engine/machine/decide.ts'
 import type { TakenTransition, KindMachine } from '../../src/machines/engine/machine/machine.ts';
 import { formatGuardClause, type GuardClause } from '../../src/machines/engine/machine/terms.ts';
 
-/** A machine with one mistake in it, and what the mistake is. */
+/** A state machine with one injected bug, and a description of that bug. */
 export interface MachineMutant {
   readonly mutation: string;
   readonly machine: KindMachine;
@@ -21,7 +21,10 @@ interface StateNodeConfig {
   states?: Record<string, StateNodeConfig>;
 }
 
-/** Every machine that differs from the kind's in one arrow taken away, one guard term left out, or one term negated. */
+/**
+ * Returns every variant of the kind's machine with one transition removed, one guard clause removed, or one guard
+ * clause negated.
+ */
 export function generateMachineMutants(kind: KindDefinition): MachineMutant[] {
   const { config, implementations } = getCompiledMachine(kind);
   const build = (
@@ -40,10 +43,7 @@ export function generateMachineMutants(kind: KindDefinition): MachineMutant[] {
       const name = `${from} → ${to}`;
       const clauses = transition.guard?.params.terms ?? [];
       return [
-        build(`${name} taken away`, (transitions) => transitions.splice(transitionIndex, 1), [
-          nodeIndex,
-          transitionIndex,
-        ]),
+        build(`${name} removed`, (transitions) => transitions.splice(transitionIndex, 1), [nodeIndex, transitionIndex]),
         ...clauses.flatMap((clause, index) => [
           build(
             `${name} without ${formatGuardClause(clause)}`,

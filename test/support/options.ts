@@ -6,10 +6,13 @@ import { getCrdForKind, getKindDefinition, buildCustomResource, getCelRulesForFi
 import { getCrdSchema } from '../api-server/refusals/places.ts';
 import { celMessagePattern } from './cel-rules.ts';
 
-/** An option of a service: the file of ours that it stands in, its section, its name. */
+/** An OpenStack configuration option, identified by the generated config file, the section and the key. */
 export type ServiceOption = readonly [file: string, section: string, key: string];
 
-/** The first file of each kind that has `extraConfig`, and the kind; a service reads the same options from all of its files. */
+/**
+ * Maps the first config file of each kind that has `extraConfig` to that kind. One file is enough, because a service
+ * reads the same options from all of its files.
+ */
 export const kindByConfigFile: Readonly<Record<string, string>> = Object.fromEntries(
   kinds.flatMap(({ type: { kind } }) => {
     const { extraConfig } = getCrdSchema(getCrdForKind(kind)).properties?.['spec']?.properties ?? {};
@@ -18,7 +21,7 @@ export const kindByConfigFile: Readonly<Record<string, string>> = Object.fromEnt
   }),
 );
 
-/** Where options may stand that all services read, by libraries that they share. */
+/** The pseudo file name for options of shared libraries, which every service reads. */
 export const sharedOptionsFile = 'every file';
 
 /** The rules that restrict the value of an option, by part of their CEL expression. */
@@ -37,7 +40,9 @@ function verdictFor(kind: string, message: string): string | undefined {
   return Object.entries(valueRules).find(([, part]) => failed?.expression.includes(part))?.[0];
 }
 
-/** A line for each file, section and verdict: what the API server says of the options when they are set by `extraConfig`. */
+/**
+ * Validates each option as an `extraConfig` entry. Returns one line for each combination of file, section and verdict.
+ */
 export function formatOptionVerdicts(options: readonly ServiceOption[]): string {
   return [...Object.keys(kindByConfigFile), sharedOptionsFile].flatMap((file) => linesOf(file, options)).join('');
 }
@@ -56,14 +61,14 @@ function linesOf(file: string, options: readonly ServiceOption[]): string[] {
   return [...lines].map(([line, keys]) => `${line} ${keys.toSorted().join(' ')}\n`).toSorted();
 }
 
-/** The options of such a list. */
+/** Parses the output of `formatOptionVerdicts`. */
 export function parseOptionList(list: string): ServiceOption[] {
   return list
     .split('\n')
     .filter((line) => line !== '')
     .flatMap((line) => {
       const [, file = '', section = '', keys] = /^(.+?) \[(.+?)\] [^:]+: (.+)$/.exec(line) ?? [];
-      if (keys === undefined) throw new Error(`no line of a list of options: ${line}`);
+      if (keys === undefined) throw new Error(`invalid line in the option list: ${line}`);
       return keys.split(' ').map((key): ServiceOption => [file, section, key]);
     });
 }

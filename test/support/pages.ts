@@ -9,11 +9,11 @@ import { mountWebUiAndApi } from '../../src/web/web.ts';
 import type { TestCluster } from './cloud.ts';
 import { visibleText } from './messages.ts';
 
-/** The pages and the API of a cloud on virtual time, as HTTP gives them. */
+/** An HTTP server that serves the web UI and its API for a simulated cluster. */
 export interface TestWebServer {
   readonly url: string;
   request(path: string, init?: RequestInit): Promise<TestHttpResponse>;
-  /** And the cloud with them. */
+  /** Stops the server and the simulated cluster. */
   close(): Promise<void>;
 }
 
@@ -69,7 +69,10 @@ export async function startTestWebServer(
   };
 }
 
-/** As a browser asks again; `fetch` would say that it wants no cache. */
+/**
+ * Sends a GET request with `If-None-Match` and returns the status code. It avoids `fetch`, which would add
+ * `Cache-Control: no-cache` to the request.
+ */
 export function conditionalGetStatus(url: string, etag: string): Promise<number | undefined> {
   return new Promise((resolve, reject) => {
     get(url, { headers: { 'If-None-Match': etag } }, (response) => {

@@ -4,10 +4,13 @@ import { text } from 'node:stream/consumers';
 import { toolCacheDir } from './tools.ts';
 
 const pluginPath = join(import.meta.dirname, '..', '..', 'bin', 'kubectl-openstack');
-/** It asks kubectl for logs. */
+/** The plugin runs kubectl to read logs, so this directory is added to its PATH. */
 const kubectlDir = join(toolCacheDir, 'bin');
 
-/** What `kubectl openstack` says of a cluster, Ready or not; throws where it could not ask. */
+/**
+ * Runs `kubectl openstack` and returns its standard output, even if the resources are not Ready. Throws if the plugin
+ * is killed or exits with code 3 or higher.
+ */
 export async function runKubectlPlugin(kubeconfig: string, ...args: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await spawnKubectlPlugin(kubeconfig, ...args).exited;
   if (code !== null && code < 3) return stdout;
@@ -15,7 +18,7 @@ export async function runKubectlPlugin(kubeconfig: string, ...args: readonly str
 }
 
 export interface PluginResult {
-  /** Null: it was killed. */
+  /** The exit code, or null if a signal killed the process. */
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;

@@ -12,16 +12,18 @@ interface Sample {
   readonly spec: object;
 }
 
-/** What the operator makes of the samples. */
+/** The workloads, Pod specs and Secrets that the operator creates for the samples. */
 export interface RenderedSamples {
   readonly workloads: readonly KubeObject[];
-  /** By the name of what makes it. */
+  /** The Pod specs, each paired with the `Kind/name` of its workload. */
   readonly pods: readonly (readonly [string, V1PodSpec])[];
-  /** Secret → key → text. */
+  /** The decoded Secret data, by Secret name and then by key. */
   readonly secrets: ReadonlyMap<string, Readonly<Record<string, string>>>;
 }
 
-/** Every Pod that the samples of the kinds alone are made of, and what it may read. */
+/**
+ * Applies the samples of all standalone kinds to a simulated cluster, and returns the resulting workloads and Secrets.
+ */
 export async function renderSamples(): Promise<RenderedSamples> {
   const cluster = await createTestCluster();
   const operator = await cluster.start();
@@ -31,8 +33,9 @@ export async function renderSamples(): Promise<RenderedSamples> {
   );
   const standaloneKinds = kinds.map(({ type }) => type.kind).filter((kind) => kind !== 'OpenStackControlPlane');
   const missing = standaloneKinds.filter((kind) => !resources.some((resource) => resource.kind === kind));
-  if (missing.length > 0) throw new Error(`samples/ has none of ${missing.join(', ')}`);
-  // A Job that has ended before the broker spoke TLS would be compared with files that it never read.
+  if (missing.length > 0) throw new Error(`samples/ has no sample for ${missing.join(', ')}`);
+  // Bring up RabbitMQ first. A Job that completed before the broker enabled TLS would be checked against files that it
+  // never read.
   const broker = resources.filter(({ kind }) => kind === 'RabbitMQ');
   for (const { kind, metadata, spec } of broker) await cluster.apply(kind, metadata.name, spec);
   await cluster.clock.advanceUntil(() =>
@@ -45,11 +48,11 @@ export async function renderSamples(): Promise<RenderedSamples> {
     const statuses = waiting.map(({ kind, metadata }) => [kind, cluster.cr(kind, metadata.name)?.['status']]);
     throw new Error(`never Ready: ${JSON.stringify(statuses, undefined, 1)}`);
   }
-  // So that Neutron puts its networks back, by a Job that no new cloud has.
+  // Delete the OVN northbound data, so that Neutron runs its OVN sync Job. A new deployment never creates that Job.
   await cluster.admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: 'data-ovn-nb-db-0' });
   await cluster.admin.delete(Builtin.Pod, { namespace, name: 'ovn-nb-db-0' });
   const isResynced = () => cluster.get(Builtin.Job, 'neutron-ovn-sync') !== undefined && areReady();
-  if (!(await cluster.clock.advanceUntil(isResynced, 600_000))) throw new Error('OVN never has its networks again');
+  if (!(await cluster.clock.advanceUntil(isResynced, 600_000))) throw new Error('the OVN sync did not complete');
   const workloads = await Promise.all(
     [Builtin.Deployment, Builtin.StatefulSet, Builtin.Job].map(async (type) => (await cluster.admin.list(type)).items),
   );
@@ -66,7 +69,10 @@ export async function renderSamples(): Promise<RenderedSamples> {
   return { workloads: workloads.flat(), pods, secrets: new Map(secrets) };
 }
 
-/** Path → text of every file that a container has of Secrets; a whole Secret is a directory besides. */
+/**
+ * Returns the content of every file that a container mounts from Secrets, by path. A Secret that is mounted as a
+ * directory also has an empty entry for the directory.
+ */
 export function mountedSecretFiles(
   container: V1Container,
   { volumes = [] }: V1PodSpec,
@@ -85,7 +91,7 @@ export function mountedSecretFiles(
   return new Map(files);
 }
 
-/** What uwsgi is told to load, as `module:application`. */
+/** Returns the WSGI applications in the generated uWSGI configs, as `module:application`. */
 export function listWsgiApplications({ secrets }: RenderedSamples): string[] {
   const texts = [...secrets.values()].flatMap((data) => Object.values(data));
   return texts.flatMap((text) => [...text.matchAll(/^module = (\S+)$/gm)].map(([, application = '']) => application));

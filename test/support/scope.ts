@@ -10,6 +10,7 @@ import { createDigestFunction } from '../../src/runtime/digest.ts';
 
 export const digest = createDigestFunction(new Uint8Array(32).fill(1));
 export const digestWithOtherKey = createDigestFunction(new Uint8Array(32).fill(2));
+/** The fixed current time of the test render contexts, in milliseconds since the epoch. */
 export const now = Date.UTC(2026, 0, 1);
 
 interface RenderContextOverrides<Spec> {
@@ -18,7 +19,7 @@ interface RenderContextOverrides<Spec> {
   readonly spec: Spec;
   readonly objects: readonly KubeObject[];
   readonly checkpoint: Partial<Checkpoint>;
-  /** What the status alone says. */
+  /** The copy of the checkpoint that is stored in the status. */
   readonly stored: Partial<Checkpoint>;
   readonly attempts: FailedJobAttempts;
   readonly annotations: Record<string, string>;
@@ -27,15 +28,18 @@ interface RenderContextOverrides<Spec> {
   readonly now: number;
   readonly namespaceTerminating: boolean;
   readonly digest: KeyedDigestFn;
-  /** That of names; the same unless said otherwise. */
+  /** The digest for ownership signatures. Defaults to `digest`. */
   readonly sign: KeyedDigestFn;
-  /** By uid of a workload. */
+  /** The reasons why Pods could not be created, by the UID of their workload. */
   readonly podDiagnoses: Readonly<Record<string, string>>;
-  /** What may not be read, as `StorageClass/fast`. */
+  /** Objects that the operator is not permitted to read, for example `StorageClass/fast`. */
   readonly unreadable: readonly string[];
 }
 
-/** What a child of Keystone `a` in the namespace `ns` sees where only these objects exist. */
+/**
+ * Creates a render context for unit tests. By default it belongs to the Keystone `a` in the namespace `ns`, and only
+ * `objects` exist in the cluster.
+ */
 export function createRenderContext<Spec = object>(
   overrides: Partial<RenderContextOverrides<Spec>> = {},
 ): RenderContext<Spec> {
@@ -88,14 +92,17 @@ export function createRenderContext<Spec = object>(
   };
 }
 
-/** A Secret of which a test says nothing else is the resource's own. */
+/** Marks a Secret without annotations as owned by `owner`. Returns other objects unchanged. */
 function withDefaultOwnership(object: KubeObject, owner: string): KubeObject {
   if (object.kind !== 'Secret' || object.metadata.annotations !== undefined) return object;
   const annotations = ownershipAnnotationsFor(Builtin.Secret, object.metadata.name, owner);
   return { ...object, metadata: { ...object.metadata, annotations } };
 }
 
-/** What an object of the namespace `ns` bears that was made for the resource `of`; `called`: what its proof is of. */
+/**
+ * Returns the annotations of an object in the namespace `ns` that the operator created for `owner`. The ownership
+ * signature covers `objectName`.
+ */
 export function ownershipAnnotationsFor(
   type: ResourceType,
   objectName: string,
@@ -106,7 +113,7 @@ export function ownershipAnnotationsFor(
   return { ...pruneProtectionAnnotations, [Annotation.owner]: owner, [Annotation.proof]: signature };
 }
 
-/** An object of the namespace `ns` as the API returns it. */
+/** Builds an object in the namespace `ns` as the API server would return it. */
 export function buildLiveObject(type: ResourceType, name: string, rest: Record<string, unknown> = {}): KubeObject {
   const { metadata, ...fields } = rest;
   return {
@@ -117,7 +124,7 @@ export function buildLiveObject(type: ResourceType, name: string, rest: Record<s
   };
 }
 
-/** A Pod of one component of Keystone `a`. */
+/** Builds a Pod of one component of the Keystone `a`. */
 export function buildComponentPod(component: string, status: object, metadata: object = {}): KubeObject {
   const labels = {
     'app.kubernetes.io/name': 'keystone',
@@ -127,7 +134,7 @@ export function buildComponentPod(component: string, status: object, metadata: o
   return buildLiveObject(Builtin.Pod, `a-${component}-x`, { metadata: { labels, ...metadata }, status });
 }
 
-/** The MariaDB of the namespace, Ready, saying this of its data. */
+/** Builds a Ready MariaDB with additional status fields. */
 export function readyMariaDbWithStatus(status: object, spec: object = {}): KubeObject {
   return {
     apiVersion: `${API_GROUP}/${API_VERSION}`,

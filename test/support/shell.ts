@@ -3,11 +3,16 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-/** Shell scripts of Pods as they are, in a folder of their own, with programs that note how they were called. */
+/**
+ * Runs the unmodified shell scripts of Pods in a temporary directory, with stub commands that record their arguments.
+ */
 export class ShellScriptRunner {
   readonly folder = mkdtempSync(join(tmpdir(), 'shell-'));
 
-  /** Program → what it does besides, in shell; `$STATE` is the folder. */
+  /**
+   * `stubs` maps a command name to the shell code that it runs after recording the call. In that code, `$STATE` is the
+   * temporary directory.
+   */
   constructor(stubs: Readonly<Record<string, string>>) {
     for (const [name, body] of Object.entries(stubs)) this.addStub(name, body);
   }
@@ -18,7 +23,10 @@ export class ShellScriptRunner {
     chmodSync(path, 0o755);
   }
 
-  /** What the script ended with and said. `place`: path in the container → name in the folder. */
+  /**
+   * Runs a script and returns its exit status and standard output. `pathMap` maps container paths to names in the
+   * temporary directory.
+   */
   run(script: string, pathMap: Readonly<Record<string, string>> = {}, env: Readonly<Record<string, string>> = {}) {
     let text = script;
     for (const [containerPath, localName] of Object.entries(pathMap))
@@ -30,7 +38,7 @@ export class ShellScriptRunner {
     return { status, stdout };
   }
 
-  /** How its programs were called since this was last asked. */
+  /** Returns the recorded stub calls and clears the record. */
   calls(): string[] {
     const calls = this.lines('calls');
     rmSync(this.path('calls'), { force: true });

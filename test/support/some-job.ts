@@ -24,14 +24,14 @@ export const observeSyncJob = (overrides: JobFixtureOverrides = {}): Observation
   syncJobFixture.observe(jobRenderContext(overrides));
 export const syncJobInputs = (image: string, digestFn = digest) => ({ image, password: digestFn('password') });
 
-/** The Job as it was made for `image`, with this status. */
+/** Builds the live Job that the operator would create for `image`, with the given status. */
 export function buildLiveSyncJob(
   image: string,
   status: object = {},
   annotations: Record<string, string> = {},
 ): KubeObject {
   const { action } = syncJobFixture.observe(createRenderContext<JobFixtureSpec>({ spec: { image } }));
-  if (action?.verb !== 'create') throw new Error('the Job is not made');
+  if (action?.verb !== 'create') throw new Error('expected a create action for the Job');
   const { metadata, ...rest } = action.object;
   return buildLiveObject(Builtin.Job, 'a-sync', {
     ...rest,
@@ -57,7 +57,7 @@ export const imagePullBackOffPod = buildComponentPod('sync', {
 export const completedJobCheckpoint = { jobs: { sync: syncJobInputs('new') } };
 export const jobControllerUidLabel = 'batch.kubernetes.io/controller-uid';
 
-/** A Pod of the Job that `jobFor` makes, which has ended. */
+/** Builds a terminated Pod of the Job that `buildLiveSyncJob` returns. */
 export function terminatedJobPod(phase: 'Succeeded' | 'Failed', labels: object = {}, message = 'word'): KubeObject {
   const terminated = { exitCode: phase === 'Succeeded' ? 0 : 1, message };
   const base = buildComponentPod('sync', { phase, containerStatuses: [{ name: 'sync', state: { terminated } }] });

@@ -51,7 +51,7 @@ export const statefulSetFixture = statefulSetResource<WorkloadFixtureSpec>({
   storage: (spec) => ({ size: spec.size ?? '10Gi' }),
 });
 
-/** What was wanted with this spec, as the API server returns it: what is empty is left out. */
+/** Builds the desired workload for `spec` as the API server would return it, which omits empty lists. */
 export function buildLiveWorkload(
   resource: ManagedResource<WorkloadFixtureSpec>,
   spec: WorkloadFixtureSpec = {},
@@ -59,7 +59,7 @@ export function buildLiveWorkload(
   overrides: WorkloadFixtureOverrides = {},
 ): KubeObject {
   const { action } = resource.observe(workloadRenderContext({ ...overrides, spec }));
-  if (action?.verb !== 'create') throw new Error('not created');
+  if (action?.verb !== 'create') throw new Error('expected a create action for the workload');
   const { metadata, ...rest } = action.object;
   const omitEmptyArrays = (_: string, value: unknown) =>
     Array.isArray(value) && value.length === 0 ? undefined : value;
@@ -78,4 +78,5 @@ export const readyWorkloadStatus = {
   readyReplicas: 1,
   availableReplicas: 1,
 };
+/** Render context overrides in which the checkpoint records that the workload has been rolled out once. */
 export const previouslyCompletedOverrides = { checkpoint: { completed: { api: 'image:1' } } };

@@ -7,20 +7,21 @@ import {
 } from '../../src/machines/engine/machine/facts.ts';
 
 /**
- * One hand-written expectation: the machine is stored in `at`; every step up to and including `upTo` is done ('' is
- * none); `but` says otherwise of one step. It comes to rest in `rests`.
+ * One hand-written expectation for a state machine. The machine starts in `storedState` and must settle in
+ * `expectedState`. All steps up to and including `doneUpTo` are done, and an empty string means none. `override` sets
+ * the progress of one step.
  */
 export interface TransitionTableRow {
   readonly storedState: string;
   readonly doneUpTo: string;
   readonly override?: readonly [step: string, is: StepProgress];
-  /** What has been done does not work. */
+  /** Marks the first step as unhealthy. */
   readonly isUnhealthy?: true;
   readonly lifecycle?: LifecyclePhase;
-  /** The deletion steps that are done, in order. */
+  /** The last deletion step that is done. */
   readonly deletionDoneUpTo?: string;
   readonly expectedState: string;
-  /** How many arrows lead there. */
+  /** The expected number of transitions. Not checked if omitted. */
   readonly transitionCount?: number;
 }
 
@@ -51,7 +52,10 @@ export function machineInputForRow(
   };
 }
 
-/** Deletion and pausing are the same for every kind: written once, by hand, for one whose last step is `last`. */
+/**
+ * Returns the rows for pausing and deletion, which are the same for every kind. `last` is the name of the kind's last
+ * step.
+ */
 export function pauseAndDeletionRows(states: readonly string[], last: string): TransitionTableRow[] {
   const lastDoneStep = (storedState: string) => (storedState === 'Ready' ? last : storedState);
   return [
@@ -130,7 +134,7 @@ export function pauseAndDeletionRows(states: readonly string[], last: string): T
       deletionDoneUpTo: 'Removed',
       expectedState: 'Deleting.Removed',
     },
-    // Somebody refers to it again, or something comes back: it goes back as far as that.
+    // If a new reference appears or an object is restored, the deletion returns to the state before the affected step.
     {
       storedState: 'Deleting.Unreferenced',
       doneUpTo: '',
@@ -207,7 +211,7 @@ export function pauseAndDeletionRows(states: readonly string[], last: string): T
       deletionDoneUpTo: 'CleanedUp',
       expectedState: 'Deleting.CleanedUp',
     },
-    // A status of another life, on a resource that is not being deleted.
+    // A stale status with a deletion state, on a resource that is not being deleted.
     { storedState: 'Deleting.Requested', doneUpTo: '', expectedState: 'Pending' },
     { storedState: 'Deleting.Removed', doneUpTo: last, expectedState: 'Ready' },
   ];

@@ -1,6 +1,9 @@
 import { pauseAndDeletionRows, type TransitionTableRow } from './table.ts';
 
-/** One arrow back for each step that is lost: step → where it comes to rest. */
+/**
+ * Returns one row for each lost step, with a single backward transition. `expectedStates` maps the step to the
+ * resulting state.
+ */
 function lostStepRows(
   storedState: string,
   doneUpTo: string,
@@ -16,8 +19,8 @@ function lostStepRows(
 }
 
 /**
- * Steps in their order, and nothing else: it rests before the first that is not done, whatever is done after it, and goes
- * back to before one that is lost.
+ * Returns the rows for strictly sequential steps. The machine waits before the first incomplete step, even if later
+ * steps are done. If a step is lost, the machine returns to the state before it.
  */
 function sequentialStepRows(...steps: readonly [string, ...string[]]): TransitionTableRow[] {
   const states = ['Pending', ...steps];
@@ -55,7 +58,7 @@ function sequentialStepRows(...steps: readonly [string, ...string[]]): Transitio
   ];
 }
 
-/** A workload and nothing else. */
+/** Rows for a kind that has only a workload. */
 const workloadOnlyRows: readonly TransitionTableRow[] = [
   { storedState: 'Pending', doneUpTo: '', expectedState: 'Pending' },
   { storedState: 'Pending', doneUpTo: '', override: ['Deployed', 'working'], expectedState: 'Pending' },
@@ -68,7 +71,7 @@ const workloadOnlyRows: readonly TransitionTableRow[] = [
   ...pauseAndDeletionRows(['Pending', 'Deployed', 'Ready'], 'Deployed'),
 ];
 
-/** A server with its secrets. */
+/** Rows for a kind that has Secrets and a workload. */
 const serverRows: readonly TransitionTableRow[] = [
   { storedState: 'Pending', doneUpTo: '', expectedState: 'Pending' },
   { storedState: 'Pending', doneUpTo: '', override: ['SecretsReady', 'failed'], expectedState: 'Pending' },
@@ -110,7 +113,7 @@ const serverRows: readonly TransitionTableRow[] = [
   ...pauseAndDeletionRows(['Pending', 'SecretsReady', 'Deployed', 'Ready'], 'Deployed'),
 ];
 
-/** A service with a database and an entry in the catalog. */
+/** Rows for a service with a database and a catalog entry. */
 const serviceRows: readonly TransitionTableRow[] = [
   { storedState: 'Pending', doneUpTo: '', expectedState: 'Pending' },
   { storedState: 'Pending', doneUpTo: '', override: ['SecretsReady', 'blocked'], expectedState: 'Pending' },
@@ -239,7 +242,7 @@ const serviceRows: readonly TransitionTableRow[] = [
   ),
 ];
 
-/** Three phases, and the way in. */
+/** Rows for the three phases of a control plane and its public endpoints. */
 const controlPlaneRows = sequentialStepRows(
   'InfrastructureReady',
   'IdentityReady',
@@ -247,7 +250,7 @@ const controlPlaneRows = sequentialStepRows(
   'PublicEndpointsReady',
 );
 
-/** A service with a cell, and computes that come last. */
+/** Rows for Nova, which has a cell step and a final step for the compute nodes. */
 const novaRows: readonly TransitionTableRow[] = [
   { storedState: 'Pending', doneUpTo: '', expectedState: 'Pending' },
   { storedState: 'Pending', doneUpTo: '', override: ['SecretsReady', 'blocked'], expectedState: 'Pending' },
@@ -273,7 +276,7 @@ const novaRows: readonly TransitionTableRow[] = [
     DBSynced: 'DBCreated',
   }),
   { storedState: 'CellReady', doneUpTo: 'CellReady', override: ['Deployed', 'working'], expectedState: 'CellReady' },
-  // The catalog entry is there before its turn: the workloads are what is waited for.
+  // The catalog entry exists early, but the machine still waits for the workloads.
   { storedState: 'CellReady', doneUpTo: 'CellReady', override: ['Bootstrapped', 'done'], expectedState: 'CellReady' },
   { storedState: 'CellReady', doneUpTo: 'Deployed', expectedState: 'Deployed' },
   ...lostStepRows('CellReady', 'CellReady', {
@@ -342,7 +345,10 @@ const novaRows: readonly TransitionTableRow[] = [
   ),
 ];
 
-/** What was Ready and does not work goes everywhere that a Ready one goes, and back as soon as it is well. */
+/**
+ * Adds the rows for `Degraded`. That state has the same outgoing transitions as `Ready`, and returns to `Ready` when
+ * all steps are healthy.
+ */
 function withDegraded(rows: readonly TransitionTableRow[], last: string): readonly TransitionTableRow[] {
   const regressions = rows.filter(
     ({ storedState, doneUpTo, override }) => storedState === 'Ready' && (doneUpTo !== last || override !== undefined),
@@ -363,8 +369,8 @@ function withDegraded(rows: readonly TransitionTableRow[], last: string): readon
 }
 
 /**
- * What each machine does, written by hand and derived from nothing: names of its steps → rows. A kind whose steps are
- * those of another one rests where that rests, whatever its children are.
+ * The expected behavior of each machine, keyed by its step names. The rows are hand-written, so that they are
+ * independent of the implementation. Kinds with the same steps share a table.
  */
 const baseTables: Readonly<Record<string, readonly TransitionTableRow[]>> = {
   Deployed: workloadOnlyRows,
@@ -384,6 +390,7 @@ const baseTables: Readonly<Record<string, readonly TransitionTableRow[]>> = {
   'InfrastructureReady IdentityReady CoreServicesReady PublicEndpointsReady': controlPlaneRows,
 };
 
+/** The expected transitions of each machine, including those of `Degraded`, keyed by `splitFieldPath`. */
 export const transitionTables: Readonly<Record<string, readonly TransitionTableRow[]>> = Object.fromEntries(
   Object.entries(baseTables).map(([steps, rows]) => [steps, withDegraded(rows, steps.split(' ').at(-1) ?? '')]),
 );

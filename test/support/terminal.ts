@@ -6,14 +6,16 @@ import type { CliEnvironment } from '../../src/cli/cli.ts';
 import { runCli } from '../../src/cli/run.ts';
 import { stableText } from './messages.ts';
 
-/** `kubectl openstack` before a simulated cluster, and what its last command has printed. */
+/**
+ * The shared state of the CLI tests: a simulated cluster, the output of the last command, and the CLI's dependencies.
+ */
 
 export let cliTestCluster: TestCluster;
 export let capturedStdout: string;
 export let capturedStderr: string;
 export let cliUnderTest: CliEnvironment;
 
-/** Another cluster, and nothing said yet. */
+/** Switches to a new, empty cluster and clears the captured output. */
 export async function resetCliFixture(options?: Parameters<typeof createTestCluster>[0]): Promise<void> {
   connectTo(await createTestCluster(options));
 }
@@ -35,7 +37,7 @@ export function overrideCliDependencies(overrides: Partial<CliEnvironment>): voi
   cliUnderTest = { ...cliUnderTest, ...overrides };
 }
 
-/** Time passes only while the command waits for it. */
+/** Runs a CLI command and returns its exit code. Virtual time advances only until the command finishes. */
 export async function runCliCommand(...args: string[]): Promise<number> {
   [capturedStdout, capturedStderr] = ['', ''];
   let code: number | undefined;
@@ -44,7 +46,7 @@ export async function runCliCommand(...args: string[]): Promise<number> {
   return exited;
 }
 
-/** An operator with its Lease; ends when called. */
+/** Starts an operator that holds the leader Lease. Returns a function that stops it. */
 export async function startLeadingOperator(): Promise<() => Promise<void>> {
   const { clock, random } = cliTestCluster;
   const operator = await cliTestCluster.start();

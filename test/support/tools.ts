@@ -2,10 +2,13 @@ import { execFileSync } from 'node:child_process';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 
-/** Where everything is that outlives a run, as `cluster/env.sh` has it. */
+/** The directory for files that persist between test runs. Must match `cluster/env.sh`. */
 export const toolCacheDir = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'openstack-operator');
 
-/** The path of a program that is built from its pinned module where it is missing: helm, registry, kube-score, kstatus. */
+/**
+ * Returns the path of a tool: helm, registry, kube-score or kstatus. Builds the tool from its pinned Go module if it is
+ * missing.
+ */
 export function toolPath(name: string): string {
   return execFileSync('bash', ['cluster/tool.sh', name], { encoding: 'utf8' }).trim();
 }

@@ -1,4 +1,6 @@
-/** `npm run bench:web`: what the pages cost with many resources, in Chromium; counts and ratios, printed, never asserted. */
+/**
+ * `npm run bench:web` measures the web UI in Chromium with many resources. It prints the results and asserts nothing.
+ */
 import { connect } from 'node:net';
 import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
@@ -19,7 +21,7 @@ const formatSpread = (values: readonly number[]): string => {
   const sorted = [...values].sort((a, b) => a - b);
   const quantile = (fraction: number): string =>
     (sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * fraction))] ?? 0).toFixed(0);
-  return `${quantile(0)} at least, ${quantile(0.5)} in the median, ${quantile(1)} at most`;
+  return `${quantile(0)} min, ${quantile(0.5)} median, ${quantile(1)} max`;
 };
 const formatKiB = (bytes: number): string => `${(bytes / 1024).toFixed(1)} KiB`;
 
@@ -129,7 +131,7 @@ try {
     const rowTexts = await page.locator('#rows tr').allInnerTexts();
     const updatedRows = rowTexts.filter((text) => /number/.test(text)).length;
     print(
-      `stream: ${sent} changes in 6 s, ${seen.length} seen in the DOM, ${updatedRows} of the ${crs.length} resources show a word of it at the end; ms from change to DOM: p50 ${sorted[Math.floor(sorted.length / 2)]}, p99 ${sorted[Math.floor(sorted.length * 0.99)]}; a frame is ${frame.toFixed(0)} ms`,
+      `stream: ${sent} changes in 6 s, ${seen.length} seen in the DOM, ${updatedRows} of the ${crs.length} resources show an update at the end; ms from change to DOM: p50 ${sorted[Math.floor(sorted.length / 2)]}, p99 ${sorted[Math.floor(sorted.length * 0.99)]}; a frame is ${frame.toFixed(0)} ms`,
     );
     await context.close();
   });
@@ -153,7 +155,7 @@ await withServer(1_000, async (url, notifyChange) => {
   globalThis.gc?.();
   const growthBytes = usedMemoryBytes() - before;
   print(
-    `a client that reads nothing while 200,000 changes come (1,000 resources): the process holds ${formatKiB(growthBytes)} more`,
+    `a client that reads nothing while 200,000 changes occur (1,000 resources): the process uses ${formatKiB(growthBytes)} more`,
   );
   socket.destroy();
 });
@@ -170,7 +172,7 @@ print(
   `script ${formatKiB(gzipSync(script).byteLength)}, style ${formatKiB(gzipSync(webUiCss).byteLength)}, a diagram ${formatKiB(gzipSync(readFileSync(`${folder}/keystone.svg`)).byteLength)}, all gzipped`,
 );
 
-/** What travels, with gzip. */
+/** Returns the number of bytes that the server sends for a gzip-encoded response, including headers. */
 function measureGzipBytes(url: string, path: string): Promise<number> {
   return new Promise((resolve, reject) => {
     const socket = connect(Number(new URL(url).port), '127.0.0.1');

@@ -24,7 +24,7 @@ beforeAll(async () => {
   await harness.apply('OpenStackControlPlane', 'cloud', { ovnNetwork: {}, nova: { virtType: 'fake' } });
   const isBlockedByNeutron = (): boolean =>
     /Neutron.*BackOff/.test(status().waitingFor ?? '') && status().progress === '8/9';
-  await waitUntil('all but Neutron is Ready', isBlockedByNeutron);
+  await waitUntil('every service except Neutron is Ready', isBlockedByNeutron);
 });
 afterAll(async () => {
   await harness.close();
@@ -32,7 +32,7 @@ afterAll(async () => {
 });
 
 it.each(['light', 'dark'] as const)(
-  'all services are seen without scrolling, in %s, and break no rule',
+  'shows all services without scrolling in %s mode and has no accessibility violations',
   async (colorScheme) => {
     const { page, context, pageErrors } = await openMonitoredPage(browser, { colorScheme });
     await page.goto(harness.url + path);
@@ -49,7 +49,7 @@ it.each(['light', 'dark'] as const)(
 it.each([
   ['320 pixels', { viewport: { width: 320, height: 640 } }],
   ['200 %', { viewport: { width: 640, height: 450 }, deviceScaleFactor: 2 }],
-])('at %s it has not to be pushed sideways', async (_, options) => {
+])('needs no horizontal scrolling at %s', async (_, options) => {
   const { page, context } = await openMonitoredPage(browser, options);
   await page.goto(harness.url + path);
   const { contentWidth, viewportWidth } = await page.evaluate(() => ({
@@ -60,7 +60,7 @@ it.each([
   await context.close();
 });
 
-it('the root cause is one click away, and when it is mended the page follows to Ready', async () => {
+it('links to the root cause and updates to Ready after the fault is fixed', async () => {
   const { page, context, pageErrors } = await openMonitoredPage(browser);
   await page.goto(harness.url + path);
   await page.locator('#cause a').click();
@@ -69,7 +69,10 @@ it('the root cause is one click away, and when it is mended the page follows to 
   await page.locator('#message', { hasText: /Deployment\/cloud-neutron-server\b.*BackOff/ }).waitFor();
   await page.goto(harness.url + path);
   harness.world.faults.clear(fault);
-  await waitUntil('it is Ready', () => getMachineState(harness.cr('OpenStackControlPlane', 'cloud')) === 'Ready');
+  await waitUntil(
+    'the control plane is Ready',
+    () => getMachineState(harness.cr('OpenStackControlPlane', 'cloud')) === 'Ready',
+  );
   await page.locator('.diagram .here[data-state="Ready"]').waitFor();
   await page.locator('#services .card.done').nth(8).waitFor();
   expect(extractIntegers(await page.locator('#services h2').innerText())).toEqual([9, 9]);

@@ -18,7 +18,7 @@ beforeAll(async () => {
 });
 afterAll(() => browser.close());
 
-it('A5, A6: a bring-up is followed live: each state as it comes, with no reload, focus and scroll kept', async () => {
+it('follows a deployment live through each state without a reload, and keeps focus and scroll position', async () => {
   const harness = await WebUiHarness.open();
   const { page, context, pageErrors } = await openMonitoredPage(browser, { viewport: { width: 900, height: 400 } });
   await harness.apply('Keystone');
@@ -45,7 +45,7 @@ it('A5, A6: a bring-up is followed live: each state as it comes, with no reload,
   for (const kind of ['MariaDB', 'Memcached']) await harness.apply(kind);
   await page.locator('.diagram .here[data-state="DBCreated"]').waitFor();
   harness.world.faults.clear('job-hang:db-sync');
-  await waitUntil('it is Ready', () => getMachineState(harness.cr('Keystone')) === 'Ready');
+  await waitUntil('Keystone is Ready', () => getMachineState(harness.cr('Keystone')) === 'Ready');
   await page.locator('.diagram .here[data-state="Ready"]').waitFor();
   const after = await page.evaluate(() => ({
     seen: (globalThis as unknown as { seen: string[] }).seen,
@@ -54,11 +54,11 @@ it('A5, A6: a bring-up is followed live: each state as it comes, with no reload,
     focus: document.activeElement?.getAttribute('href'),
   }));
   expect(after.isSame).toBe(true);
-  // The browser keeps what is seen in its place as lines come and go above it.
+  // Scroll anchoring adjusts the offset when lines above the viewport are added or removed.
   expect(after.scroll).toBeGreaterThan(100);
   expect(after.focus).toBe(`${keystone}/whatif`);
   const { items } = await harness.json<{ items: { to: string }[] }>(`${keystone}/history`);
-  // What is seen is in order, and the end is reached; a state may pass in less than a look.
+  // The displayed states must be in order. A short-lived state may be skipped between two page updates.
   const order = ['Pending', ...items.map(({ to }) => to)];
   const positions = after.seen.filter((state) => state !== '').map((state) => order.indexOf(state));
   expect([...positions].sort((a, b) => a - b)).toEqual(positions);
@@ -69,14 +69,14 @@ it('A5, A6: a bring-up is followed live: each state as it comes, with no reload,
   await harness.close();
 });
 
-it('A8: why names the term that is false, the fact, its value and the object; and tells when it holds', async () => {
+it('shows the failing guard clause with its input, value and object, and updates when the clause becomes true', async () => {
   const harness = await WebUiHarness.open();
   const { page, context } = await openMonitoredPage(browser);
   await harness.apply('Keystone');
-  await waitUntil('it waits', () => getMachineState(harness.cr('Keystone')) === 'SecretsReady');
+  await waitUntil('Keystone waits for its database', () => getMachineState(harness.cr('Keystone')) === 'SecretsReady');
   await page.goto(harness.url + keystone);
   const failedClause = page.locator('.card .terms .no').first();
-  await waitUntil('the page says so', async () =>
+  await waitUntil('the page names the missing MariaDB', async () =>
     ((await failedClause.textContent()) ?? '').includes('MariaDB/mariadb'),
   );
   expect(await failedClause.locator('code').allTextContents()).toEqual([
@@ -97,7 +97,7 @@ it('A8: why names the term that is false, the fact, its value and the object; an
   await harness.close();
 });
 
-it('A9: the next try is counted down, and its number is the one of the status', async () => {
+it('counts down to the next retry and shows the failure count from the status', async () => {
   const harness = await WebUiHarness.open();
   const { page, context } = await openMonitoredPage(browser);
   harness.world.faults.inject('job-fail:db-sync');
@@ -123,7 +123,7 @@ it('A9: the next try is counted down, and its number is the one of the status', 
   await harness.close();
 });
 
-it('A10: a server that goes away is said to be, and nothing is lost when it comes back', async () => {
+it('reports a lost server connection and catches up after reconnecting', async () => {
   const harness = await WebUiHarness.open();
   await harness.deployKeystone();
   const { page, context } = await openMonitoredPage(browser);
@@ -132,7 +132,7 @@ it('A10: a server that goes away is said to be, and nothing is lost when it come
   const port = await harness.closeHttp();
   await page.locator('#stale:not(:empty)').waitFor();
   await harness.apply('Memcached', 'meanwhile');
-  await waitUntil('it is Ready', () => getMachineState(harness.cr('Memcached', 'meanwhile')) === 'Ready');
+  await waitUntil('Memcached is Ready', () => getMachineState(harness.cr('Memcached', 'meanwhile')) === 'Ready');
   await harness.openHttp(port, true);
   await page.locator('tr', { hasText: 'Memcached/meanwhile' }).waitFor();
   await page.locator('#stale').waitFor({ state: 'hidden' });
@@ -142,18 +142,18 @@ it('A10: a server that goes away is said to be, and nothing is lost when it come
   await harness.close();
 });
 
-it('A21: an update takes nothing away that the reader opened, selected, scrolled or typed', async () => {
+it('preserves expanded sections, text selection, scroll positions and form input during an update', async () => {
   const harness = await WebUiHarness.open();
   await harness.deployKeystone();
   const { page, context } = await openMonitoredPage(browser, { viewport: { width: 500, height: 700 } });
-  /** Something that every page tells of, and the page has told it. */
+  /** Changes an annotation and waits until the page has fetched the update. */
   const annotateAndWait = async (marker: string): Promise<void> => {
     const containsMarker = async (response: Response) =>
       (await response.text().catch(() => '')).includes(`reconcile-at: ${marker}`);
     const updated = page.waitForResponse(containsMarker);
     await harness.apply('Keystone', 'keystone', {}, { annotations: { 'openstack.k8s.io/reconcile-at': marker } });
     await updated;
-    // The answer is taken over before anything else is done.
+    // Let the page apply the response before the test continues.
     await page.evaluate(() => new Promise((resolve) => setTimeout(resolve)));
   };
   const selection = () => page.evaluate(() => getSelection()?.toString());
@@ -177,7 +177,7 @@ it('A21: an update takes nothing away that the reader opened, selected, scrolled
   }));
   expect(preserved).toEqual({ opened: ['ways', 'yaml'], picture: 40, yaml: 30 });
   expect(await selection()).toBe(selectedText);
-  // Text that changes itself waits until it is let go.
+  // The page postpones updates to selected text until the selection is cleared.
   await page.evaluate(() => getSelection()!.selectAllChildren(document.querySelector('#yaml-text')!));
   const yaml = await selection();
   await annotateAndWait('two');

@@ -7,7 +7,9 @@ import { toolCacheDir } from '../support/tools.ts';
 const version = '11.12.0';
 const integrity = 'ZudVx73BwrMJfCFmSSJT84y6u5brEoV8DOItdHomNLz32uBjNrelm7mg95X7g+C6UoQH/W6mBLGDEDv73JdxBg==';
 
-/** Mermaid's own script, for one test: 60 MB of dependencies would be too much to ask of everybody. */
+/**
+ * Downloads and returns the Mermaid browser bundle. Only one test needs it, so the 60 MB package is not a dependency.
+ */
 export function loadMermaidBundle(): string {
   const cacheFolder = join(toolCacheDir, 'mermaid');
   const archive = join(cacheFolder, `mermaid-${version}.tgz`);

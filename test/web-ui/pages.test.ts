@@ -43,18 +43,18 @@ afterAll(async () => {
 });
 
 describe.each(['light', 'dark'] as const)('%s', (colorScheme) => {
-  it.each(paths)('A1, A2: %s asks nobody else, breaks no rule of its CSP or of accessibility', async (path) => {
+  it.each(paths)('%s makes no external requests and has no CSP or accessibility violations', async (path) => {
     const { page, context, pageErrors } = await openMonitoredPage(browser, { colorScheme });
     await page.goto(harness.url + path);
     await page.locator('h1').waitFor();
-    // The one page that is not there says so in its status, which the browser takes for an error.
+    // The not-found page returns 404, which the browser logs as an error.
     expect(pageErrors.filter((error) => !(path === '/nowhere' && error.includes('404')))).toEqual([]);
     expect(await findAccessibilityViolations(page)).toEqual([]);
     await context.close();
   });
 });
 
-it('A3: without a script the overview, a machine and a resource say what they have to', async () => {
+it('renders the overview, a state machine and a resource without JavaScript', async () => {
   const { page, context } = await openMonitoredPage(browser, { javaScriptEnabled: false });
   await page.goto(`${harness.url}/`);
   expect(extractIntegers(await page.locator('h1').textContent())).toEqual([3]);
@@ -66,7 +66,7 @@ it('A3: without a script the overview, a machine and a resource say what they ha
   await context.close();
 });
 
-it('A4: in a diagram each state is drawn once, on the paper, with room for its text', async () => {
+it('draws each state once, inside the diagram bounds and with room for its text', async () => {
   const { page, context } = await openMonitoredPage(browser);
   for (const { kind } of (await harness.json<{ items: { kind: string }[] }>('/statemachines')).items) {
     await page.goto(`${harness.url}/statemachines/${kind}`);
@@ -86,7 +86,7 @@ it('A4: in a diagram each state is drawn once, on the paper, with room for its t
           texts.push({ name, box });
         }
         if (rect.x < 0 || rect.y < 0 || rect.x + rect.width > width || rect.y + rect.height > height)
-          problems.push(`${name} is off the paper`);
+          problems.push(`${name} is outside the diagram`);
       }
       texts.forEach(({ name, box: a }, index) => {
         for (const { name: other, box: b } of texts.slice(index + 1))
@@ -97,7 +97,7 @@ it('A4: in a diagram each state is drawn once, on the paper, with room for its t
             b.y < a.y + a.height &&
             name !== other
           )
-            problems.push(`${name} lies on ${other}`);
+            problems.push(`${name} overlaps ${other}`);
       });
       return { problems, count: names.length };
     });
@@ -107,7 +107,7 @@ it('A4: in a diagram each state is drawn once, on the paper, with room for its t
   await context.close();
 });
 
-it('A7: a count in a diagram, the list behind it and the API agree', async () => {
+it('shows the same count in the diagram, the linked list and the API', async () => {
   const { page, context } = await openMonitoredPage(browser);
   await page.goto(`${harness.url}/statemachines/Keystone`);
   await page.locator('a[data-state="Ready"]').click();
@@ -120,7 +120,7 @@ it('A7: a count in a diagram, the list behind it and the API agree', async () =>
   await context.close();
 });
 
-it('A11: replay ends where the resource is, and each step back shows the state of then', async () => {
+it('replays each historical state and ends at the current state', async () => {
   const { page, context } = await openMonitoredPage(browser);
   const { items } = await harness.json<{ items: { to: string }[] }>('/resources/Keystone/openstack/keystone/history');
   for (const [seq, { to }] of items.entries()) {
@@ -130,10 +130,10 @@ it('A11: replay ends where the resource is, and each step back shows the state o
   expect(items.at(-1)?.to).toBe(getMachineState(harness.cr('Keystone')));
   const unknownTransitions = page.locator('.history li:has(em.no) strong');
   expect(await unknownTransitions.allTextContents()).toEqual([]);
-  // A passage of an older machine, which today's does not have.
+  // Add a transition from an older operator version that the current state machine does not have.
   const admin = harness.world.client({ manager: 'kubectl' });
   const cr = await harness.apply('Memcached', 'old');
-  await waitUntil('it is Ready', () => getMachineState(harness.cr('Memcached', 'old')) === 'Ready');
+  await waitUntil('Memcached is Ready', () => getMachineState(harness.cr('Memcached', 'old')) === 'Ready');
   const { machine } = harness.cr('Memcached', 'old')!['status'] as { machine: { history: object[] } };
   const history = [
     ...machine.history,
@@ -152,7 +152,7 @@ it('A11: replay ends where the resource is, and each step back shows the state o
   await context.close();
 });
 
-it('A12: to ask what if writes nothing', async () => {
+it('writes nothing for a what-if preview', async () => {
   const { page, context } = await openMonitoredPage(browser);
   // Nothing else writes to a frozen cluster.
   const frozen = await WebUiHarness.open();
@@ -169,7 +169,7 @@ it('A12: to ask what if writes nothing', async () => {
   await context.close();
 });
 
-it('A13: an address shows the same again', async () => {
+it('shows the same content after a reload of the URL', async () => {
   const { page, context } = await openMonitoredPage(browser);
   for (const path of ['/resources?kind=Keystone&health=done', `${keystone}?seq=1`, '/statemachines/MariaDB']) {
     await page.goto(harness.url + path);
@@ -183,7 +183,7 @@ it('A13: an address shows the same again', async () => {
   await context.close();
 });
 
-it('A14: everything is reached with the keyboard alone', async () => {
+it('supports navigation with only the keyboard', async () => {
   const { page, context } = await openMonitoredPage(browser);
   await page.goto(`${harness.url}/resources`);
   await page.keyboard.press('/');
@@ -217,7 +217,7 @@ it('A14: everything is reached with the keyboard alone', async () => {
   await context.close();
 });
 
-it('A15: a diagram goes along as SVG and PNG', async () => {
+it('downloads a diagram as SVG and PNG', async () => {
   const { page, context } = await openMonitoredPage(browser);
   for (const kind of ['MariaDB', 'Memcached', 'Keystone']) {
     const text = await (await fetch(`${harness.url}/api/v1/statemachines/${kind}/diagram.svg`)).text();
@@ -257,7 +257,7 @@ it('A15: a diagram goes along as SVG and PNG', async () => {
   await context.close();
 });
 
-it('A15: Mermaid reads what is exported for it', async () => {
+it('exports diagrams that Mermaid can parse', async () => {
   const { page, context } = await openMonitoredPage(browser);
   await page.addScriptTag({ content: loadMermaidBundle() });
   const parseMermaid = (text: string): Promise<string> =>
@@ -282,7 +282,7 @@ it('A15: Mermaid reads what is exported for it', async () => {
   await context.close();
 });
 
-it('A16: who may not see a kind finds nothing of it', async () => {
+it('hides a kind from users who lack permission to view it', async () => {
   const { page, context } = await openMonitoredPage(browser);
   harness.access = () => Promise.resolve({ ...allowAllAuthorizer, canView: (kind) => kind !== 'MariaDB' });
   try {
@@ -297,7 +297,7 @@ it('A16: who may not see a kind finds nothing of it', async () => {
   await context.close();
 });
 
-it('A17: a message that wants to be markup is text', async () => {
+it('escapes HTML in messages', async () => {
   const { page, context, pageErrors } = await openMonitoredPage(browser);
   const maliciousText = `<img src=x onerror="document.title='taken'">\u0007${'x'.repeat(60_000)}`;
   const admin = harness.world.client({ manager: 'kubectl' });
@@ -308,7 +308,7 @@ it('A17: a message that wants to be markup is text', async () => {
     {},
     { annotations: { 'openstack.k8s.io/paused': 'true', evil: maliciousText } },
   );
-  await waitUntil('it is seen', () => getMachineState(harness.cr('Memcached', 'evil')) === 'Paused');
+  await waitUntil('Memcached is Paused', () => getMachineState(harness.cr('Memcached', 'evil')) === 'Paused');
   const condition = {
     type: 'Ready',
     status: 'False',
@@ -337,7 +337,7 @@ it('A17: a message that wants to be markup is text', async () => {
   await context.close();
 });
 
-it('A18: without colours a state is told by icon, word and border', async () => {
+it('distinguishes states by icon, label and border without relying on color', async () => {
   const { page, context } = await openMonitoredPage(browser);
   await page.goto(`${harness.url}/help`);
   const pills = await page.evaluate(() =>
@@ -357,7 +357,7 @@ it('A18: without colours a state is told by icon, word and border', async () => 
 it.each([
   ['320 pixels', { viewport: { width: 320, height: 640 } }],
   ['200 %', { viewport: { width: 640, height: 450 }, deviceScaleFactor: 2 }],
-])('A19: at %s no page has to be pushed sideways', async (_, options) => {
+])('needs no horizontal scrolling on any page at %s', async (_, options) => {
   const { page, context } = await openMonitoredPage(browser, options);
   for (const path of paths) {
     await page.goto(harness.url + path);
@@ -370,7 +370,7 @@ it.each([
   await context.close();
 });
 
-it('A20: with 10,000 resources every page stays small', async () => {
+it('keeps every page small with 10,000 resources', async () => {
   const { http, pages } = await serveWebUi(fakeViewWithMemcacheds(10_000), 0, 'crowd', () =>
     Promise.resolve(allowAllAuthorizer),
   );

@@ -9,7 +9,7 @@ const browser = await openBrowser();
 const controlPlaneSpec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
 const statusOf = (cr: KubeObject | undefined) => (cr?.['status'] ?? {}) as { waitingFor?: string; progress?: string };
 
-/** With `topSelector`, the picture starts at that element instead of the top of the page. */
+/** If `topSelector` is set, the screenshot starts at that element instead of the top of the page. */
 async function takeScreenshot(
   name: string,
   path: string,
@@ -28,7 +28,7 @@ async function takeScreenshot(
 try {
   harness.world.faults.inject('image-missing:cloud-neutron-server');
   await harness.apply('OpenStackControlPlane', 'cloud', controlPlaneSpec);
-  await waitUntil('all but Neutron is Ready', () => {
+  await waitUntil('every service except Neutron is Ready', () => {
     const { waitingFor = '', progress } = statusOf(harness.cr('OpenStackControlPlane', 'cloud'));
     return /Neutron.*BackOff/.test(waitingFor) && progress === '8/9';
   });
@@ -36,8 +36,11 @@ try {
   harness.world.faults.inject('image-missing:cloud-keystone-db-sync');
   const image = 'quay.io/openstack.kolla/keystone:2026.1-next';
   await harness.apply('OpenStackControlPlane', 'cloud', { ...controlPlaneSpec, keystone: { image } });
-  await waitUntil('Keystone is back', () => getMachineState(harness.cr('Keystone', 'cloud-keystone')) === 'DBCreated');
-  await waitUntil('its image is missed', () =>
+  await waitUntil(
+    'Keystone returns to DBCreated',
+    () => getMachineState(harness.cr('Keystone', 'cloud-keystone')) === 'DBCreated',
+  );
+  await waitUntil('the Keystone image pull fails', () =>
     /BackOff/.test(statusOf(harness.cr('Keystone', 'cloud-keystone')).waitingFor ?? ''),
   );
   await takeScreenshot('overview', '/', 'light', 560);

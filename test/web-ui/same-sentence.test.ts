@@ -46,16 +46,19 @@ interface ExpectedCause {
   readonly data: readonly string[];
 }
 
-/** What holds a resource, and the true cause: the object, and what is the matter with it. Of a Keystone unless said. */
+/**
+ * Situations that block a resource, each with the expected cause. The resource is a Keystone unless the row sets
+ * `kind`.
+ */
 const causes: readonly [
-  what: string,
+  description: string,
   arrange: (harness: WebUiHarness) => Promise<unknown>,
   cause: ExpectedCause,
   kind?: string,
   name?: string,
 ][] = [
   [
-    'an image that is not there',
+    'a missing image',
     withFault('image-missing:db-sync'),
     { reason: 'ImagePullBackOff', object: 'Pod/keystone-db-sync-', data: ['Job/keystone-db-sync', 'ImagePullBackOff'] },
   ],
@@ -65,7 +68,7 @@ const causes: readonly [
     { reason: 'CrashLoopBackOff', object: 'Pod/keystone-api-', data: ['Deployment/keystone-api', 'CrashLoopBackOff'] },
   ],
   [
-    'an API that does not answer',
+    'an API that does not respond',
     withFault('pod-not-ready:api'),
     { reason: 'RollingOut', object: 'Deployment/keystone-api', data: ['0', '1'] },
   ],
@@ -80,12 +83,12 @@ const causes: readonly [
     { reason: 'JobRunning', object: 'Job/keystone-db-create', data: [] },
   ],
   [
-    'a MariaDB that is not there',
+    'a missing MariaDB',
     (harness) => harness.apply('Keystone'),
     { reason: 'DependencyNotReady', object: 'MariaDB/mariadb', data: [] },
   ],
   [
-    'a Memcached that is not there',
+    'a missing Memcached',
     async (harness) => {
       await harness.apply('MariaDB');
       await harness.apply('Keystone');
@@ -93,12 +96,12 @@ const causes: readonly [
     { reason: 'DependencyNotReady', object: 'Memcached/memcached', data: [] },
   ],
   [
-    'a MariaDB whose image is not there',
+    'a MariaDB with a missing image',
     withFault('image-missing:server'),
     { reason: 'DependencyNotReady', object: 'MariaDB/mariadb', data: ['StatefulSet/mariadb', 'ImagePull'] },
   ],
   [
-    'a Secret that nobody has made',
+    'a missing Secret',
     async (harness) => {
       await harness.apply('MariaDB');
       await harness.apply('Memcached');
@@ -125,22 +128,22 @@ const causes: readonly [
     { reason: 'CRDNotInstalled', object: 'Certificate', data: ['cert-manager'] },
   ],
   [
-    'an authority that is not there',
+    'a missing CA',
     withTls({ caSecretName: 'mine' }),
     { reason: 'SecretNotFound', object: 'Secret/mine', data: ['spec.tls.caSecretName'] },
   ],
   [
-    'an authority that is none',
+    'a certificate that is not a CA',
     withTls({ caSecretName: 'mine' }, notACA),
     { reason: 'CertificateInvalid', object: 'Secret/mine', data: ['CN=member'] },
   ],
   [
-    'an authority that has ended',
+    'an expired CA',
     withTls({ caSecretName: 'mine' }, { 'tls.crt': expiredCA.certificate, 'tls.key': expiredCA.key }),
     { reason: 'CertificateExpired', object: 'Secret/mine', data: ['2020-02-03'] },
   ],
   [
-    'a service of a control plane whose image is not there',
+    'a control plane service with a missing image',
     async (harness) => {
       harness.world.faults.inject('image-missing:cloud-neutron-server');
       await harness.apply('OpenStackControlPlane', 'cloud', { ovnNetwork: {}, nova: { virtType: 'fake' } });
@@ -156,7 +159,7 @@ const causes: readonly [
 ];
 
 it.each(causes)(
-  'page, API and command line say the same of %s, and it is the cause',
+  'the web UI, API and CLI report the same, correct cause for %s',
   async (_, arrange, cause, kind = 'Keystone', name = 'keystone') => {
     const harness = await WebUiHarness.open();
     const { page, context } = await openMonitoredPage(browser);
@@ -189,10 +192,11 @@ it.each(causes)(
           printed.split('\n')[1] ?? '',
         ];
       };
-      // A back-off changes the words from time to time: they have to agree, and to be of the cause, at one and the same moment.
+      // The message changes during a back-off. Poll until all sources agree and report the expected cause at the same
+      // time.
       let last: string[] = [];
       await waitUntil(
-        'all say the same',
+        'all sources report the same message',
         async () => new Set((last = await collectMessages())).size === 1 && hasCause(),
       ).catch((error: unknown) => {
         expect(last).toEqual(last.map(() => last[0]));

@@ -16,7 +16,7 @@ const access: RequestAuthenticator = (request) =>
     ? Promise.resolve(allowAllAuthorizer)
     : Promise.reject(new HttpProblemError(401, 'Who are you?', 'invalid token'));
 
-it('signs in and out by its own forms, with the Origin that a browser gives them', async () => {
+it('signs in and out through the forms with the Origin header that a browser sends', async () => {
   const browser = await openBrowser();
   const { http, pages } = await serveWebUi(fakeViewWithMemcacheds(3), 0, 'e', access, unavailableDryRun, true);
   onTestFinished(async () => {

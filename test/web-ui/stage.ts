@@ -31,14 +31,14 @@ const waitLimitMs = 120_000;
 
 export async function openBrowser(): Promise<Browser> {
   if (!existsSync(chromiumPath))
-    throw new Error(`there is no ${chromiumPath}; apt-get install chromium, or set CHROMIUM`);
+    throw new Error(`${chromiumPath} does not exist; run apt-get install chromium, or set CHROMIUM`);
   return chromium.launch({
     executablePath: chromiumPath,
     args: ['--no-sandbox', '--disable-gpu', '--disable-dev-shm-usage'],
   });
 }
 
-/** A page that remembers what went wrong on it. */
+/** Opens a page and collects its console errors and warnings, uncaught exceptions and external requests. */
 export async function openMonitoredPage(
   browser: Browser,
   options: Parameters<Browser['newContext']>[0] = {},
@@ -72,7 +72,7 @@ export function extractIntegers(text: string | null): number[] {
   return (text?.match(/\d+/g) ?? []).map(Number);
 }
 
-/** axe-core's findings, in a line each. */
+/** Runs axe-core on the page and returns one string per violation. */
 export async function findAccessibilityViolations(page: Page): Promise<string[]> {
   // The page's CSP blocks script tags, but not evaluated code.
   await page.evaluate(axeCore.source);
@@ -87,7 +87,7 @@ export async function findAccessibilityViolations(page: Page): Promise<string[]>
   });
 }
 
-/** The real operator on a simulated cluster, with its pages, in this process. */
+/** Runs the real operator and its web UI against a simulated cluster, in this process. */
 export class WebUiHarness {
   readonly world: SimulatedCluster;
   readonly operator: Operator;
@@ -155,7 +155,7 @@ export class WebUiHarness {
 
   async deployKeystone(): Promise<void> {
     for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await this.apply(kind);
-    await waitUntil('all is Ready', () =>
+    await waitUntil('all resources are Ready', () =>
       ['MariaDB', 'Memcached', 'Keystone'].every((kind) => getMachineState(this.cr(kind)) === 'Ready'),
     );
   }
@@ -170,7 +170,7 @@ export class WebUiHarness {
     return (await this.json<{ message: string }>(`${path}/why`)).message;
   }
 
-  /** As if the process had ended. */
+  /** Stops the HTTP server to simulate an operator exit. Returns its port. */
   async closeHttp(): Promise<number> {
     const { port } = this.#http;
     this.#pages.close();
@@ -203,9 +203,10 @@ export class WebUiHarness {
   }
 }
 
-/** Where there is no API server to ask. */
+/** A dry-run function that always fails, for tests without an API server. */
 export const unavailableDryRun: DryRunPatch = () => Promise.reject(new Error('there is no API server'));
 
+/** Serves the web UI for an operator view on `port`. Port 0 selects a free port. */
 export async function serveWebUi(
   view: OperatorView,
   port: number,
@@ -235,7 +236,7 @@ export async function serveWebUi(
   return { http, pages };
 }
 
-/** So many Memcacheds, each a little different. */
+/** Returns an operator view with `count` Memcached resources in different namespaces and states. */
 export function fakeViewWithMemcacheds(count: number): OperatorView {
   const [memcachedKind] = kinds.filter(({ declaration }) => declaration.kind === 'Memcached') as [KindDefinition];
   const states = ['Ready', 'Deployed', 'Pending'];
@@ -279,7 +280,7 @@ export function fakeViewWithMemcacheds(count: number): OperatorView {
     find: (kind, { name }) => (kind === memcachedKind ? crs.find(({ metadata }) => metadata.name === name) : undefined),
     managedResources: () => [],
     events: () => Promise.resolve([]),
-    evaluate: () => Promise.resolve('nobody looks here'),
+    evaluate: () => Promise.resolve('the fake view does not evaluate resources'),
     subscribe: () => () => {},
   };
 }
@@ -294,10 +295,11 @@ export function getMachineState(cr: KubeObject | undefined): string | undefined 
   return (cr?.['status'] as { machine?: { state?: string } } | undefined)?.machine?.state;
 }
 
+/** Polls until `predicate` returns true. Throws after `waitLimitMs`. */
 export async function waitUntil(description: string, predicate: () => boolean | Promise<boolean>): Promise<void> {
   const deadline = Date.now() + waitLimitMs;
   while (!(await predicate())) {
-    if (Date.now() > deadline) throw new Error(`it never came that ${description}`);
+    if (Date.now() > deadline) throw new Error(`timed out waiting until ${description}`);
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }

@@ -27,7 +27,7 @@ async function runCommand(...args: string[]): Promise<number> {
   return runCli(args, cli);
 }
 
-/** An object that bears our labels, as a backup tool would put it back, or a stranger. */
+/** Creates an object with the operator's label, as a backup tool or another user could. */
 function createLabeledObject(type: ResourceType, name: string, metadata: object = {}): Promise<KubeObject> {
   const labels = { 'app.kubernetes.io/managed-by': 'openstack-operator' };
   const spec = type === Builtin.PersistentVolumeClaim ? { spec: claimSpec } : {};
@@ -50,7 +50,7 @@ function ownerAnnotations(owner: string, signature?: string): object {
   };
 }
 
-/** What the operator says of it. */
+/** Writes the status that the operator reports for a name conflict. */
 async function reportNameConflict(message: string): Promise<void> {
   const condition = {
     type: 'Stalled',
@@ -74,7 +74,7 @@ async function reportNameConflict(message: string): Promise<void> {
 const adoptAnnotation = () => cloud.cr('MariaDB', 'mariadb')?.metadata.annotations?.['openstack.k8s.io/adopt'];
 
 describe('kubectl openstack adopt', () => {
-  it('shows what is in the way, and has nothing taken over before somebody says yes', async () => {
+  it('lists the conflicting objects and adopts nothing without confirmation', async () => {
     const rootSecret = await createLabeledObject(Builtin.Secret, 'mariadb-root-password');
     await reportNameConflict('Secret/mariadb-root-password already exists and has no valid ownership signature');
     expect(await runCommand('adopt', 'mariadb/mariadb')).toBe(1);
@@ -83,7 +83,7 @@ describe('kubectl openstack adopt', () => {
     expect([err, adoptAnnotation()]).toEqual([expect.stringContaining('--yes'), undefined]);
   });
 
-  it('has it taken over by its uid, with the others that say they are of this resource and bear no proof', async () => {
+  it('requests adoption by UID, including unsigned objects that name the same owner', async () => {
     const rootSecret = await createLabeledObject(
       Builtin.Secret,
       'mariadb-root-password',
@@ -106,7 +106,7 @@ describe('kubectl openstack adopt', () => {
     );
   });
 
-  it('hands the object over, for which one needs the right to change it', async () => {
+  it('annotates the adopted object, which requires permission to patch it', async () => {
     await createLabeledObject(Builtin.Secret, 'mariadb-root-password');
     await reportNameConflict('Secret/mariadb-root-password already exists and has no valid ownership signature');
     expect(await runCommand('adopt', 'mariadb/mariadb')).toBe(1);
@@ -116,7 +116,7 @@ describe('kubectl openstack adopt', () => {
     expect(annotations()).toEqual({ 'openstack.k8s.io/allow-adoption-by': 'MariaDB/mariadb' });
   });
 
-  it('takes those of one lost key together', async () => {
+  it('adopts all objects that were signed with the same lost key', async () => {
     await createLabeledObject(Builtin.Secret, 'mariadb-root-password', ownerAnnotations('MariaDB/mariadb', 'lost:abc'));
     await createLabeledObject(
       Builtin.PersistentVolumeClaim,
@@ -134,7 +134,7 @@ describe('kubectl openstack adopt', () => {
     ).toEqual(['Secret/mariadb-root-password', 'PersistentVolumeClaim/data-mariadb-0']);
   });
 
-  it('never takes what another controls', async () => {
+  it('does not adopt an object that has another controller', async () => {
     const other = await cloud.apply('Memcached', 'memcached');
     const owner = { apiVersion: other.apiVersion, kind: 'Memcached', name: 'memcached', uid: other.metadata.uid };
     await createLabeledObject(Builtin.Secret, 'mariadb-root-password', {
@@ -146,7 +146,7 @@ describe('kubectl openstack adopt', () => {
     expect(adoptAnnotation()).toBeUndefined();
   });
 
-  it('says so where nothing is in the way', async () => {
+  it('reports that there is nothing to adopt if there is no conflict', async () => {
     await createLabeledObject(Builtin.Secret, 'mariadb-root-password', ownerAnnotations('MariaDB/mariadb'));
     expect(await runCommand('adopt', 'mariadb/mariadb', '--yes')).toBe(0);
     expect([out, adoptAnnotation()]).toEqual([expect.stringContaining('MariaDB/mariadb'), undefined]);

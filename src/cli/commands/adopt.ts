@@ -61,7 +61,10 @@ async function adopt(entry: ResourceEntry, { cli, client }: CommandContext, isCo
   return ExitCode.success;
 }
 
-/** Those that its status names, and those that say they are its own and bear no proof, or one of the same lost key. */
+/**
+ * Returns the conflicting object that the status reports. Also returns the objects whose owner annotation names this
+ * resource and that are unsigned or were signed with the same unknown key.
+ */
 async function findConflictingObjects(
   entry: ResourceEntry,
   cli: CliEnvironment,
@@ -69,7 +72,7 @@ async function findConflictingObjects(
 ): Promise<KubeObject[]> {
   const { namespace, kind, name } = entry.summary;
   const { conditions = [], cause } = readStoredStatus(entry.cr) ?? {};
-  // Only a resource that is in trouble: what lacks a proof on others gets it by itself.
+  // Without a NameConflict there is nothing to adopt, because the operator adds missing signatures automatically.
   if (!conditions.some(({ reason }) => reason === 'NameConflict')) return [];
   const reportedRefs = new Set(cause?.reason === 'NameConflict' ? [`${cause.kind}/${cause.name}`] : []);
   const live = await Promise.all(
@@ -112,7 +115,7 @@ async function readMetadata(
   }
 }
 
-/** Which operator's key made the proof that it bears. */
+/** Returns the ID of the key that created the object's ownership signature. */
 function getSigningKeyId({ metadata }: KubeObject): string | undefined {
   return metadata.annotations?.[Annotation.proof]?.split(':')[0];
 }

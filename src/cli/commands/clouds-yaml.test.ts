@@ -35,7 +35,7 @@ async function deployKeystone(spec: object = {}): Promise<void> {
   await cloud.clock.advanceUntil(() => isReady(cloud.cr('Keystone', 'keystone')), 600_000);
 }
 
-/** As Keystones are where something leads in from outside. */
+/** Returns a client that adds a public endpoint to the status of every listed resource. */
 function withPublicEndpoint(publicEndpoint: string): KubeClient {
   const { admin } = cloud;
   const list = async (...listArgs: Parameters<KubeClient['list']>) => {
@@ -49,7 +49,7 @@ function withPublicEndpoint(publicEndpoint: string): KubeClient {
 }
 
 describe('kubectl openstack clouds-yaml', () => {
-  it('prints how admin logs in to a control plane, called like that, and nothing else', async () => {
+  it('prints only the admin credentials, under the name of the control plane', async () => {
     await cloud.start();
     await cloud.apply('OpenStackControlPlane', 'cloud', { region: 'north', ovnNetwork: {} });
     await cloud.clock.advanceUntil(() => cloud.cr('OpenStackControlPlane', 'cloud')?.['status'] !== undefined, 60_000);
@@ -81,7 +81,7 @@ describe('kubectl openstack clouds-yaml', () => {
           },
         },
       });
-      // That no operator holds a Lease is said, too, but not in the file.
+      // The warning about the missing operator Lease goes to standard error, so it is not part of the file.
       expect(err).toContain('kubectl apply -k config/');
       expect(err).toContain(auth_url);
       expect(err).not.toContain(password);
@@ -89,7 +89,7 @@ describe('kubectl openstack clouds-yaml', () => {
     expect(await runCloudsYaml('nova/cloud-nova')).toBe(3);
   });
 
-  it('takes the public address where there is one, unless told otherwise', async () => {
+  it('uses the public endpoint if one exists, unless --internal is set', async () => {
     await deployKeystone();
     client = withPublicEndpoint('https://keystone.example.org/v3');
     expect(await runCloudsYaml()).toBe(0);
@@ -104,20 +104,20 @@ describe('kubectl openstack clouds-yaml', () => {
     expect(err).toContain('http://keystone-api.default.svc:5000/v3');
   });
 
-  it('asks which, where there are several', async () => {
+  it('requires a resource name if there are several Keystone resources', async () => {
     await deployKeystone();
     await cloud.apply('Keystone', 'another');
     expect(await runCloudsYaml()).toBe(3);
     expect(err).toContain('another, keystone');
-    expect(await runCloudsYaml('nobody')).toBe(3);
-    expect(err).toMatch(mentions('nobody', 'mariadb/mariadb', 'memcached/memcached', 'keystone/another'));
+    expect(await runCloudsYaml('missing')).toBe(3);
+    expect(err).toMatch(mentions('missing', 'mariadb/mariadb', 'memcached/memcached', 'keystone/another'));
     expect(await runCloudsYaml('another')).toBe(1);
     expect(err).toMatch(mentions('Keystone/another', 'why -n default keystone/another'));
     expect(out).toBe('');
     expect(await runCloudsYaml('keystone')).toBe(0);
   });
 
-  it('is there while Keystone answers, though it is not Ready', async () => {
+  it('succeeds while Keystone is available but not Ready', async () => {
     await deployKeystone({ replicas: 2 });
     cloud.world.faults.inject('image-missing:keystone-api');
     await cloud.apply('Keystone', 'keystone', { replicas: 3 });
@@ -130,7 +130,7 @@ describe('kubectl openstack clouds-yaml', () => {
     expect(err).toMatch(mentions('Keystone/keystone', 'Deployment/keystone-api', 'kubectl openstack why'));
   });
 
-  it('says what is wrong with the Secret', async () => {
+  it('reports an unreadable or missing password Secret', async () => {
     const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { namespace, name: 'mine' } };
     await client.create(Builtin.Secret, { ...secret, data: { password: Buffer.from('no: "1"').toString('base64') } });
     await deployKeystone({ adminPasswordSecretName: 'mine' });

@@ -88,12 +88,16 @@ async function printCloudsYaml(context: CommandContext, isInternal: boolean): Pr
   return ExitCode.success;
 }
 
-/** It answers, and admin has the password of the Secret. What else it may wait for, when it is not Ready, is no hindrance. */
+/**
+ * These conditions mean that Keystone serves requests and that the admin password matches the Secret. Keystone does not
+ * have to be Ready.
+ */
 const requiredConditions = ['Available', 'Bootstrapped'];
 
-/** The text of a clouds.yaml with one cloud. */
+/** Returns the content of a clouds.yaml file with one cloud entry. */
 export function renderCloudsYaml(cloud: string, cloudConfig: object): string {
-  // Python reads YAML 1.1, in which `no` and `1:30` are no texts, by the encoding of its machine.
+  // Python clients parse YAML 1.1, in which unquoted `no` and `1:30` are not strings, and decode the file with the
+  // locale's encoding. All strings are therefore quoted, and non-ASCII characters are escaped.
   const style = { version: '1.1', defaultStringType: 'QUOTE_DOUBLE', defaultKeyType: 'PLAIN', lineWidth: 0 } as const;
   return stringify({ clouds: { [cloud]: cloudConfig } }, style).replaceAll(
     /[^\n -~]/gu,

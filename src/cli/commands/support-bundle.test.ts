@@ -7,7 +7,7 @@ import { runCli } from '../run.ts';
 
 const token = `gAAAAABo${'aB3-_'.repeat(30)}==`;
 
-it('a bundle has what one would ask next, and nothing that a Secret holds, in whatever writing', async () => {
+it('prints the status and logs, and redacts Secret values in every encoding', async () => {
   const cloud = await createTestCluster();
   const operator = await cloud.start();
   for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await cloud.apply(kind, kind.toLowerCase());
@@ -19,7 +19,7 @@ it('a bundle has what one would ask next, and nothing that a Secret holds, in wh
       : [{ secretName: metadata.name, value: Buffer.from(password, 'base64').toString() }];
   });
   expect(passwords.length).toBeGreaterThan(2);
-  // A program that says all it knows.
+  // Simulate a container that logs every password in several encodings.
   const leaks = passwords.flatMap(({ value }) => [
     `with ${value}`,
     `mysql+pymysql://keystone:${value}@mariadb/keystone`,
@@ -55,7 +55,7 @@ it('a bundle has what one would ask next, and nothing that a Secret holds, in wh
   cloud.world.stop();
 });
 
-it('there is none where nobody may read the Secrets: what they hold could not be struck out', async () => {
+it('prints no bundle without permission to list Secrets, because their values could not be redacted', async () => {
   const cloud = await createTestCluster();
   const client = {
     ...cloud.admin,
@@ -73,7 +73,7 @@ it('there is none where nobody may read the Secrets: what they hold could not be
   expect(output).not.toContain('$ kubectl');
 });
 
-it('says which version it is, and the image of the operator', async () => {
+it('version prints the plugin version and reports a missing operator Deployment', async () => {
   const cloud = await createTestCluster();
   let output = '';
   const cli = createTestCli({ client: cloud.admin, clock: cloud.clock }, (text) => void (output += text));

@@ -60,18 +60,18 @@ async function printBundle({ cli, client, namespace = '', kubectlFlags, capture 
 const bundledResourceTypes =
   'pods,jobs,deployments,statefulsets,daemonsets,persistentvolumeclaims,services,poddisruptionbudgets';
 
-/** Names are in all that is said; they are no secrets, and nothing could be read without them. */
+/** Secret keys whose values are not redacted. These names are not confidential and occur throughout the output. */
 const nonSecretKeys = /^(username|user|host|database)$/;
 
 function valuesToRedact({ type, data = {} }: KubeObject & { type?: string; data?: Record<string, string> }): string[] {
-  // Helm keeps what it has installed there, packed: no log has it.
+  // Helm release Secrets contain compressed manifests, which never appear in logs.
   if (type?.startsWith('helm.sh/') === true) return [];
   return Object.entries(data).flatMap(([key, value]) =>
     nonSecretKeys.test(key) ? [] : [Buffer.from(value, 'base64').toString('utf8')],
   );
 }
 
-/** Keystone's tokens, and those of Kubernetes: whoever has one is let in. */
+/** Redacts Keystone Fernet tokens and Kubernetes JWTs, because they are bearer credentials. */
 function redactTokens(text: string): string {
   return text.replaceAll(/\b(gAAAAA|eyJ)[\w.-]{20,}=*/g, '***');
 }

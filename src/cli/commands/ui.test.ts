@@ -21,7 +21,7 @@ describe('kubectl openstack ui', () => {
     overrideCliDependencies({ connect: () => Promise.resolve({ client, namespace: 'default' }) });
   };
 
-  it('leads to the pages through kubectl, and says how to sign in once they answer', async () => {
+  it('forwards the port with kubectl and prints the URL when the web UI responds', async () => {
     setReadyOperatorPods(2);
     let attempts = 0;
     let kubectlArgs: string[] = [];
@@ -43,7 +43,7 @@ describe('kubectl openstack ui', () => {
     expect(await exitCode).toBe(0);
   });
 
-  it('says nothing of pages that cannot be reached', async () => {
+  it('prints no URL if the web UI is unreachable', async () => {
     setReadyOperatorPods(1);
     overrideCliDependencies({ kubectl: () => Promise.resolve(1), isWebUiReachable: () => Promise.resolve(false) });
     expect(await runCliCommand('ui')).toBe(3);

@@ -1,8 +1,8 @@
 import { API_GROUP } from './resource.ts';
 
-/** Every annotation and finalizer of ours, in one place. */
+/** The keys of all annotations that the operator reads or sets. */
 export const Annotation = {
-  /** On a CR, by its user. */
+  /** The user sets this annotation and the next four on a custom resource. */
   paused: `${API_GROUP}/paused`,
   reconcileAt: `${API_GROUP}/reconcile-at`,
   retry: `${API_GROUP}/retry`,
@@ -10,49 +10,68 @@ export const Annotation = {
   acceptData: `${API_GROUP}/accept-data`,
   /** On a MariaDB: a Galera cluster UUID. A member whose data has this UUID may discard it to join the running cluster. */
   discardClusterData: `${API_GROUP}/discard-cluster-data`,
-  /** On a MariaDB: when all its databases were last copied (RFC 3339), by who copied them. */
+  /** On a MariaDB: the time of the last backup of all databases (RFC 3339). The backup tool sets it. */
   backedUpAt: `${API_GROUP}/backed-up-at`,
-  /** Objects that are to be taken over though nothing proves them ours: `Secret/a=<uid>,PersistentVolumeClaim/b=<uid>`. */
+  /**
+   * On a custom resource: the objects to adopt although they have no valid signature, as in
+   * `Secret/a=<uid>,PersistentVolumeClaim/b=<uid>`.
+   */
   adopt: `${API_GROUP}/adopt`,
-  /** On such an object, by who may change it: the resource that may take it over, `MariaDB/mariadb`. */
+  /**
+   * On an object to adopt: the custom resource that may adopt it, such as `MariaDB/mariadb`. Setting it requires write
+   * access to the object.
+   */
   allowAdoptionBy: `${API_GROUP}/allow-adoption-by`,
-  /** On a CR, by the operator that manages it: the namespace it runs in. Another one keeps off. */
+  /** On a custom resource: the namespace of the operator that manages it. Other operators ignore the resource. */
   operator: `${API_GROUP}/operator`,
-  /** On a child: whose it is, for people. */
+  /** On a managed resource: the kind and name of its custom resource, in human-readable form. */
   owner: `${API_GROUP}/owner`,
-  /** On a child: what proves it; nobody can make it without the operator's digest key. */
+  /** On a managed resource: the ownership signature. It cannot be forged without the operator's digest key. */
   proof: `${API_GROUP}/signature`,
-  /** On an applied child: the digest of what we last wanted, so that what we want no more is taken away. */
+  /**
+   * On an applied resource: the digest of the last applied desired state. A different digest triggers an apply, which
+   * removes obsolete fields.
+   */
   applied: `${API_GROUP}/applied`,
   /** On an HTTPRoute, Ingress or public Service: the settings for which it was created. Other settings get a new object. */
   exposure: `${API_GROUP}/exposure`,
-  /** On a child: the recent drift repairs, from which the operator computes its back-off. */
+  /** On a managed resource: the recent drift corrections, from which the operator computes its back-off. */
   restored: `${API_GROUP}/drift-reverted`,
-  /** On what makes Pods, while none is let in: when it was last had to ask again. */
+  /** On a workload or Job whose Pods are denied admission: when the operator last prompted its controller to retry. */
   askedAgain: `${API_GROUP}/last-retry-time`,
-  /** On a rendered Secret: the digest of its data as we wrote it. */
+  /** On a rendered Secret: the digest of the data that the operator wrote. */
   content: `${API_GROUP}/content`,
-  /** On a Job: what its run stands for, and the how-manieth try this is. */
+  /** On a Job: `key` holds the Job's inputs, and `attempt` holds the number of the attempt. */
   key: `${API_GROUP}/key`,
   attempt: `${API_GROUP}/attempt`,
-  /** And the `retry` that asked for it: one that failed to be sent is still to be done. */
+  /**
+   * On a Job: the `retry` value that triggered it. The request therefore stays pending if the Job could not be created.
+   */
   retriedFor: `${API_GROUP}/retried-for`,
   /** On a generated Secret: when its keys were last rotated (RFC 3339). */
   rotatedAt: `${API_GROUP}/rotated-at`,
-  /** And the nonce that asked for it, written with it: a rotation that failed is still to be done. */
+  /**
+   * On a generated Secret: the nonce of the last `rotate` request. It is written together with the new data, so a
+   * failed rotation stays pending.
+   */
   rotatedFor: `${API_GROUP}/rotated-for`,
-  /** On the record's Secret: what must outlive the status. */
+  /** On the checkpoint Secret: the copy of the checkpoint that survives the loss of the status. */
   record: `${API_GROUP}/checkpoint`,
-  /** On a Pod template: the digest of the configuration it reads; on its workload: today's, where that is by a lost key. */
+  /**
+   * On a Pod template: the digest of the configuration that the Pods read. On a workload: the current digest, if the
+   * template's digest was computed with a digest key that has been lost.
+   */
   config: `${API_GROUP}/config`,
   /** On a Pod template: the IDs of the certificates that it mounts. */
   certificates: `${API_GROUP}/certificates`,
 } as const;
 
+/** The finalizer that the operator adds to every custom resource. */
 export const FINALIZER = `${API_GROUP}/cleanup`;
-/** Stands in the cache for the finalizers of others where there are too many to keep. */
+/** Placeholder that the cache stores instead of other controllers' finalizers when an object has too many of them. */
 export const OMITTED_FINALIZERS_MARKER = '…';
 
+/** The keys of the labels that the operator sets. */
 export const Label = {
   name: 'app.kubernetes.io/name',
   instance: 'app.kubernetes.io/instance',
@@ -60,24 +79,28 @@ export const Label = {
   managedBy: 'app.kubernetes.io/managed-by',
   /** On the Pod of a migration Job. */
   migration: `${API_GROUP}/migration`,
-  /** Read by backup tools: what can be made again had better be, than restored beside what is made again. */
+  /**
+   * Excludes an object from Velero backups. A restored copy would conflict with the object that the operator recreates.
+   */
   notBackedUp: 'velero.io/exclude-from-backup',
 } as const;
 
-/** Labels of others that are read. */
+/** Standard Kubernetes labels that the operator reads. */
 export const KubernetesLabel = {
-  /** On a Pod: of which revision of its StatefulSet or DaemonSet, of which Job it is. */
+  /** On a Pod: the revision of its StatefulSet or DaemonSet. `job` holds the UID of the Pod's Job. */
   revision: 'controller-revision-hash',
   job: 'batch.kubernetes.io/controller-uid',
-  /** On a namespace: what its administrators admit. */
+  /** On a namespace: the enforced Pod Security level. */
   podSecurity: 'pod-security.kubernetes.io/enforce',
-  /** On a Service: who carries its traffic instead of kube-proxy. */
+  /** On a Service: the proxy that handles its traffic instead of kube-proxy. */
   serviceProxy: 'service.kubernetes.io/service-proxy-name',
 } as const;
 
 /**
- * On what holds data and has no owner: Argo CD and Flux take it for something of theirs that is gone from their source,
- * where it bears the name of an application or labels that were copied, and would delete it.
+ * Annotations that stop Argo CD and Flux from pruning objects that hold data.
+ *
+ * These objects have no owner reference. If one has an application's name or copied labels, a GitOps tool assumes that
+ * it was removed from Git and deletes it.
  */
 export const pruneProtectionAnnotations = {
   'argocd.argoproj.io/compare-options': 'IgnoreExtraneous',
@@ -85,4 +108,5 @@ export const pruneProtectionAnnotations = {
   'kustomize.toolkit.fluxcd.io/prune': 'disabled',
 } as const;
 
+/** The value of the `app.kubernetes.io/managed-by` label. */
 export const MANAGED_BY = 'openstack-operator';

@@ -1,13 +1,14 @@
 /**
- * What Jobs may say as they end well. It goes into statuses as it is, so it has a form that no Secret of ours has; of
- * anything else a Pod says nothing is told before it is cleaned.
+ * The allowed formats for the output of a successful Job. Output is copied into the status without redaction, so no
+ * format may match a value of an operator-managed Secret. All other Pod output is redacted first.
  */
 export const jobOutputPatterns = {
   uuid: /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/,
-  /** Hosts, each with one of two words; or none. */
+  /** A comma-separated list of `<host>=servers` and `<host>=up` entries, or `none`. */
   hosts: /^(none|[-a-z0-9.]+=(servers|up)(,[-a-z0-9.]+=(servers|up))*)$/,
 } as const;
 
+/** Returns true if the text matches one of `jobOutputPatterns` and is therefore safe to store without redaction. */
 export function isValidJobOutput(text: string): boolean {
   return Object.values(jobOutputPatterns).some((pattern) => pattern.test(text.trim()));
 }

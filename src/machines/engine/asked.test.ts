@@ -11,7 +11,7 @@ it.each([
   { name: 'paused', valid: 'true', invalid: 'yes', hints: ['"true"'] },
   { name: 'acceptData', valid: 'f00-1=empty', invalid: 'true', hints: ['=restored', '=empty'] },
   { name: 'adopt', valid: 'Secret/a=1,Service/b=2', invalid: 'a-config', hints: ['kubectl openstack adopt'] },
-] as const)('somebody who writes $name=$invalid is told that it does nothing', ({ name, valid, invalid, hints }) => {
+] as const)('warns that $name=$invalid is ignored', ({ name, valid, invalid, hints }) => {
   const annotatedWith = (value: string) =>
     buildLiveObject(Builtin.Secret, 'a', { metadata: { annotations: { [Annotation[name]]: value } } });
   expect(invalidAnnotationEvents(keystone, annotatedWith(valid))).toEqual([]);
@@ -20,7 +20,7 @@ it.each([
   ]);
 });
 
-it('somebody who asks for a retry where no Job runs is told where to', () => {
+it('warns about a retry annotation on a kind that has no Jobs', () => {
   const annotated = buildLiveObject(Builtin.Secret, 'a', { metadata: { annotations: { [Annotation.retry]: 'now' } } });
   expect(invalidAnnotationEvents(keystone, annotated)).toEqual([]);
   expect(invalidAnnotationEvents(mariadb, annotated)).toEqual([

@@ -4,7 +4,7 @@ import type { EventSpec } from './child.ts';
 import type { KindDefinition } from './kind.ts';
 import { hasMultipleRotationTargets } from './scope.ts';
 
-/** How what a person asks for by an annotation has to look, and what to write. */
+/** The required format of each user-set annotation, and the hint that is shown for an invalid value. */
 const annotationFormats: readonly (readonly [name: keyof typeof Annotation, pattern: RegExp, hint: string])[] = [
   ['paused', /^(true|false)$/, '"true"'],
   [
@@ -24,12 +24,12 @@ const annotationFormats: readonly (readonly [name: keyof typeof Annotation, patt
   ],
 ];
 
-/** What a rotation may be asked of: `db-password`, `fernet-keys`. */
+/** Returns the valid targets of the `rotate` annotation for a kind, such as `db-password` and `fernet-keys`. */
 export function listRotationTargets({ managedResources }: Pick<KindDefinition, 'managedResources'>): string[] {
   return [...new Set(managedResources.flatMap(({ rotationTargets = [] }) => rotationTargets))];
 }
 
-/** Of each annotation of ours that nobody can read: that it does nothing, and what to write instead. */
+/** Returns warning Events for annotations that are ignored because they are invalid. Each message includes the fix. */
 export function invalidAnnotationEvents(
   kind: Pick<KindDefinition, 'managedResources' | 'type'>,
   { metadata }: KubeObject,
@@ -54,7 +54,7 @@ function validateRotationRequest(
   kind: Pick<KindDefinition, 'managedResources' | 'type'>,
   request: string | undefined,
 ): string | undefined {
-  // Every look asks, and hardly any resource has one.
+  // This runs in every reconcile, and few resources have the annotation, so return before listing the targets.
   if (request === undefined) return undefined;
   const targets = listRotationTargets(kind);
   if (targets.includes(request.split('=')[0] ?? '') && !hasMultipleRotationTargets(request)) return undefined;

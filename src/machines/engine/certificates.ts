@@ -1,28 +1,34 @@
-/** What the cache knows of certificates in a Secret: all of it is public. */
+/** The certificates of a Secret as the cache stores them. It contains only public data. */
 export interface SecretCertificates {
-  /** The first of `tls.crt`, and those above it as far as `tls.crt` and `ca.crt` have them; each signature holds. */
+  /**
+   * The first certificate in `tls.crt`, followed by its issuers from `tls.crt` and `ca.crt`. Every signature is
+   * verified.
+   */
   readonly chain: readonly ParsedCertificate[];
-  /** All of `ca.crt`. */
+  /** All certificates in `ca.crt`. */
   readonly caCertificates: readonly ParsedCertificate[];
-  /** Whether `tls.key` is the private key of the first. */
+  /** True if `tls.key` is the private key of the first certificate in `chain`. */
   readonly hasMatchingKey: boolean;
 }
 
+/** The fields of an X.509 certificate that the operator uses. */
 export interface ParsedCertificate {
   readonly pem: string;
-  /** `O=Example, CN=my cloud` */
+  /** The distinguished name, such as `O=Example, CN=my cloud`. */
   readonly subject: string;
   readonly issuer: string;
-  /** Its own key and that of its issuer, in hex, where it says them (RFC 5280, 4.2.1.2 and 4.2.1.1). */
+  /** The subject and authority key identifiers in hex, if the certificate has them (RFC 5280, 4.2.1.2 and 4.2.1.1). */
   readonly subjectKeyID: string | undefined;
   readonly authorityKeyID: string | undefined;
-  /** Of the DNS. */
+  /** The DNS subject alternative names. */
   readonly dnsNames: readonly string[];
   /** Milliseconds since the epoch. */
   readonly notBefore: number;
-  /** Undefined: it has no end. */
+  /** Undefined if the certificate never expires. */
   readonly notAfter?: number;
-  /** As strictly as Python has it since 3.13: CA:TRUE, and a key usage that says so, too. */
+  /**
+   * True if the certificate has both CA:TRUE and a key usage for certificate signing. Python requires both since 3.13.
+   */
   readonly isCA: boolean;
 }
 
@@ -66,10 +72,12 @@ export function certificateID({ isCA, subjectKeyID, authorityKeyID, notAfter }: 
   return `leaf:${shortKeyID(subjectKeyID)}:${shortKeyID(authorityKeyID)}:${(notAfter ?? Infinity) / 1000}`;
 }
 
+/** Truncates a hex key identifier to 12 characters. */
 export function shortKeyID(keyID = ''): string {
   return keyID.slice(0, 12);
 }
 
+/** The CAs and leaf certificates in a list of `certificateID` values. */
 export interface CertificateIDs {
   /** Short key IDs of CAs. */
   readonly caKeyIDs: readonly string[];

@@ -4,58 +4,65 @@ import type { CheckpointPatch } from './ledger.ts';
 import type { RenderContext } from './scope.ts';
 import type { SecretTemplate } from './text.ts';
 
-/** One object that a custom resource brings about. Parts (`src/machines/parts`) make these. */
+/** Declares one Kubernetes object that the operator manages for a custom resource. */
 export interface ManagedResource<Spec> {
-  /** Unique in its kind; usually the suffix of the object's name. */
+  /** Unique within the kind. It is usually the suffix of the object's name. */
   readonly id: string;
   readonly type: ResourceType;
-  /** The effect that states invoke for it. */
+  /** The effect that the state machine invokes for this resource. */
   readonly verb: ManagedResourceVerb;
-  /** `data` stays when its owner goes (unless `deletionPolicy: Delete`); everything else is made again. */
+  /**
+   * An object with `data` is kept when its owner is deleted, unless `deletionPolicy` is `Delete`. Other objects can be
+   * recreated.
+   */
   readonly holds: 'data' | 'nothing';
   readonly name: (scope: RenderContext<Spec>) => string;
   /**
-   * Where it stands for as many as the spec says: each of them, and those that an earlier spec has left. They are children
-   * as any other, each with an id that begins with this one; the machine has one effect for all.
+   * Set if this declaration represents a variable number of objects. Returns the instances that the spec requires, and
+   * those left over from an earlier spec. Each instance's ID starts with this ID. The machine has one effect for all
+   * instances.
    */
   readonly instances?: (scope: RenderContext<Spec>) => readonly ManagedResource<Spec>[];
-  /** The id of the child of the same step that has to be done before this one is begun. */
+  /** The ID of a resource in the same step that must complete before this one starts. */
   readonly after?: string;
-  /** Of a Job that must not run beside certain others. */
+  /** For a Job: the lock that prevents it from running concurrently with certain other Jobs. */
   readonly lock?: JobLock<Spec>;
   /** For a migration Job: returns its running Pod. The deletion of the resource waits for that Pod. */
   readonly runningMigration?: (scope: RenderContext<Spec>) => KubeObject | undefined;
-  /** Of a clean-up: the id of the Job whose work it takes away. */
+  /** For a cleanup Job: the ID of the Job whose work it reverts. */
   readonly undoes?: string;
-  /** What it should be, what it is, and what is to be done. Pure. */
+  /** Compares the desired state with the live object, and returns its health and the next action. It must be pure. */
   readonly observe: (scope: RenderContext<Spec>) => Observation;
-  /** Of a resource that is made: what is to become of its data as it goes, by what is wanted now. */
+  /** For a nested custom resource: the `deletionPolicy` that the parent's current spec requires. */
   readonly deletionPolicy?: (scope: RenderContext<Spec>) => string | undefined;
-  /** For a child that is a custom resource: whether the spec of its parent asks for it. */
+  /** For a nested custom resource: returns true if the parent's spec requires it. */
   readonly isDesired?: (scope: RenderContext<Spec>) => boolean;
-  /** Of a claim: whether a StatefulSet has made this one again for it, and so without a proof. */
+  /** For a PVC: returns true if a StatefulSet recreated the live PVC, which therefore has no signature. */
   readonly isRecreatedByStatefulSet?: (scope: RenderContext<Spec>, live: KubeObject) => boolean;
-  /** It has root on nodes. */
+  /** True if the workload runs privileged containers. */
   readonly isPrivileged?: boolean;
-  /** What to write in the annotation `rotate` to have its data made anew. */
+  /** The targets of the `rotate` annotation that regenerate this resource's data. */
   readonly rotationTargets?: string | readonly string[];
   /**
    * Set if a rotation invalidates the old value at once. The rotation then starts only while the Pods that use the value can
    * be replaced: those of this resource (`self`), or also those of the resources that use it (`dependents`).
    */
   readonly rotationRestarts?: 'self' | 'dependents' | undefined;
-  /** Objects of other owners that it reads; each is watched by name. */
+  /** Returns the objects of other owners that this resource reads. The operator watches each one by name. */
   readonly watches?: (scope: RenderContext<Spec>) => readonly ExternalRef[];
 }
 
-/** Of the Jobs of a resource that have a lock of the same name one runs at a time. */
+/** A mutex for Jobs. Of a custom resource's Jobs that share a lock name, only one runs at a time. */
 export interface JobLock<Spec> {
   readonly name: string;
-  /** Whether the Job is at work; of one that is there and has not started, how it is taken away. */
+  /**
+   * Returns `at work` if the Job is running, or the action that deletes the Job if it exists but has not started.
+   * Returns undefined if the Job does not hold the lock.
+   */
   readonly holderState: (scope: RenderContext<Spec>) => 'at work' | Action | undefined;
 }
 
-/** The children as they are in this scope: in the place of one that stands for several, those. */
+/** Replaces each declaration that has `instances` with those instances. Other declarations are returned unchanged. */
 export function expandInstances<Spec>(
   resources: readonly ManagedResource<Spec>[],
   scope: RenderContext<Spec>,
@@ -63,50 +70,68 @@ export function expandInstances<Spec>(
   return resources.flatMap((managed) => managed.instances?.(scope) ?? [managed]);
 }
 
+/** A reference to an object that a custom resource reads but does not own. */
 export interface ExternalRef {
   readonly type: ResourceType;
   readonly ref: ObjectRef;
 }
 
+/** The effect that reconciles a managed resource. */
 export type ManagedResourceVerb = 'generate' | 'require' | 'apply' | 'run' | 'claim';
 
-/** Everything a state can invoke. */
+/** Every effect that a state can invoke. */
 export type EffectVerb = ManagedResourceVerb | 'hold' | 'remember' | 'remove' | 'release';
 
 /**
- * ready: as wanted. progressing: on its way. failed: tried and failed. absent: not there yet.
- * lost: was there, is gone or no longer valid. blocked: waits for something that is not ours.
+ * The health of a managed resource.
+ *
+ * - `ready`: it matches the desired state.
+ * - `progressing`: a change is in progress.
+ * - `failed`: the last attempt failed.
+ * - `absent`: it has not been created yet.
+ * - `lost`: it existed, but was deleted or is no longer valid.
+ * - `blocked`: it is waiting for something that this custom resource does not control.
  */
 export type Health = 'ready' | 'progressing' | 'failed' | 'absent' | 'lost' | 'blocked';
 
+/** The result of comparing a managed resource with its desired state. */
 export interface Observation {
   readonly health: Health;
-  /** It was complete for what is wanted now, and nothing since took that away: a Pod restart does not. */
+  /**
+   * True if the resource has reached the current desired state and nothing has invalidated that since. A Pod restart
+   * does not reset it.
+   */
   readonly completed: boolean;
   /** CamelCase, for the condition. */
   readonly reason: string;
-  /** A sentence without a full stop that names the object and the value it waits for. */
+  /** A sentence that names the object and the value that it is waiting for. It has no final period. */
   readonly message: string;
-  /** The object that decides. */
+  /** The object that determines the health. */
   readonly involvedObject: { readonly kind: string; readonly name: string };
-  /** No retry helps until a person acts. */
+  /** True if retries cannot succeed without manual intervention. */
   readonly stalled?: boolean;
-  /** Something went wrong, though it may yet mend itself: said before what is only not done. */
+  /**
+   * True if an error occurred that may resolve itself. It is reported in preference to resources that are only
+   * incomplete.
+   */
   readonly warning?: boolean;
-  /** Since when it is so, by the object's own word (milliseconds since the epoch). */
+  /** When this state began according to the object's own timestamps, in milliseconds since the epoch. */
   readonly since?: number | undefined;
-  /** Of what answers others: whether it does, with however many Pods, and whatever is being changed. */
+  /** For a workload that serves requests: true if it is serving, regardless of its Pod count or a rollout. */
   readonly available?: boolean;
-  /** When it last broke off before `since`, where the object still tells. */
+  /** When the last interruption before `since` began, if the object still records it. */
   readonly interruptedAt?: number | undefined;
-  /** A change that was asked for is on its way. */
+  /** True if a requested change is being rolled out. */
   readonly rollingOut?: boolean;
-  /** Pods are gone, and nobody asked for that. */
+  /** True if Pods have disappeared unexpectedly. */
   readonly podsLost?: boolean;
-  /** It is tidying up: its step is done and well without it, and only says how it stands. */
+  /**
+   * True if the observation is informational, as for a cleanup. It does not affect the completion or health of its
+   * step.
+   */
   readonly nonBlocking?: boolean;
   readonly action?: Action;
-  /** Look again at this time (milliseconds since the epoch) even if nothing changes. */
+  /** The time of the next reconcile even if nothing changes, in milliseconds since the epoch. */
   readonly requeueAt?: number;
   readonly checkpointPatch?: CheckpointPatch;
   readonly events?: readonly EventSpec[];
@@ -117,43 +142,46 @@ export interface Observation {
     readonly reason: string;
     readonly message: string;
   };
-  /** Pods are missing or not ready, and nothing that was seen says why: Events may. */
+  /** Set if Pods are missing or not ready and the cached objects show no cause. Events may show one. */
   readonly pendingDiagnosis?: PendingDiagnosis;
-  /** Of a Job: what its run stands for, as text, and how often that has failed. */
+  /** For a Job: its serialized inputs. `failures` counts the failed runs with those inputs. */
   readonly jobInputs?: string;
   readonly failures?: number;
 }
 
-/** A workload whose Pods are missing, or a Pod that is not ready. */
+/** A workload with missing Pods, or a Pod that is not ready, whose cause must be looked up in Events. */
 export interface PendingDiagnosis {
   readonly uid: string;
   readonly namespace: string;
-  /** When the workload was made, in milliseconds since the epoch. */
+  /** The creation time of the workload, in milliseconds since the epoch. */
   readonly createdAt?: number;
 }
 
-/** For a Kubernetes Event. */
+/** The content of a Kubernetes Event to record. */
 export interface EventSpec {
   readonly type: 'Normal' | 'Warning';
   readonly reason: string;
   readonly message: string;
 }
 
-/** One request to the cluster, as data. Each is safe to repeat. */
+/** Describes one API operation for the runtime to execute. Every action is idempotent. */
 export type Action =
-  /** Create, unless the name is taken; ours with lost labels is taken back. */
+  /** Creates the object unless its name is taken. An owned object that has lost its labels is re-adopted. */
   | {
       readonly verb: 'create';
       readonly type: ResourceType;
       readonly object: KubeObject;
       readonly files?: FileTemplates;
       readonly secretDigests?: SecretValueDigests;
-      /** It had been there, as was wanted: somebody has deleted it. */
+      /** True if the object existed in its desired state and another client deleted it. */
       readonly isRecreation?: boolean;
-      /** What has to be on record before it is done: nothing else would tell of it if it were begun and gone. */
+      /**
+       * A checkpoint update that is saved before the object is created. Without it, a Job that starts and is then
+       * deleted would leave no trace.
+       */
       readonly writeAhead?: CheckpointPatch;
     }
-  /** Bring back what we want of an object that is ours. */
+  /** Applies the desired state to an owned object. */
   | {
       readonly verb: 'apply';
       readonly type: ResourceType;
@@ -168,7 +196,7 @@ export type Action =
       /** A checkpoint update that is saved before the object is applied. */
       readonly writeAhead?: CheckpointPatch;
     }
-  /** Create a Secret with fresh random data; once only. */
+  /** Creates a Secret with new random data. It never overwrites an existing Secret. */
   | {
       readonly verb: 'generate';
       readonly type: ResourceType;
@@ -176,9 +204,9 @@ export type Action =
       readonly keys: SecretGenerators;
       readonly isRecreation: boolean;
     }
-  /** Look whether an object of ours that the cache does not show is there all the same, and give it its labels back. */
+  /** Reads an owned object that is missing from the cache, and restores its labels if it exists. */
   | { readonly verb: 'reclaim'; readonly type: ResourceType; readonly object: KubeObject }
-  /** Replace generated data on purpose. */
+  /** Replaces the generated data of a Secret. */
   | {
       readonly verb: 'rotate';
       readonly type: ResourceType;
@@ -188,7 +216,7 @@ export type Action =
       readonly at: string;
       /** The observed `rotated-at` annotation. If it has changed, the rotation has already happened. */
       readonly previous: string | undefined;
-      /** The nonce that asked for it. */
+      /** The nonce of the request that triggered the rotation. */
       readonly nonce?: string;
       readonly why: string;
     }
@@ -197,7 +225,7 @@ export type Action =
       readonly type: ResourceType;
       readonly ref: ObjectRef;
       readonly uid: string;
-      /** Only as it was seen: if it has changed since, it is looked at again. */
+      /** A precondition. If the object has changed since it was observed, the resource is reconciled again instead. */
       readonly resourceVersion?: string | undefined;
       readonly propagation: 'Foreground' | 'Background' | 'Orphan';
       readonly why: string;
@@ -207,7 +235,7 @@ export type Action =
       readonly type: ResourceType;
       readonly ref: ObjectRef;
       readonly patch: object;
-      /** What is wanted is as before: somebody else changed the object. */
+      /** True if the desired state is unchanged and the patch reverts another client's change. */
       readonly revertsDrift?: true;
       readonly cause?: UpdateCause;
       /** The paths of the fields that another client changed. */
@@ -223,23 +251,27 @@ export type Action =
  */
 export type UpdateCause = 'desiredState' | 'ownershipMetadata';
 
-/** File name → content; secrets in it are put in when it is written. */
+/** Maps file names to templates. Secret values are substituted when the files are written. */
 export type FileTemplates = Readonly<Record<string, SecretTemplate>>;
 
-/** `<secret>/<key>` → the digest of the value with which `files` were decided; another one is another decision. */
+/**
+ * Maps `<secret>/<key>` to the digest of the value that the action was planned with. A changed value requires a new
+ * plan.
+ */
 export type SecretValueDigests = Readonly<Record<string, string>>;
 
-/** Key of a Secret → how its value is made. */
+/** Maps each key of a Secret to the generator of its value. */
 export type SecretGenerators = Readonly<Record<string, SecretGenerator>>;
 
+/** Describes how to generate one value of a Secret. */
 export type SecretGenerator =
-  /** Characters of [A-Za-z0-9]: safe in URLs, SQL, ini and shell. */
+  /** Random characters from [A-Za-z0-9], which are safe in URLs, SQL, INI files and shell scripts. */
   | { readonly make: 'password'; readonly length: number }
-  /** So many random bytes, in URL-safe base64 with padding: a key. */
+  /** A key of `bytes` random bytes, in URL-safe base64 with padding. */
   | { readonly make: 'key'; readonly bytes: number }
   /** A private key in PEM. */
   | { readonly make: 'signing key'; readonly type: PrivateKeyType }
-  /** A certificate in PEM for the key named by `of`, which must precede it. */
+  /** A certificate in PEM for the Secret key that `privateKey` names. That key must be listed earlier. */
   | {
       readonly make: 'certificate';
       readonly privateKey: string;
@@ -247,14 +279,20 @@ export type SecretGenerator =
       /** The Secret with the signing CA. Without it, the certificate is self-signed. */
       readonly issuer?: SecretVersionRef;
     }
-  /** What another Secret has under this key. */
+  /** A copy of a value from another Secret. */
   | { readonly make: 'copy'; readonly privateKey: SecretVersionRef; readonly key: string }
-  /** What is no secret. */
+  /** A literal value that is not secret. */
   | { readonly make: 'text'; readonly text: string }
-  /** A fernet key directory: `0` staged, the highest primary; rotation keeps at most `keep`. */
+  /**
+   * A Fernet key repository. Key `0` is the staged key and the highest number is the primary key. A rotation retains at
+   * most `keep` keys.
+   */
   | { readonly make: 'fernet'; readonly keep: number };
 
-/** Another Secret, only as it was seen: if it has changed since, it is looked at again. */
+/**
+ * A reference to the observed version of another Secret. If the Secret has changed since, the resource is reconciled
+ * again.
+ */
 export interface SecretVersionRef {
   readonly name: string;
   readonly resourceVersion: string | undefined;

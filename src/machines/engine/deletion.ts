@@ -18,7 +18,7 @@ import type { RenderContext } from './scope.ts';
 import { readStoredStatus } from './status/stored.ts';
 import type { ReferringResource, ClusterSnapshot } from './world.ts';
 
-/** How far a deletion is, and what it has to do. */
+/** The progress of a custom resource's deletion, and the pending actions of each deletion step. */
 export interface DeletionPlan {
   readonly steps: MachineInput['deletion'];
   readonly actions: Partial<Record<DeletionStep, readonly Action[]>>;
@@ -30,8 +30,10 @@ export interface DeletionPlan {
 const podOwnerKinds: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSet', 'Job'];
 
 /**
- * What stands between a resource and its end. `Retain` leaves data and everything outside alone. Where only the resource
- * is to go, and not what it stands for, all is left as it is.
+ * Computes the remaining steps for a custom resource that is being deleted.
+ *
+ * The `Retain` policy keeps the data and all external state. Nothing is removed if the resource will be recreated, is
+ * deleted with `--cascade=orphan`, or is deleted because its CRD is.
  */
 export function planDeletion(
   kind: KindDefinition,
@@ -136,15 +138,16 @@ function planRecreation(kind: KindDefinition, scope: RenderContext<unknown>): De
   };
 }
 
-/** All steps at once: nothing is taken away. */
+/** Marks every deletion step except `Stopped` as done, so that nothing is removed. */
 function skipRemovalSteps(stopped: StepStatus, explanation: string): MachineInput['deletion'] {
   const left = createStepStatus('done', explanation);
   return { Unreferenced: left, Stopped: stopped, CleanedUp: left, Removed: left };
 }
 
 /**
- * Deleted with `--cascade=orphan`: the garbage collector takes the owner references off what was made, and then its
- * finalizer off the resource. Who comes later knows it by the former.
+ * Returns true if the resource was deleted with `--cascade=orphan`. The garbage collector first removes the owner
+ * references from the dependents, and then removes its `orphan` finalizer. After that, only the missing references show
+ * it.
  */
 function isOrphaned(kind: KindDefinition, scope: RenderContext<unknown>): boolean {
   if (scope.cr.metadata.finalizers?.includes('orphan') === true) return true;
@@ -165,8 +168,9 @@ function planOrphanDeletion(scope: RenderContext<unknown>): DeletionPlan {
 }
 
 /**
- * The definition of the kind is being deleted, as an uninstall does it: that is no word about the cloud. What was made
- * loses its owner, lest it go with it, and is taken back when the definition and the resource are there again.
+ * Plans the deletion of a resource whose CRD is being deleted, as during an uninstall. That is not a request to delete
+ * the control plane. The objects lose their owner references so that they are not garbage collected. They are
+ * re-adopted when the CRD and the resource are created again.
  */
 function planCrdDeletion(
   kind: KindDefinition,
@@ -198,7 +202,7 @@ function planCrdDeletion(
   };
 }
 
-/** Takes our owner reference off, so that the object outlives the resource. */
+/** Returns the action that removes the controller reference, so that the object outlives the custom resource. */
 function removeOwnerReference({ type, object }: OwnedObject, why: string): Action {
   const { uid, resourceVersion, ownerReferences = [] } = object.metadata;
   const others = ownerReferences.filter(({ controller }) => controller !== true);
@@ -212,7 +216,7 @@ function removeOwnerReference({ type, object }: OwnedObject, why: string): Actio
   };
 }
 
-/** What is there of what a resource made and can make again. */
+/** Returns the owned objects that hold no data and are not terminating. */
 export function listRecreatableObjects(kind: KindDefinition, scope: RenderContext<unknown>): readonly OwnedObject[] {
   return kind.managedResources
     .filter(({ holds }) => holds !== 'data')
@@ -221,8 +225,8 @@ export function listRecreatableObjects(kind: KindDefinition, scope: RenderContex
 }
 
 /**
- * Jobs whose work has to be undone and that are not on record: what was begun may have been done. Nothing else tells of
- * them once they are gone, so they are put on record first.
+ * Returns the Jobs that have a cleanup Job, still exist, and are not in the checkpoint. Such a Job may already have
+ * done its work. The caller records it before deleting it, because a deleted Job leaves no other trace.
  */
 function findUnrecordedJobs(
   kind: KindDefinition,
@@ -241,8 +245,8 @@ function findUnrecordedJobs(
 }
 
 /**
- * Once a clean-up is begun, what it undoes is on record as done no more: a deletion may be broken off, and a resource of
- * this name may be made again before all of its data is gone.
+ * Makes the creation of a cleanup Job invalidate the recorded runs that it undoes. A deletion can be interrupted, and a
+ * resource with the same name can be created before all of the data is gone.
  */
 function withJobInvalidation(
   kind: KindDefinition,
@@ -263,15 +267,18 @@ function withJobInvalidation(
   };
 }
 
-/** An object of ours with its type. */
+/** A live object that belongs to the custom resource, with its resource type. */
 export interface OwnedObject {
   readonly type: ResourceType;
   readonly object: KubeObject;
-  /** Of a resource: the `deletionPolicy` that it goes by. */
+  /** For a nested custom resource: the `deletionPolicy` that it must have when it is deleted. */
   readonly policy?: string;
 }
 
-/** Resources that this one made: those of the last step that has any. They go in the reverse of the order they came in. */
+/**
+ * Returns the nested custom resources of the last step that still has any. They are deleted in reverse order of
+ * creation.
+ */
 function lastNestedResources(
   kind: KindDefinition,
   findOwned: (managed: ManagedResource<unknown>) => OwnedObject[],
@@ -326,7 +333,7 @@ function removalStatus(remaining: readonly OwnedObject[], pastParticiple: string
 }
 
 function removalActions({ type, object, policy }: OwnedObject): Action[] {
-  // It may have been written while nothing was passed on, or after the deletion had begun.
+  // The parent's policy may have changed while it was not propagated, or after the deletion started.
   if (policy !== undefined && (object['spec'] as { deletionPolicy?: string }).deletionPolicy !== policy) {
     const patch = { metadata: { uid: object.metadata.uid }, spec: { deletionPolicy: policy } };
     const why = `deletionPolicy set to ${policy} to match the parent resource, which is being deleted`;
@@ -340,7 +347,7 @@ function removalActions({ type, object, policy }: OwnedObject): Action[] {
       type,
       ref: refOf(object),
       uid: object.metadata.uid ?? '',
-      // A resource that is deleted in the foreground loses the Jobs that clean up after it.
+      // A foreground deletion would garbage collect the cleanup Jobs of a nested custom resource.
       propagation: isCustomResource ? 'Background' : 'Foreground',
       why: isCustomResource
         ? 'deleted because its parent custom resource is being deleted'

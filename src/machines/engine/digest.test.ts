@@ -3,17 +3,17 @@ import { digest } from '../../../test/support/scope.ts';
 import { namespacedDigest } from './digest.ts';
 import { isSameInputValue } from './ledger.ts';
 
-describe('a digest of contents', () => {
+describe('namespacedDigest', () => {
   const [one, other] = [namespacedDigest(digest, 'one'), namespacedDigest(digest, 'other')];
 
-  it('is another in each namespace, and always the same in one', () => {
+  it('differs between namespaces and is stable within one', () => {
     expect(one('hunter2')).toMatch(/^[0-9a-f]{8}:[0-9a-f]{32}$/);
     expect(one('hunter2')).toBe(namespacedDigest(digest, 'one')('hunter2'));
     expect(one('hunter2').slice(9)).not.toBe(other('hunter2').slice(9));
     expect(one('hunter2').slice(9)).not.toBe(digest('hunter2').slice(9));
   });
 
-  it('from another namespace does not count as a change', () => {
+  it('does not treat a digest from another namespace as a change', () => {
     expect(isSameInputValue(one('a'), other('a'))).toBe(true);
     expect(isSameInputValue(one('a'), one('b'))).toBe(false);
   });

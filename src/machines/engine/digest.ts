@@ -1,9 +1,14 @@
-/** A keyed digest: equal for equal text, tells nothing about it. `<key id>:<32 hex digits>`. */
+/**
+ * Computes a keyed digest in the format `<key id>:<32 hex digits>`. Equal inputs give equal digests, and a digest
+ * reveals nothing about its input.
+ */
 export type KeyedDigestFn = (text: string) => string;
 
 /**
- * How contents are digested in a namespace. Each has digests and a key id of its own: digests stand in statuses and
- * annotations, and whoever may write a Secret in one namespace would otherwise learn whether another has the same value.
+ * Derives the digest function for one namespace, with its own digests and key ID.
+ *
+ * Digests appear in statuses and annotations. With shared digests, a user who can write a Secret in one namespace could
+ * test whether another namespace has the same value.
  */
 export function namespacedDigest(digest: KeyedDigestFn, namespace: string): KeyedDigestFn {
   const id = memoizedDigest(digest, `the id of digests in ${namespace}`).slice(9, 17);
@@ -13,7 +18,7 @@ export function namespacedDigest(digest: KeyedDigestFn, namespace: string): Keye
 const digestCaches = new WeakMap<KeyedDigestFn, Map<string, string>>();
 const maxCachedDigests = 5000;
 
-/** The digest of a name, which every look asks for again. */
+/** Returns the digest of a name. The result is cached because every reconcile needs the same names. */
 export function memoizedDigest(digest: KeyedDigestFn, name: string): string {
   let digests = digestCaches.get(digest);
   if (digests === undefined || digests.size >= maxCachedDigests) digestCaches.set(digest, (digests = new Map()));

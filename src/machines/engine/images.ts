@@ -5,8 +5,10 @@ import type { KindDefinition } from './kind.ts';
 import type { RenderContext, OperatorConfig } from './scope.ts';
 
 /**
- * What a child finds, without beginning or changing anything by an image that the installer does not allow. What the
- * record knows to have run before goes on, with its Jobs; of what has root on nodes only the Pods that are there do.
+ * Observes a managed resource, and blocks a create or apply that uses an image outside the allow list.
+ *
+ * An image that the checkpoint records as deployed stays allowed, also for Jobs. Privileged workloads get no such
+ * exception: their existing Pods keep running, but the workload is not updated.
  */
 export function observeWithImagePolicy(
   kind: KindDefinition,
@@ -31,7 +33,7 @@ export function observeWithImagePolicy(
   return { ...rest, health: 'blocked', reason: 'ImageNotAllowed', message, involvedObject, stalled: true };
 }
 
-/** What runs by an image that is not allowed, because it did so before: a sentence for the status. */
+/** Returns a status message if a workload runs an image that is tolerated only because it was deployed earlier. */
 export function describeToleratedImage(kind: KindDefinition, scope: RenderContext<unknown>): string | undefined {
   for (const managed of expandInstances(kind.managedResources, scope)) {
     if (!workloadKinds.includes(managed.type.kind)) continue;
@@ -55,12 +57,17 @@ function notAllowedText({ imagePrefix, allowedImages }: OperatorConfig): string 
   return `not in the operator's list of allowed images (--allowed-images: ${list})`;
 }
 
-/** Whether this resource, or one that it uses and whose image its Jobs run by, was once complete with the image. */
+/**
+ * Returns true if this resource or a dependency has completed a rollout with the image. Jobs can use a dependency's
+ * image.
+ */
 function wasImageDeployed(kind: KindDefinition, scope: RenderContext<unknown>, image: string): boolean {
   return [scope.cr, ...dependencyObjects(kind, scope)].some((object) => scope.deployedImages(object).includes(image));
 }
 
-/** The field in which the image is to be changed: that of the control plane, where one has made the resource. */
+/**
+ * Names the field in which the user must change the image. For a nested resource, that field is in the control plane.
+ */
 function describeImageField(kind: KindDefinition, scope: RenderContext<unknown>, image: string): string {
   const other = dependencyObjects(kind, scope).find(
     (object) => (object['spec'] as { image?: string } | undefined)?.image === image,
@@ -79,7 +86,10 @@ function dependencyObjects(kind: KindDefinition, scope: RenderContext<unknown>):
   return dependencyNames.flatMap((name) => scope.dependency(name).object ?? []);
 }
 
-/** Where to say an image so that a policy which takes all images from a mirror has nothing to change; '' where it is no image. */
+/**
+ * Returns advice on configuring an image so that a policy that rewrites images to a mirror has nothing to change.
+ * Returns an empty string if the desired and live images are the same.
+ */
 export function imageRewriteHint(
   { settings }: Pick<RenderContext<unknown>, 'settings'>,
   desired: KubeObject,
@@ -97,7 +107,7 @@ export function imageRewriteHint(
     : `. To use the rewritten image, set spec.image to ${other}`;
 }
 
-/** The images of the Pods that an object makes. */
+/** Returns the images of all containers and init containers in an object's Pod template. */
 export function podTemplateImages(object: KubeObject | undefined): readonly string[] {
   const { template } = (object?.['spec'] ?? {}) as { template?: { spec?: PodImages } };
   const { initContainers = [], containers = [] } = template?.spec ?? {};
@@ -109,21 +119,25 @@ interface PodImages {
   containers?: { image?: string }[];
 }
 
-/** A host with its port, a path, a tag and a digest: no registry has a longer name. */
+/** An upper bound for a registry host with port, path, tag and digest. No registry accepts a longer name. */
 const maxImageLength = 512;
 
-/** Whether the person who installed the operator lets it run: what comes from where images come from, and what is listed. */
+/** Returns true if the image is under the operator's image prefix or under an entry of `--allowed-images`. */
 export function isImageAllowed(image: string, { imagePrefix, allowedImages }: OperatorConfig): boolean {
   if (image.length > maxImageLength) return false;
   const name = normalizeImageName(image);
   const defaultPrefix = normalizeImageName(`${imagePrefix}/x`).slice(0, -'/x'.length);
   return [defaultPrefix, ...allowedImages].some((prefix) => {
-    // At a boundary: a path, a digest, or a tag. A colon before a path is the port of another registry.
+    // The prefix must end at a path, digest or tag boundary. A colon that is followed by a path is the port of a
+    // different registry.
     return name.startsWith(prefix) && /^($|\/|@|:[^/]*$)/.test(name.slice(prefix.length));
   });
 }
 
-/** `nginx` → `docker.io/library/nginx`, `kolla/keystone` → `docker.io/kolla/keystone`, as container runtimes read them. */
+/**
+ * Expands a short name as container runtimes do: `nginx` → `docker.io/library/nginx`, `kolla/keystone` →
+ * `docker.io/kolla/keystone`.
+ */
 function normalizeImageName(image: string): string {
   const [, official] = /^(?:index\.)?docker\.io\/([^/]+)$/.exec(image) ?? [];
   if (official !== undefined) return `docker.io/library/${official}`;

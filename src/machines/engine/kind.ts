@@ -6,7 +6,7 @@ import type { CheckpointPatch } from './ledger.ts';
 import { API_GROUP, API_VERSION } from './resource.ts';
 import type { RenderContext } from './scope.ts';
 
-/** What users see of a kind: its names, its fields, its columns. The CRD is generated from it. */
+/** The user-facing API of a kind: its names, fields and printer columns. The CRD is generated from it. */
 export interface CrdDefinition<S extends z.ZodObject> {
   readonly kind: string;
   readonly plural: string;
@@ -16,74 +16,84 @@ export interface CrdDefinition<S extends z.ZodObject> {
   readonly spec: S;
   /** Kind-specific fields of the status. */
   readonly status?: z.ZodObject;
-  /** Those of them that repeat for readers how other resources stand: nobody goes by them. */
+  /** The status fields that only summarize other resources for display. No decision depends on them. */
   readonly aggregatedStatusFields?: readonly string[];
   readonly rules?: readonly CelValidationRule[];
   readonly columns?: readonly PrinterColumn[];
-  /** The least that a spec has to say, where an empty one is refused. */
+  /** The smallest valid spec. Set it if an empty spec is invalid. */
   readonly minimalSpec?: z.input<S>;
-  /** The most characters of a name, where its children's names need the room; 32 otherwise. */
+  /** The maximum length of `metadata.name`. Defaults to 32. Lower it if managed resources have long name suffixes. */
   readonly maxNameLength?: number;
 }
 
-/** A CEL rule on the spec. The message says what to write instead. */
+/** A CEL validation rule on the spec. The message states the requirement. */
 export interface CelValidationRule {
   readonly rule: string;
   readonly message: string;
 }
 
+/** An additional column in the output of `kubectl get`. */
 export interface PrinterColumn {
   readonly name: string;
   readonly jsonPath: string;
-  /** 1 shows only under `-o wide`. */
+  /** A column with priority 1 appears only with `-o wide`. */
   readonly priority?: 0 | 1;
 }
 
-/** Another custom resource of the same namespace that this one builds on. */
+/** Declares a dependency on another custom resource in the same namespace. */
 export interface Dependency<Spec> {
   readonly kind: string;
-  /** Its name; undefined where this resource goes without. */
+  /** Returns the name of the dependency, or undefined if the spec does not use it. */
   readonly ref: (spec: Spec) => string | undefined;
-  /** Every request needs it: without it, this resource does not serve either. */
+  /** Set if every request needs the dependency. This resource is then unavailable whenever the dependency is. */
   readonly critical?: true;
 }
 
 /**
- * How a kind comes up: steps in order. A step's name is its state and its condition, and says what is true
- * once every child of it is there.
+ * Describes how a kind is reconciled, as an ordered list of steps. The name of a step is also the name of its state and
+ * its condition. It describes what is true once all resources of the step are complete.
  */
 export interface ReconcilePlan<Spec, DependencyName extends string = string> {
-  /** Counts up when the meaning of a state changes; a stored state of another version is translated or dropped. */
+  /**
+   * Increment it when the meaning of a state changes. A persisted state of another version is migrated or discarded.
+   */
   readonly version: number;
-  /** Old state name → today's. */
+  /** Maps old state names to current ones. */
   readonly migrate?: Readonly<Record<string, string>>;
   readonly dependencies?: Readonly<Record<DependencyName, Dependency<Spec>>> &
     Readonly<Record<string, Dependency<Spec>>>;
   readonly steps: Readonly<Record<string, ReconcileStep<Spec, DependencyName>>>;
-  /** What `deletionPolicy: Delete` does before the data goes; a Job as every other. */
+  /** The Jobs that run before the data is removed when `deletionPolicy` is `Delete`. */
   readonly cleanUp?: readonly ManagedResource<Spec>[];
-  /** The id of the workload that has `spec.replicas` Pods: `kubectl scale` and a HorizontalPodAutoscaler set them by the resource. */
+  /**
+   * The ID of the workload that has `spec.replicas` Pods. It enables the scale subresource for `kubectl scale` and
+   * HorizontalPodAutoscalers.
+   */
   readonly scaleTarget?: string;
-  /** The API that users call: the workload that `scales` names answers, behind a Service with the same suffix. */
+  /** The API that users call. The `scaleTarget` workload serves it, behind a Service with the same name suffix. */
   readonly api?: ApiEndpoint;
-  /** Default: its API by anybody, if it has one. */
+  /** The allowed ingress traffic. By default, any client may connect to the `api` ports. */
   readonly allowFrom?: IngressRules;
-  /** The generated Secret whose annotation keeps what must outlive the status. */
+  /** The ID of the generated Secret that stores the durable copy of the checkpoint in an annotation. */
   readonly checkpointSecret?: string;
   readonly status?: (scope: RenderContext<Spec>) => Record<string, unknown>;
-  /** Conditions of its own, beside those that every kind has. */
+  /** Returns the kind-specific conditions, which are added to the common ones. */
   readonly conditions?: (scope: RenderContext<Spec>) => readonly ConditionInput[];
-  /** In this order: each rewrites what is recorded where it was recorded on data that was replaced. */
+  /**
+   * Hooks that run in order before observation. Each returns a patch for checkpoint entries that refer to data that has
+   * been replaced.
+   */
   readonly onDataReplaced?: readonly ((scope: RenderContext<Spec>) => CheckpointPatch | undefined)[];
 }
 
+/** The HTTP API that a kind serves. */
 export interface ApiEndpoint {
   readonly port: number;
-  /** Requests take as long as whole images do. */
+  /** Set if a request can last as long as the transfer of a whole disk image. */
   readonly hasLongTransfers?: true;
 }
 
-/** Who has business with the resources of a kind, by the declarations of all. */
+/** Returns the ingress rules of a kind, together with the kinds that declare a dependency on it. */
 export function resolveIngressRules(
   { declaration, plan }: KindDefinition,
   kinds: readonly KindDefinition[],
@@ -94,7 +104,7 @@ export function resolveIngressRules(
   return { ...allowFrom, dependentKinds: kinds.filter(dependsOnKind).map((other) => other.declaration.kind) };
 }
 
-/** A condition without its times. */
+/** A status condition before its transition time and observed generation are added. */
 export interface ConditionInput {
   readonly type: string;
   readonly status: 'True' | 'False' | 'Unknown';
@@ -104,33 +114,41 @@ export interface ConditionInput {
   readonly requeueAt?: number;
 }
 
+/** A group of managed resources that must complete together. Each step is one state of the machine. */
 export interface ReconcileStep<Spec, DependencyName extends string = string> {
-  /** Ends the sentence "In this state …"; shown in the diagram. */
+  /** Completes the sentence "In this state …". It is shown in the state diagram. */
   readonly description: string;
-  /** Nothing new is begun here while one of these is not Ready; repair of what exists goes on. */
+  /** While one of these dependencies is not Ready, the step creates nothing. Existing objects are still reconciled. */
   readonly dependsOn?: readonly DependencyName[];
   /**
-   * When it is worked on. `in turn` (the default): while every step before it is done. `at once`: always, as it builds
-   * on none of them. `kept`: begun in turn, and what exists of it is kept as wanted also while a step before it is not done.
-   * `after`: the step that it builds on, where that is not the one before: both are worked on side by side.
+   * Controls when the step is reconciled.
+   *
+   * - `in turn` (default): only while all earlier steps are done.
+   * - `at once`: always, because it does not depend on earlier steps.
+   * - `kept`: its objects are created after the earlier steps are done, but existing objects are always reconciled.
+   * - `{ after }`: when the named step is done, in parallel with the steps in between.
    */
   readonly order?: 'in turn' | 'at once' | 'kept' | { readonly after: string };
   readonly resources: readonly ManagedResource<Spec>[];
 }
 
-/** A kind as the rest of the program sees it: `Spec` is known inside only. */
+/**
+ * A custom resource kind with its CRD definition and reconcile plan. Code outside the kind sees `Spec` as `unknown`.
+ */
 export interface KindDefinition<Spec = unknown> {
   readonly declaration: CrdDefinition<z.ZodObject>;
   readonly plan: ReconcilePlan<Spec>;
   readonly type: ResourceType;
   readonly stepNames: readonly string[];
-  /** Every child of every step, in order. */
+  /** The managed resources of all steps, in step order. */
   readonly managedResources: readonly ManagedResource<Spec>[];
 }
 
 /**
- * Two arguments, so that `cr.spec` is typed in the plan without a word of annotation.
- * Throws where the declaration contradicts itself: that is a mistake in our code, seen at import.
+ * Defines a kind. The definition and the plan are separate arguments so that TypeScript infers the type of `cr.spec` in
+ * the plan.
+ *
+ * @throws Error if the plan is inconsistent. This is a programming error, and it surfaces at import time.
  */
 export function defineKind<S extends z.ZodObject, const DependencyName extends string = never>(
   declaration: CrdDefinition<S>,
@@ -170,10 +188,16 @@ export function defineKind<S extends z.ZodObject, const DependencyName extends s
   return kind as unknown as KindDefinition;
 }
 
-/** By the spec, which the cache keeps from one status to the next, and shares among resources of a kind that have the same. */
+/**
+ * Keyed by the raw spec object. The cache keeps that object across status updates, and shares it between resources of a
+ * kind that have equal specs.
+ */
 const parsedSpecs = new WeakMap<object, { readonly kind: KindDefinition; readonly spec: object | string }>();
 
-/** A spec as it is stored, checked and defaulted; or what is wrong with it. */
+/**
+ * Validates a stored spec and applies its defaults. Returns the parsed spec, or an error message if the spec is
+ * invalid.
+ */
 export function parseSpec(kind: KindDefinition, rawSpec: object): object | string {
   const cached = parsedSpecs.get(rawSpec);
   if (cached?.kind === kind) return cached.spec;

@@ -48,8 +48,8 @@ const recorded: Checkpoint = {
   handledRequests: { retry: '1' },
 };
 
-describe('learn', () => {
-  it('adds what is new, replaces what is known otherwise, and takes out what is undefined', () => {
+describe('applyPatch', () => {
+  it('adds new entries, replaces existing ones and removes undefined ones', () => {
     const next = applyPatch(
       recorded,
       { dataID: 'data-2', jobs: { 'db-sync': undefined, bootstrap: { url: 'u' } } },
@@ -64,11 +64,11 @@ describe('learn', () => {
     });
   });
 
-  it('does not forget what a lesson leaves undefined at the top', () => {
+  it('keeps top-level fields that the patch sets to undefined', () => {
     expect(applyPatch(recorded, { owner: undefined, dataID: undefined, release: undefined })).toEqual(recorded);
   });
 
-  it('comes to the same by lessons one after the other, and learns nothing from what it knows', () => {
+  it('gives the same result for batched and sequential patches, and is idempotent', () => {
     fc.assert(
       fc.property(checkpoints, checkpoints, checkpoints, (a, b, c) => {
         expect(serializeCheckpoint(applyPatch(a, b, c))).toBe(serializeCheckpoint(applyPatch(applyPatch(a, b), c)));
@@ -78,15 +78,15 @@ describe('learn', () => {
     );
   });
 
-  it('changes neither argument', () => {
+  it('does not mutate its arguments', () => {
     const before = structuredClone(recorded);
     applyPatch(recorded, { jobs: { 'db-sync': undefined }, digests: { a: 'b' } });
     expect(recorded).toEqual(before);
   });
 });
 
-describe('ledgerText', () => {
-  it('is read back as it was, from either place', () => {
+describe('serializeCheckpoint', () => {
+  it('round-trips through the annotation and through the status', () => {
     fc.assert(
       fc.property(checkpoints, (checkpoint) => {
         expect(serializeCheckpoint(readCheckpoint(serializeCheckpoint(checkpoint), undefined))).toBe(
@@ -97,33 +97,33 @@ describe('ledgerText', () => {
     );
   });
 
-  it('does not depend on the order in which things were learned', () => {
+  it('does not depend on the order of the patches', () => {
     const a = applyPatch(emptyCheckpoint, { jobs: { a: { x: '1', y: '2' }, b: {} } });
     const b = applyPatch(emptyCheckpoint, { jobs: { b: {} } }, { jobs: { a: { y: '2', x: '1' } } });
     expect(serializeCheckpoint(a)).toBe(serializeCheckpoint(b));
   });
 });
 
-describe('readLedger', () => {
+describe('readCheckpoint', () => {
   it.each([
-    { what: 'nothing', annotation: undefined, statusCopy: undefined },
-    { what: 'no JSON', annotation: '{"jobs":', statusCopy: 'text' },
-    { what: 'JSON that is no object', annotation: '[1]', statusCopy: null },
+    { what: 'missing input', annotation: undefined, statusCopy: undefined },
+    { what: 'invalid JSON', annotation: '{"jobs":', statusCopy: 'text' },
+    { what: 'JSON that is not an object', annotation: '[1]', statusCopy: null },
     {
-      what: 'values of other types',
+      what: 'values of the wrong type',
       annotation: '{"jobs":[],"dataID":7,"handledRequests":"x"}',
       statusCopy: { jobs: 3, digests: [1] },
     },
-  ])('knows nothing where it finds $what', ({ annotation, statusCopy }) => {
+  ])('returns an empty checkpoint for $what', ({ annotation, statusCopy }) => {
     expect(readCheckpoint(annotation, statusCopy)).toEqual(emptyCheckpoint);
   });
 
-  it('keeps what can be read beside what cannot', () => {
+  it('keeps valid entries and drops invalid ones', () => {
     const text = JSON.stringify({ jobs: { a: { x: '1', y: 2 }, b: 'x' }, dataID: 'd', release: 1 });
     expect(readCheckpoint(text, undefined)).toEqual({ ...emptyCheckpoint, jobs: { a: { x: '1' } }, dataID: 'd' });
   });
 
-  it('believes the durable copy of what may never be forgotten', () => {
+  it('prefers the annotation for durable fields', () => {
     const stale = {
       ...recorded,
       dataID: 'data-0',
@@ -137,7 +137,7 @@ describe('readLedger', () => {
     });
   });
 
-  it('believes the status of owner, settled and digests, which are not worth a write of their own', () => {
+  it('prefers the status for owner, completed and digests', () => {
     const fresh = {
       owner: 'uid-2',
       completed: { api: 'keystone:2' },
@@ -146,12 +146,12 @@ describe('readLedger', () => {
     expect(readCheckpoint(serializeCheckpoint(recorded), { ...recorded, ...fresh })).toMatchObject(fresh);
   });
 
-  it('knows all of it from the durable copy when the status is lost', () => {
+  it('restores the whole checkpoint from the annotation when the status is lost', () => {
     expect(readCheckpoint(serializeCheckpoint(recorded), undefined)).toEqual(recorded);
   });
 });
 
-describe('isWorthKeeping', () => {
+describe('needsPersisting', () => {
   it.each([
     { patch: { jobs: { bootstrap: { url: 'u' } } }, expected: true },
     { patch: { jobs: { 'db-sync': undefined } }, expected: true },
@@ -162,18 +162,18 @@ describe('isWorthKeeping', () => {
     { patch: { completed: { api: 'keystone:2' } }, expected: false },
     { patch: { digests: { a: 'b' } }, expected: false },
     { patch: {}, expected: false },
-  ])('says $expected of $patch', ({ patch, expected }) => {
+  ])('returns $expected for $patch', ({ patch, expected }) => {
     expect(needsPersisting(applyPatch(recorded, patch), serializeCheckpoint(recorded))).toBe(expected);
   });
 
-  it('says so where the durable copy is missing or unreadable, unless there is nothing to keep', () => {
+  it('returns true for a missing or invalid annotation unless the checkpoint is empty', () => {
     expect(needsPersisting(recorded, undefined)).toBe(true);
     expect(needsPersisting(recorded, '{')).toBe(true);
     expect(needsPersisting(emptyCheckpoint, undefined)).toBe(false);
   });
 });
 
-describe('changedTerms', () => {
+describe('changedJobInputs', () => {
   const before = { image: 'a', password: digest('one') };
 
   it.each([
@@ -185,12 +185,12 @@ describe('changedTerms', () => {
     { after: { ...before, password: digestWithOtherKey('two') }, changed: [] },
     { after: { ...before, password: '' }, changed: ['password'] },
     { after: { image: 'c', password: digest('x'), url: 'u' }, changed: ['image', 'password', 'url'] },
-  ])('of $after are $changed', ({ after, changed }) => {
+  ])('returns $changed for $after', ({ after, changed }) => {
     expect(changedJobInputs(before, after)).toEqual(changed);
     expect(changedJobInputs(after, before)).toEqual(changed);
   });
 
-  it('counts digests as equal only where both are digests, of different keys', () => {
+  it('treats different values as equal only if both are digests from different keys', () => {
     expect(isSameInputValue(digest('a'), digestWithOtherKey('b'))).toBe(true);
     expect(isSameInputValue(digest('a'), digest('b'))).toBe(false);
     expect(isSameInputValue(digest('a'), 'something else')).toBe(false);
@@ -199,8 +199,8 @@ describe('changedTerms', () => {
   });
 });
 
-describe('keyText', () => {
-  it('is read back as it was, whatever the order of its terms', () => {
+describe('serializeJobInputs', () => {
+  it('round-trips and does not depend on the order of the inputs', () => {
     fc.assert(
       fc.property(words, (key) => {
         const reversed = Object.fromEntries(Object.entries(key).reverse());
@@ -210,16 +210,16 @@ describe('keyText', () => {
     );
   });
 
-  it.each([undefined, '', '[]', '"x"', 'null', '{'])('is no key where it says %j', (text) => {
+  it.each([undefined, '', '[]', '"x"', 'null', '{'])('does not parse %j as Job inputs', (text) => {
     expect(parseJobInputs(text)).toBeUndefined();
   });
 });
 
-describe('a record', () => {
+describe('a checkpoint', () => {
   const sign = (text: string): string => `proof of ${text}`;
   const checkpoint = { ...emptyCheckpoint, jobs: { sync: { image: 'a' } } };
 
-  it('bears a proof of all that it says', () => {
+  it('has a signature that covers all of its content', () => {
     const text = serializeCheckpoint(checkpoint, sign);
     expect(hasValidCheckpointSignature(text, sign)).toBe(true);
     expect(readCheckpoint(text, undefined)).toEqual(checkpoint);
@@ -230,7 +230,7 @@ describe('a record', () => {
     expect(hasValidCheckpointSignature(undefined, sign)).toBe(false);
   });
 
-  it('is believed with what a later version adds', () => {
+  it('stays valid with fields that a later operator version adds', () => {
     const { proof: _, ...rest } = { ...JSON.parse(serializeCheckpoint(checkpoint)), more: 'x' } as Record<
       string,
       unknown
@@ -239,12 +239,12 @@ describe('a record', () => {
     expect(hasValidCheckpointSignature(JSON.stringify({ ...rest, proof: sign(sorted) }), sign)).toBe(true);
   });
 
-  it('says of a key that another run was begun since, and so it is true no more', () => {
+  it('marks a Job run as invalidated when another run has started', () => {
     const key = invalidateJobRun({ image: 'a' });
     expect(isJobRunInvalidated(key)).toBe(true);
     expect(isJobRunInvalidated({ image: 'a' })).toBe(false);
     expect(stripInvalidationMarker(key)).toEqual({ image: 'a' });
-    // A version that does not know the word runs what it says again, too.
+    // An operator version that does not know the marker sees a changed input, so it also reruns the Job.
     expect(changedJobInputs(key, { image: 'a' })).toEqual(['overtaken']);
     expect(containsPatch({ ...checkpoint, jobs: { sync: key } }, { jobs: { sync: key } })).toBe(true);
     expect(containsPatch(checkpoint, { jobs: { sync: key } })).toBe(false);

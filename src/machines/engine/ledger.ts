@@ -1,29 +1,36 @@
 /**
- * What is known to have happened and may never be forgotten: the keys of Jobs that succeeded, the identity of the
- * database, digests of generated data. It lies in the status *and* in an annotation of a durable object, so that a lost
- * status runs nothing twice. Digests only, never data.
+ * The durable record of completed work: the inputs of successful Jobs, the identity of the database, and digests of
+ * generated data.
+ *
+ * It is stored both in the status and in an annotation on a Secret, so that a lost status does not rerun any Job. It
+ * never contains secret values.
  */
 export interface Checkpoint {
-  /** UID of the custom resource that wrote it last: another one means its data was taken over. */
+  /**
+   * The UID of the custom resource that last wrote the checkpoint. A different UID means that the data was re-adopted.
+   */
   readonly owner?: string;
-  /** Child → the key its Job succeeded with. */
+  /** Maps a resource ID to the inputs with which its Job last succeeded. */
   readonly jobs: Readonly<Record<string, JobInputs>>;
-  /** Child → the image with which its workload was once complete. */
+  /** Maps a resource ID to the image with which its workload last completed a rollout. */
   readonly completed: Readonly<Record<string, string>>;
-  /** `<secret>/<key>` → digest of what was generated. */
+  /** Maps `<secret>/<key>` to the digest of the generated value. */
   readonly digests: Readonly<Record<string, string>>;
-  /** Identity of the data: the UID of MariaDB's volume claim. */
+  /** Identifies the stored data. It is the UID of the MariaDB PVC. */
   readonly dataID?: string;
   readonly release?: string;
-  /** Child → the UID of its volume claim. */
+  /** Maps a resource ID to the UID of its PVC. */
   readonly volumes: Readonly<Record<string, string>>;
-  /** Child → what its Job said as it ended well, or which version of a server has written on which volume. */
+  /**
+   * Maps a resource ID to the output of its successful Job. It also records which server version has written to each
+   * volume.
+   */
   readonly jobOutputs: Readonly<Record<string, string>>;
-  /** Annotation → the nonce that was acted on. */
+  /** Maps a request annotation to the last value that was handled. */
   readonly handledRequests: Readonly<Record<string, string>>;
 }
 
-/** What a Job's run stands for: its terms by name. A term that changes means that it has to run again. */
+/** The named inputs of a Job run. The Job runs again when an input changes. */
 export type JobInputs = Readonly<Record<string, string>>;
 
 export const emptyCheckpoint: Checkpoint = {
@@ -35,7 +42,9 @@ export const emptyCheckpoint: Checkpoint = {
   handledRequests: {},
 };
 
-/** Later knowledge wins, entry by entry; an entry `undefined` is taken out. */
+/**
+ * Applies patches to a checkpoint, entry by entry. Later patches win, and a map entry that is `undefined` is removed.
+ */
 export function applyPatch(checkpoint: Checkpoint, ...patches: readonly CheckpointPatch[]): Checkpoint {
   const next = { ...checkpoint };
   for (const patch of patches) {
@@ -52,7 +61,7 @@ export function applyPatch(checkpoint: Checkpoint, ...patches: readonly Checkpoi
   return next;
 }
 
-/** News for the ledger. */
+/** A partial update of a `Checkpoint`. */
 export interface CheckpointPatch {
   readonly owner?: string | undefined;
   readonly dataID?: string | undefined;
@@ -77,8 +86,10 @@ function mergeEntries<V>(
 }
 
 /**
- * What a record may say that nothing proves, and that a person vouches for with the Secret it lies on: which Jobs ran, of
- * which release, on which volumes, so that nothing runs twice. Not which images ran: those go on though nobody allows them.
+ * Returns the part of an unsigned checkpoint that is trusted after a user adopts its Secret.
+ *
+ * Job runs, the release and the volumes are kept, so that no Job runs twice. Completed images are dropped, because they
+ * would bypass the image allow list.
  */
 export function sanitizeUnsignedCheckpoint(annotation: string | undefined): string | undefined {
   return annotation === undefined
@@ -87,9 +98,10 @@ export function sanitizeUnsignedCheckpoint(annotation: string | undefined): stri
 }
 
 /**
- * The ledger of a resource from its two places. The durable one is written first, so it wins; what is not worth a
- * request of its own travels there with the next write only, so the status may know more of that. Text that cannot be
- * read counts as nothing known.
+ * Merges the annotation copy and the status copy of a checkpoint. A copy that cannot be parsed counts as empty.
+ *
+ * The annotation is written first, so it takes precedence. The exceptions are `owner`, `completed` and `digests`. They
+ * do not trigger a write of the annotation, so the status can be newer.
  */
 export function readCheckpoint(annotation: string | undefined, statusCopy: unknown): Checkpoint {
   const fromStatus = parseCheckpoint(statusCopy);
@@ -102,13 +114,13 @@ export function readCheckpoint(annotation: string | undefined, statusCopy: unkno
   });
 }
 
-/** Stable text: equal ledgers give equal text. With `prove` it bears a proof of what it says. */
+/** Serializes a checkpoint deterministically. If `sign` is given, the result includes a signature of the content. */
 export function serializeCheckpoint(checkpoint: Checkpoint, sign?: (text: string) => string): string {
   const text = JSON.stringify(sortKeysDeep(checkpoint));
   return sign === undefined ? text : JSON.stringify(sortKeysDeep({ ...checkpoint, proof: sign(text) }));
 }
 
-/** Whether it bears the right proof of all that it says. */
+/** Returns true if the serialized checkpoint has a valid signature over all of its fields. */
 export function hasValidCheckpointSignature(annotation: string | undefined, sign: (text: string) => string): boolean {
   const value = parseJson(annotation);
   if (!isObject(value) || typeof value['proof'] !== 'string') return false;
@@ -116,42 +128,50 @@ export function hasValidCheckpointSignature(annotation: string | undefined, sign
   return proof === sign(JSON.stringify(sortKeysDeep(rest)));
 }
 
-/** A term of a key on record: another run was begun after the one that succeeded, so that it is not known what is true now. */
+/**
+ * A pseudo-input that marks a recorded run as stale. Another run started after the successful one, so the current state
+ * is unknown.
+ */
 const invalidationMarker = 'overtaken';
 
-/** The key on record is true no more, whatever is wanted: only another run makes one true again. */
+/** Marks a recorded Job run as stale, so the Job runs again even if its inputs are unchanged. */
 export function invalidateJobRun(inputs: JobInputs): JobInputs {
   return isJobRunInvalidated(inputs) ? inputs : { ...inputs, [invalidationMarker]: 'yes' };
 }
 
 /**
- * The same, because what the Job worked on is there no more. `job`: the UID of the one that is still there, whose success
- * says nothing.
+ * Marks a recorded Job run as stale because the data that it worked on no longer exists. `jobUid` identifies a Job that
+ * still exists and whose success must be ignored.
  */
 export function invalidateForNewData(inputs: JobInputs, jobUid = 'data'): JobInputs {
   return { ...inputs, [invalidationMarker]: jobUid };
 }
 
+/** Returns true if `invalidateForNewData` marked the run. If `jobUid` is given, the marker must name that Job. */
 export function isInvalidatedForNewData(inputs: JobInputs, jobUid?: string): boolean {
   const marker = inputs[invalidationMarker];
   return marker !== undefined && marker !== 'yes' && (jobUid === undefined || marker === jobUid);
 }
 
+/** Returns true if the recorded run is marked as stale for any reason. */
 export function isJobRunInvalidated(inputs: JobInputs): boolean {
   return inputs[invalidationMarker] !== undefined;
 }
 
-/** The key without that. */
+/** Returns the inputs without the marker that `invalidateJobRun` or `invalidateForNewData` added. */
 export function stripInvalidationMarker({ [invalidationMarker]: _, ...inputs }: JobInputs): JobInputs {
   return inputs;
 }
 
-/** Whether the ledger says all of that already. */
+/** Returns true if applying the patch would not change the checkpoint. */
 export function containsPatch(checkpoint: Checkpoint, patch: CheckpointPatch): boolean {
   return serializeCheckpoint(applyPatch(checkpoint, patch)) === serializeCheckpoint(checkpoint);
 }
 
-/** Whether the durable copy has to be written: what costs nothing when it is lost is not worth a request. */
+/**
+ * Returns true if the checkpoint annotation must be updated. Changes to fields that are safe to lose do not justify an
+ * API request.
+ */
 export function needsPersisting(checkpoint: Checkpoint, annotation: string | undefined): boolean {
   const persisted = parseCheckpoint(parseJson(annotation));
   return serializeCheckpoint(durableFields(checkpoint)) !== serializeCheckpoint(durableFields(persisted));
@@ -162,8 +182,10 @@ function durableFields({ owner: _, ...checkpoint }: Checkpoint): Checkpoint {
 }
 
 /**
- * Returns the names of the terms that differ between two keys. Digests made with different digest keys cannot be compared
- * and count as equal. For those terms, `known` is compared instead: the checkpoint's copy of `before`, which may have newer digests.
+ * Returns the names of the inputs that differ between two Job runs.
+ *
+ * Digests from different digest keys cannot be compared and count as equal. For those inputs, `recorded` is compared
+ * instead. It is the checkpoint's copy of `before`, which may have newer digests.
  */
 export function changedJobInputs(before: JobInputs, after: JobInputs, recorded: JobInputs = before): readonly string[] {
   const names = [...new Set([...Object.keys(before), ...Object.keys(after)])].sort();
@@ -176,16 +198,21 @@ export function changedJobInputs(before: JobInputs, after: JobInputs, recorded: 
 
 const digestPattern = /^[0-9a-f]{8}:[0-9a-f]{32}$/;
 
+/**
+ * Returns true if two values are equal, or if they are digests from different digest keys, which cannot be compared.
+ */
 export function isSameInputValue(a: string | undefined, b: string | undefined): boolean {
   if (a === b) return true;
   if (a === undefined || b === undefined) return false;
   return digestPattern.test(a) && digestPattern.test(b) && a.slice(0, 8) !== b.slice(0, 8);
 }
 
+/** Serializes Job inputs as JSON with sorted keys. */
 export function serializeJobInputs(inputs: JobInputs): string {
   return JSON.stringify(sortKeysDeep(inputs));
 }
 
+/** Parses serialized Job inputs. Returns undefined if the text is not a JSON object. */
 export function parseJobInputs(text: string | undefined): JobInputs | undefined {
   const value = parseJson(text);
   return isObject(value) ? stringEntries(value) : undefined;

@@ -13,7 +13,7 @@ const deleteAction = (id: string): Action => ({
   ref: { namespace: 'ns', name: `a-${id}` },
   uid: id,
   propagation: 'Foreground',
-  why: 'another goes first',
+  why: 'another Job has priority',
 });
 
 function jobs(states: Readonly<Record<string, HolderState>>): ManagedResource<unknown>[] {
@@ -28,7 +28,7 @@ function jobs(states: Readonly<Record<string, HolderState>>): ManagedResource<un
   }));
 }
 
-/** What a Job that has to run finds. */
+/** Returns the observation of a Job that needs to run. */
 function pendingJob(id: string): Observation {
   const object = { apiVersion: 'batch/v1', kind: 'Job', metadata: { name: `a-${id}`, namespace: 'ns' } };
   return {
@@ -41,35 +41,38 @@ function pendingJob(id: string): Observation {
   };
 }
 
-/** The outcome for each Job: it begins, it deletes another Job, or it reports a reason and the Job that it waits for. */
+/**
+ * Returns the outcome for each Job: it starts, it deletes another Job, or it reports a reason and the Job that it waits
+ * for.
+ */
 function outcomes(states: Readonly<Record<string, HolderState>>): string[] {
   const resources = jobs(states);
   const locks = new JobLocks(resources, scope);
   return resources.map((managed) => {
     const { action, reason, message } = locks.guard(managed, managed.observe(scope));
-    if (action?.verb === 'create') return 'begins';
-    if (action?.verb === 'delete') return `takes ${action.ref.name} away`;
+    if (action?.verb === 'create') return 'starts';
+    if (action?.verb === 'delete') return `deletes ${action.ref.name} to get the lock`;
     const others = resources.filter((other) => other !== managed).map((other) => `Job/${other.name(scope)}`);
     return `${reason}: ${others.filter((name) => message.includes(name)).join()}`;
   });
 }
 
-describe('Of the Jobs with one lock', () => {
-  it('the first begins, and the others wait for it', () => {
-    expect(outcomes({ make: undefined, sync: undefined })).toEqual(['begins', 'Waiting: Job/a-make']);
+describe('JobLocks', () => {
+  it('starts the first Job and makes the others wait', () => {
+    expect(outcomes({ make: undefined, sync: undefined })).toEqual(['starts', 'Waiting: Job/a-make']);
   });
 
-  it('none begins while another is at work, whether that comes before or after it', () => {
+  it('starts no Job while an earlier or later Job is running', () => {
     expect(outcomes({ make: undefined, sync: 'at work' })[0]).toBe('Waiting: Job/a-sync');
     expect(outcomes({ make: 'at work', sync: undefined })[1]).toBe('Waiting: Job/a-make');
   });
 
-  it('a later one that has not started gives way, and an earlier one does not', () => {
-    expect(outcomes({ make: undefined, sync: deleteAction('sync') })[0]).toBe('takes a-sync away');
+  it('deletes a later Job that has not started, but not an earlier one', () => {
+    expect(outcomes({ make: undefined, sync: deleteAction('sync') })[0]).toBe('deletes a-sync to get the lock');
     expect(outcomes({ make: deleteAction('make'), sync: undefined })[1]).toBe('Waiting: Job/a-make');
   });
 
-  it('one with another lock, or none, waits for nobody', () => {
+  it('does not block a Job that has a different lock or no lock', () => {
     const [make, sync] = jobs({ make: 'at work', sync: undefined }) as [
       ManagedResource<unknown>,
       ManagedResource<unknown>,
@@ -81,7 +84,7 @@ describe('Of the Jobs with one lock', () => {
     }
   });
 
-  it('what is not about to begin is left as it was found', () => {
+  it('does not change an observation that has no create action', () => {
     const [make, sync] = jobs({ make: 'at work', sync: undefined }) as [
       ManagedResource<unknown>,
       ManagedResource<unknown>,

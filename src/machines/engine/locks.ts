@@ -2,21 +2,23 @@ import type { ManagedResource, Observation } from './child.ts';
 import type { RenderContext } from './scope.ts';
 
 /**
- * Jobs that must not run beside each other: what is wanted may change, and make an earlier one due, while a later one is
- * at work. Who comes first in the order of the steps goes first; a later one that has not started gives way.
+ * Prevents Jobs that share a lock from running concurrently.
+ *
+ * A spec change can require an earlier Job to rerun while a later one is running. A running Job keeps the lock.
+ * Otherwise the Job of the earlier step has priority, and a later Job that has not started is deleted.
  */
 export class JobLocks {
   readonly #resources: readonly ManagedResource<unknown>[];
   readonly #scope: RenderContext<unknown>;
   readonly #acquired = new Map<string, ManagedResource<unknown>>();
 
-  /** `children` in the order of the steps. */
+  /** `resources` must be in step order. */
   constructor(resources: readonly ManagedResource<unknown>[], scope: RenderContext<unknown>) {
     this.#resources = resources;
     this.#scope = scope;
   }
 
-  /** The finding, without beginning what would run beside another. */
+  /** Returns the observation without its create action if another Job holds the lock. */
   guard(managed: ManagedResource<unknown>, observation: Observation): Observation {
     const { action, ...rest } = observation;
     const { lock } = managed;

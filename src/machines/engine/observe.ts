@@ -40,10 +40,10 @@ import { dependencyNotReady, type ServiceAvailability } from './status/peers.ts'
 import { computeAvailability } from './status/serving.ts';
 import type { ClusterSnapshot } from './world.ts';
 
-/** A resource, its children and what is to be done about each, at one instant. */
+/** The state of a custom resource and its managed resources at one instant, with the pending actions. */
 export interface ObservedState {
   readonly machineInput: MachineInput;
-  /** By child id; and, while deleting, by deletion step. */
+  /** Keyed by resource ID. During a deletion it also has an entry for each deletion step. */
   readonly actions: ReadonlyMap<string, readonly Action[]>;
   readonly checkpoint: Checkpoint;
   readonly attempts: FailedJobAttempts;
@@ -54,19 +54,22 @@ export interface ObservedState {
   readonly kindStatus: Readonly<Record<string, unknown>>;
   readonly availability: ServiceAvailability;
   readonly conditions?: readonly ConditionInput[];
-  /** What runs by an image that is not allowed, because it did so before. */
+  /** Set if a workload runs an image that is tolerated only because it was deployed earlier. */
   readonly toleratedImageMessage?: string | undefined;
 }
 
-/** A child, or one of several that it stands for, and what was found. */
+/** A managed resource, or one of its instances, with its observation. */
 interface ObservedResource {
-  /** The id by which the machine knows it. */
+  /** The ID under which the state machine knows the resource. All instances of a declaration share it. */
   readonly declarationId: string;
   readonly managed: ManagedResource<unknown>;
   readonly observation: Observation;
 }
 
-/** Pure: reads the world through `lookup` and folds what it sees. */
+/**
+ * Observes every managed resource of a custom resource and aggregates the results by step. It is pure and reads only
+ * the snapshot.
+ */
 export function observeCustomResource(
   kind: KindDefinition,
   cr: CustomResource<unknown>,
@@ -86,7 +89,7 @@ export function observeCustomResource(
   const observedResources: ObservedResource[] = [];
   const steps: Record<string, StepStatus> = {};
   const locks = new JobLocks(expandInstances(kind.managedResources, scope), scope);
-  // The API server lets nothing new in, and what is there goes: neither is for us to mend.
+  // A terminating namespace rejects new objects and deletes the existing ones, so there is nothing to reconcile.
   const terminationStatus =
     snapshot.namespaceTerminating && lifecycle !== 'deleting' ? namespaceTerminatingStatus(scope) : undefined;
   let hasIncompleteStep = false;
@@ -157,7 +160,7 @@ function withoutGatedRotation(observed: ObservedResource): ObservedResource {
   return isGatedRotation(observed.managed, observed.observation) ? { ...observed, observation } : observed;
 }
 
-/** For the subresource `scale`. */
+/** Returns the status fields of the scale subresource. */
 function scaleStatus(kind: KindDefinition, scope: RenderContext<unknown>): { replicas?: number; selector?: string } {
   const workload = kind.managedResources.find(({ id }) => id === kind.plan.scaleTarget);
   if (workload === undefined) return {};
@@ -181,6 +184,7 @@ function lifecycleOf(cr: KubeObject): LifecyclePhase {
   return cr.metadata.annotations?.[Annotation.paused] === 'true' ? 'paused' : 'live';
 }
 
+/** Builds the context that the managed resources of a custom resource use to render and observe their objects. */
 export function createRenderContext(
   kind: KindDefinition,
   cr: CustomResource<unknown>,
@@ -226,9 +230,11 @@ export function createRenderContext(
 const workloadKinds: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSet'];
 
 /**
- * What is to be done, by child. What runs in Pods is begun or changed when its Secrets are as wanted: a Pod that started on
- * an older password would count as one with the new. While nobody can say what a configuration should be, nobody can say
- * whether Pods have another one: they stay as they are.
+ * Returns the actions that may run now, keyed by resource ID.
+ *
+ * Workloads and Jobs are created or updated only after the Secrets are up to date. Otherwise a Pod that started with an
+ * old password would count as having the new one. While the desired configuration is unknown, workloads are left
+ * unchanged.
  */
 function collectActions(
   observedResources: readonly ObservedResource[],
@@ -238,7 +244,7 @@ function collectActions(
   const hasPendingSecret = secrets.some(
     ({ observation: { action } }) => action !== undefined && action.verb !== 'reclaim',
   );
-  // The configuration has the only copy of the key that was there before.
+  // The configuration Secret holds the only remaining copy of the previous key, so it must not be overwritten.
   const hasInvalidSecret = secrets.some(
     ({ managed, observation }) => managed.verb === 'generate' && observation.reason === 'SecretInvalid',
   );
@@ -247,7 +253,7 @@ function collectActions(
   const isConfigUnknown =
     isKeyReplaced ||
     secrets.some(({ managed, observation }) => managed.verb === 'apply' && observation.health === 'blocked');
-  // A volume that is being deleted goes when its Pod ends: whoever is to save what is on it needs that Pod.
+  // A terminating PVC is deleted as soon as its Pod stops, and the user needs that Pod to rescue the data.
   const isVolumeTerminating = observedResources.some(({ observation }) => observation.reason === 'VolumeTerminating');
   const isActionAllowed = ({ type }: ManagedResource<unknown>, { verb }: Action): boolean => {
     const isWorkload = workloadKinds.includes(type.kind);
@@ -268,7 +274,7 @@ function collectActions(
   return actions;
 }
 
-/** Nothing new is begun before its time; what exists is still repaired. */
+/** Removes a create or generate action while the step is blocked. Actions on existing objects are kept. */
 function suppressCreation(observation: Observation, isCreationBlocked: boolean): Observation {
   const { action, ...rest } = observation;
   const isCreation = action !== undefined && ['create', 'generate'].includes(action.verb);
@@ -281,7 +287,7 @@ function namespaceTerminatingStatus({ namespace }: RenderContext<unknown>): Step
   return { health: 'blocked', healthy: false, reason: 'NamespaceTerminating', message, involvedObject };
 }
 
-/** What was done is still so, and does not count as lost while it is taken away. */
+/** In a terminating namespace, a completed step stays done even though its objects are being deleted. */
 function withTermination(step: StepStatus, terminationStatus: StepStatus | undefined): StepStatus {
   return terminationStatus === undefined
     ? step
@@ -313,10 +319,13 @@ function updateAttempts(
 }
 
 /**
- * Somebody has put Secrets back, from a backup of before a rotation or a deletion, for instance. The record lies beside the
- * passwords and is as old: whoever takes it over has every Job run once more, for every time it happens. A resource that
- * was there all the while has its status, which knows better what was asked for and done: its passwords alone are set
- * again, and nothing where the record says the same.
+ * Returns the checkpoint patch that is needed after another client overwrote generated Secrets, as a restore from
+ * backup does.
+ *
+ * The checkpoint annotation is restored together with the passwords and is equally old. A custom resource that adopts
+ * it reruns every Job after each restore. A resource that has existed throughout has a newer status, so it takes
+ * handled requests and Job outputs from there. It reruns only the Jobs that set passwords, and only if the two
+ * checkpoints disagree about them.
  */
 function patchForRestoredSecrets(kind: KindDefinition, scope: RenderContext<unknown>): CheckpointPatch | undefined {
   const { cr, namespace, lookup, checkpoint, statusCheckpoint } = scope;

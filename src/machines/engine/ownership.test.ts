@@ -18,9 +18,9 @@ const metadataOf = (holds: 'data' | 'nothing') =>
     'api',
   );
 
-describe('what is made for a resource', () => {
+describe('the metadata of a managed resource', () => {
   // detects-mutation: owner-is-not-controller
-  it('is controlled by it: it goes with it, wakes it when it changes, and can be nobody else’s', () => {
+  it('has a controller reference to the custom resource', () => {
     expect(metadataOf('nothing').ownerReferences).toEqual([
       {
         apiVersion: 'openstack.k8s.io/v1alpha1',
@@ -33,12 +33,12 @@ describe('what is made for a resource', () => {
     ]);
   });
 
-  it('outlives it where it holds data, and bears whose it is', () => {
+  it('has a signature but no owner reference if the object holds data', () => {
     expect(metadataOf('data')).not.toHaveProperty('ownerReferences');
     expect(metadataOf('data').annotations).toEqual(ownershipAnnotationsFor(Builtin.Deployment, 'a-api'));
   });
 
-  it('is left out of backups where it can be made again, and only there', () => {
+  it('excludes the object from backups only if it can be recreated', () => {
     const label = 'velero.io/exclude-from-backup';
     expect(metadataOf('nothing').labels).toHaveProperty([label], 'true');
     expect(metadataOf('data').labels).not.toHaveProperty([label]);
@@ -62,32 +62,35 @@ const conflictReason = (
   return findOwnershipConflict(scope, password, object, buildManagedObject(scope, password, 'pw'))?.reason;
 };
 
-describe('an object of our name that nobody controls', () => {
-  it('is ours with the proof of this resource and this name', () => {
+describe('an existing object without a controller', () => {
+  it('is owned if it is signed for this custom resource and this name', () => {
     expect(conflictReason(secret(signedAnnotations))).toBeUndefined();
   });
 
   it.each([
-    { what: 'with the mark that anybody can guess', annotations: ownerAnnotationOnly },
-    { what: 'with the proof of another name', annotations: ownershipAnnotationsFor(Builtin.Secret, 'a-other') },
-    { what: 'with the proof of another sort of object', annotations: ownershipAnnotationsFor(Builtin.Service, 'a-pw') },
+    { what: 'with only the guessable owner annotation', annotations: ownerAnnotationOnly },
+    { what: 'with the signature of another name', annotations: ownershipAnnotationsFor(Builtin.Secret, 'a-other') },
     {
-      what: 'with the proof of another resource',
+      what: 'with the signature of another kind of object',
+      annotations: ownershipAnnotationsFor(Builtin.Service, 'a-pw'),
+    },
+    {
+      what: 'with the signature of another resource',
       annotations: ownershipAnnotationsFor(Builtin.Secret, 'a-pw', 'Keystone/b'),
     },
-    { what: 'with an invented proof', annotations: { ...ownerAnnotationOnly, [Annotation.proof]: '00000000:0000' } },
+    { what: 'with a forged signature', annotations: { ...ownerAnnotationOnly, [Annotation.proof]: '00000000:0000' } },
     {
-      what: 'with the proof of another operator',
+      what: 'with the signature of another operator',
       annotations: { ...ownerAnnotationOnly, [Annotation.proof]: digestWithOtherKey('x') },
     },
-  ])('is a stranger $what', ({ annotations }) => {
+  ])('is a name conflict $what', ({ annotations }) => {
     expect(conflictReason(secret(annotations))).toBe('NameConflict');
   });
 
   it('is owned without a signature if the status records its contents', () => {
     const stored = { digests: { 'pw/password': digest('v1') } };
     expect(conflictReason(secret(ownerAnnotationOnly), { stored })).toBeUndefined();
-    // The record beside the data says what anybody may have written there.
+    // The checkpoint annotation is not enough, because any user with write access to the Secret can set it.
     expect(conflictReason(secret(ownerAnnotationOnly), { checkpoint: stored })).toBe('NameConflict');
     expect(conflictReason(secret(ownerAnnotationOnly), { stored: { digests: { 'pw/password': digest('v2') } } })).toBe(
       'NameConflict',
@@ -98,12 +101,12 @@ describe('an object of our name that nobody controls', () => {
     expect(conflictReason(secret(ownerAnnotationOnly), { stored: {} })).toBe('NameConflict');
   });
 
-  it('is a stranger without our label, whatever a status says that somebody has forged', () => {
+  it('is a name conflict without the managed-by label, even if a forged status lists it', () => {
     const stored = { digests: { 'pw/password': digestWithOtherKey('anything') } };
     expect(conflictReason(secret({}, { labels: { app: 'shop' } }), { stored })).toBe('NameConflict');
   });
 
-  it('is ours where the operator lost its key: nothing made with it can be compared', () => {
+  it('is owned after the operator lost its digest key, because old digests cannot be compared', () => {
     const stored = { digests: { 'pw/password': digestWithOtherKey('v1') } };
     expect(
       conflictReason(secret({ ...ownerAnnotationOnly, [Annotation.proof]: digestWithOtherKey('x') }), { stored }),
@@ -114,7 +117,7 @@ describe('an object of our name that nobody controls', () => {
   const requestAdoption = (adopt: string) => ({ annotations: { [Annotation.adopt]: adopt } });
   const allowAdoptionBy = (resource: string) => ({ ...ownerAnnotationOnly, [Annotation.allowAdoptionBy]: resource });
 
-  it('is taken over where the resource asks for that very object, which is handed over to it', () => {
+  it('is adopted if the custom resource lists its UID and the object allows the adoption', () => {
     const adoptable = secret(allowAdoptionBy('Keystone/a'));
     expect(conflictReason(adoptable, requestAdoption('Secret/a-pw=uid-of-a-pw'))).toBeUndefined();
     expect(conflictReason(adoptable, requestAdoption('Secret/b=x, Secret/a-pw=uid-of-a-pw'))).toBeUndefined();
@@ -122,7 +125,7 @@ describe('an object of our name that nobody controls', () => {
       expect(conflictReason(adoptable, requestAdoption(other))).toBe('NameConflict');
   });
 
-  it('is not taken from people by who may change the resource alone', () => {
+  it('is not adopted if only the custom resource requests it', () => {
     for (const annotations of [
       ownerAnnotationOnly,
       allowAdoptionBy(''),
@@ -132,7 +135,7 @@ describe('an object of our name that nobody controls', () => {
       expect(conflictReason(secret(annotations), requestAdoption('Secret/a-pw=uid-of-a-pw'))).toBe('NameConflict');
   });
 
-  it('says what a person can do', () => {
+  it('explains how to adopt it in the conflict message', () => {
     const scope = createRenderContext();
     const conflict = findOwnershipConflict(
       scope,
@@ -146,7 +149,7 @@ describe('an object of our name that nobody controls', () => {
   });
 });
 
-describe('an object of our name that somebody controls', () => {
+describe('an existing object with a controller', () => {
   const owner = (uid: string, kind = 'Keystone', name = 'a') => ({
     ownerReferences: [{ apiVersion: 'x', kind, name, uid, controller: true }],
   });
@@ -154,21 +157,21 @@ describe('an object of our name that somebody controls', () => {
   it.each([
     { what: 'by another resource', metadata: owner('other', 'Glance'), reason: 'NameConflict' },
     { what: 'by an earlier resource of this name', metadata: owner('older'), reason: 'Terminating' },
-  ])('is not ours when it is controlled $what, whatever it bears', ({ metadata, reason }) => {
+  ])('is not owned when it is controlled $what, regardless of its annotations', ({ metadata, reason }) => {
     const adopt = { annotations: { [Annotation.adopt]: 'Secret/a-pw=uid-of-a-pw' } };
     const annotations = { ...signedAnnotations, [Annotation.allowAdoptionBy]: 'Keystone/a' };
     expect(conflictReason(secret(annotations, metadata), adopt)).toBe(reason);
   });
 
-  it('is ours when that is this very resource, whatever it bears', () => {
+  it('is owned without a signature if this custom resource is the controller', () => {
     const service = { id: 's', type: Builtin.Service, holds: 'nothing', name: () => 'a-s' } as const;
     const wanted = buildManagedObject(createRenderContext(), service, 's');
     expect(isOwned(buildLiveObject(Builtin.Service, 'a-s', { metadata: owner('uid-of-a') }), wanted)).toBe(true);
   });
 });
 
-describe('an object of ours into which somebody has written so much that it is not read', () => {
-  it('stays as it is, and a person is told', () => {
+describe('an owned object that is too large to read', () => {
+  it('is left unchanged and reported as stalled', () => {
     const oversized = { ...secret(signedAnnotations), unreadBytes: 900_000 };
     const scope = createRenderContext();
     expect(findOwnershipConflict(scope, password, oversized, buildManagedObject(scope, password, 'pw'))).toMatchObject({

@@ -9,9 +9,11 @@ import { readStatusCheckpoint } from './status/stored.ts';
 type ResourceIdentity<Spec> = Pick<ManagedResource<Spec>, 'id' | 'type' | 'holds' | 'name'>;
 
 /**
- * Name, labels, proof and ownership of a child. What can be made again has a controller owner reference; what holds data
- * has none, so that it outlives its owner. Both bear the proof of this operator, which is over names and not over uids:
- * what was orphaned, kept or restored is still known for ours, and what somebody else put there is not.
+ * Returns the name, labels, signature and owner reference of a managed resource.
+ *
+ * An object that can be recreated gets a controller reference. An object that holds data gets none, so it outlives its
+ * owner. Both are signed. The signature covers names instead of UIDs, so it still identifies an object that was
+ * orphaned, retained or restored.
  */
 export function buildManagedMetadata<Spec>(
   scope: RenderContext<Spec>,
@@ -51,7 +53,7 @@ export function buildManagedMetadata<Spec>(
   };
 }
 
-/** The labels that never change: what selectors use. */
+/** Returns the immutable labels that selectors use to match a component. */
 export function selectorLabels(scope: { kind: string; name: string }, component: string): Record<string, string> {
   return {
     [Label.name]: scope.kind.toLowerCase(),
@@ -60,7 +62,7 @@ export function selectorLabels(scope: { kind: string; name: string }, component:
   };
 }
 
-/** Whether `live` is the object that `wanted` describes: it is controlled by our resource, or by nobody and bears our proof. */
+/** Returns true if `live` has the same controller as `desired`, or has no controller and the same signature. */
 export function isOwned(live: KubeObject, desired: KubeObject): boolean {
   const controller = getControllerRef(live);
   if (controller !== undefined) return controller.uid === desired.metadata.ownerReferences?.[0]?.uid;
@@ -68,12 +70,12 @@ export function isOwned(live: KubeObject, desired: KubeObject): boolean {
   return signature !== undefined && live.metadata.annotations?.[Annotation.proof] === signature;
 }
 
-/** The owner that controls it. */
+/** Returns the owner reference that has `controller: true`, if there is one. */
 export function getControllerRef(live: KubeObject) {
   return live.metadata.ownerReferences?.find((reference) => reference.controller === true);
 }
 
-/** Whether it is ours, or was: what lacks its proof gets it as any difference is mended. */
+/** Returns true if the object is owned or can be adopted. Drift correction later adds a missing signature. */
 export function isOwnedOrAdoptable<Spec>(
   scope: RenderContext<Spec>,
   managed: Pick<ManagedResource<Spec>, 'id' | 'holds'>,
@@ -91,8 +93,8 @@ export function isOwnedOrAdoptable<Spec>(
 }
 
 /**
- * Whether a Secret that is to be read is what a resource of ours keeps there, this one or another: whoever puts one of that
- * name there first chooses no password.
+ * Returns true if a Secret belongs to `expectedOwner` (`Kind/name`), which defaults to the current custom resource.
+ * This prevents a user from choosing a password by creating the Secret before the operator does.
  */
 export function isTrustedSecret<Spec>(
   scope: RenderContext<Spec>,
@@ -118,7 +120,10 @@ export function isTrustedSecret<Spec>(
   return !isSignedForOther && isRecordedInStatus(stored, name.slice(owner.length + 1), live);
 }
 
-/** The other resource of ours that it is proven to be of, where that is there: nobody takes it over from that one. */
+/**
+ * Returns `Kind/name` of another existing custom resource for which the object is signed. Such an object can never be
+ * adopted.
+ */
 function findOtherLiveOwner<Spec>(
   scope: RenderContext<Spec>,
   live: KubeObject,
@@ -132,7 +137,7 @@ function findOtherLiveOwner<Spec>(
   return live.metadata.annotations?.[Annotation.proof] === signature ? owner : undefined;
 }
 
-/** Whether an object of this name is there, and ours. */
+/** Returns true if an object with this name exists and is owned or adoptable. */
 export function ownedObjectExists<Spec>(
   scope: RenderContext<Spec>,
   { name, ...identity }: Pick<ManagedResource<Spec>, 'id' | 'type' | 'holds'> & { readonly name: string },
@@ -144,7 +149,10 @@ export function ownedObjectExists<Spec>(
   );
 }
 
-/** Why a child cannot be had, because what has its name is not ours, or cannot be read; undefined where it can. */
+/**
+ * Returns an observation if the live object cannot be managed because it is not owned or is too large to read.
+ * Otherwise returns undefined.
+ */
 export function findOwnershipConflict<Spec>(
   scope: RenderContext<Spec>,
   managed: Pick<ManagedResource<Spec>, 'id' | 'holds'>,
@@ -171,7 +179,7 @@ export function findOwnershipConflict<Spec>(
   return { health: 'failed', completed: false, stalled: true, reason: 'NameConflict', message, involvedObject };
 }
 
-/** What is there stays as it is: nobody can say whether it is as wanted. */
+/** An oversized object is left unchanged, because the operator cannot compare it with the desired state. */
 function observeOversized(
   { unreadBytes }: Partial<OversizedObject>,
   involvedObject: { kind: string; name: string },
@@ -184,8 +192,9 @@ function observeOversized(
 }
 
 /**
- * Whether both sides ask that this object be taken over: the resource by its kind, name and uid, and the object by the name
- * of the resource. Who may change resources alone is not to get by the operator's rights what he has none on.
+ * Returns true if both sides request the adoption. The custom resource must list the object's kind, name and UID, and
+ * the object must name the custom resource. A user who can edit only custom resources therefore cannot use the
+ * operator's permissions to take control of other objects.
  */
 export function isAdoptionAuthorized(cr: KubeObject, live: KubeObject): boolean {
   const requested = cr.metadata.annotations?.[Annotation.adopt] ?? '';
@@ -194,7 +203,7 @@ export function isAdoptionAuthorized(cr: KubeObject, live: KubeObject): boolean 
   return isAllowedByObject && uid !== '' && requested.split(/[\s,]+/).includes(`${live.kind}/${name}=${uid}`);
 }
 
-/** What stands in the way, and what a person can do. */
+/** Returns the message for a name conflict with an unowned object, including the ways to resolve it. */
 export function unownedObjectMessage(live: KubeObject, desired: KubeObject): string {
   const { kind } = live;
   const { name, uid = '' } = live.metadata;
@@ -213,7 +222,7 @@ export function unownedObjectMessage(live: KubeObject, desired: KubeObject): str
   return `${objectName} was signed with a different key than this operator uses to mark its objects. Either another operator created it, or this operator's digest key Secret was lost. ${adopt}. Otherwise, ${otherwise}`;
 }
 
-/** apiVersion, kind and metadata of a child, ready for its spec. */
+/** Returns the `apiVersion`, `kind` and `metadata` of a managed resource. The caller adds the spec. */
 export function buildManagedObject<Spec>(
   scope: RenderContext<Spec>,
   managed: ResourceIdentity<Spec>,
@@ -228,8 +237,8 @@ export function buildManagedObject<Spec>(
 }
 
 /**
- * A merge patch that gives an object that is there the metadata by which it is ours. Not an apply: to leave out the
- * content of what was applied before is to ask for its removal.
+ * Returns a merge patch that sets the ownership metadata on an existing object. A server-side apply of only the
+ * metadata would remove the fields that were applied earlier.
  */
 export function metadataPatch(live: KubeObject, desired: KubeObject): object {
   const { labels, annotations, ownerReferences: owners = [] } = desired.metadata;

@@ -4,7 +4,7 @@ import { memoizedDigest, type KeyedDigestFn } from './digest.ts';
 import { isSameInputValue, type Checkpoint } from './ledger.ts';
 import { matchesSecretDigest, type CachedSecret } from './scope.ts';
 
-/** Whose a proof is: the resource, and how this operator makes keyed digests of names. */
+/** The custom resource that a signature is for, and the operator's signing function. */
 export interface SigningContext {
   readonly sign: KeyedDigestFn;
   readonly namespace: string;
@@ -12,7 +12,10 @@ export interface SigningContext {
   readonly name: string;
 }
 
-/** Proves that an object is of this resource. Nobody can make it who has not the operator's key. */
+/**
+ * Returns the signature that ties an object to a custom resource. It cannot be computed without the operator's digest
+ * key.
+ */
 export function ownershipSignature(
   { sign, namespace, kind, name }: SigningContext,
   objectKind: string,
@@ -21,12 +24,12 @@ export function ownershipSignature(
   return memoizedDigest(sign, `proof of ${namespace}/${kind}/${name}/${objectKind}/${objectName}`);
 }
 
-/** Proves that a record is of this resource, and as it was written. */
+/** Returns the signature that ties a serialized checkpoint to a custom resource and protects it against changes. */
 export function checkpointSignature({ sign, namespace, kind, name }: SigningContext, text: string): string {
   return sign(`proof of the record of ${namespace}/${kind}/${name}: ${text}`);
 }
 
-/** It bears a proof that this operator made, and for something else. */
+/** Returns true if `live` is signed with the current key, but for a different object or custom resource. */
 export function isSignedForOtherObject(live: KubeObject, desired: KubeObject): boolean {
   const [actual, expected] = [live, desired].map(({ metadata }) => metadata.annotations?.[Annotation.proof]);
   return actual !== undefined && !isSameInputValue(actual, expected);
@@ -47,8 +50,8 @@ export function isRecordedInStatus(statusCheckpoint: Checkpoint | undefined, id:
 }
 
 /**
- * It holds what was in it when it was last looked at, or at least one key of it, where keys are rotated. Digests of
- * another key than the operator has now cannot be compared, and are believed.
+ * Returns true if at least one key of the Secret matches its recorded digest. One is enough because keys can be
+ * rotated. Digests from an earlier digest key cannot be compared and count as a match.
  */
 function matchesRecordedDigest(statusCheckpoint: Checkpoint | undefined, id: string, live: KubeObject): boolean {
   const recorded = Object.entries(statusCheckpoint?.digests ?? {}).filter(

@@ -1,20 +1,26 @@
-/** Ports of the Pods of a resource, by who has business there. Among themselves they have any. */
+/**
+ * The open Pod ports of a custom resource, grouped by the clients that may connect. Its own Pods can reach each other
+ * on any port.
+ */
 export interface IngressRules {
   readonly publicPorts?: readonly number[];
-  /** For Pods of the kinds that use this one. */
+  /** The ports that are open to the Pods of kinds that depend on this one. */
   readonly dependents?: readonly number[];
-  /** For Pods of kinds that do not, and learn of it from one that does. */
+  /** The ports that are open to other kinds, by kind name. These kinds get the address from a direct dependent. */
   readonly otherKinds?: Readonly<Record<string, readonly number[]>>;
-  /** For what runs on the network of nodes. */
+  /** The ports that are open to Pods that use the host network. */
   readonly nodes?: readonly number[];
 }
 
-/** With the kinds that use it. */
+/** Ingress rules together with the names of the kinds that depend on this kind. */
 export interface ResolvedIngressRules extends IngressRules {
   readonly dependentKinds: readonly string[];
 }
 
-/** Where an API answers by TLS, as TripleO has it: 13000 for the 5000 of Keystone. Both ports are open while clients move. */
+/**
+ * Returns the TLS port for a plaintext API port, following TripleO: Keystone's 5000 becomes 13000. Both ports are open
+ * while clients migrate.
+ */
 export function tlsPort(port: number): number {
   return 13_000 + (port % 1000);
 }

@@ -43,7 +43,7 @@ export function transferOwnershipToParent(cr: KubeObject, type: ResourceType, ob
   return setOwners(type, object, [...others, { apiVersion, kind, name, uid }], why);
 }
 
-/** Adds to a finding the action that removes the parent's reference, once the recreated resource controls the object. */
+/** Adds the action that removes the parent's owner reference, once the recreated resource controls the object. */
 export function completeOwnershipTransfer(
   scope: RenderContext<unknown>,
   managed: ManagedResource<unknown>,
@@ -62,8 +62,8 @@ export function completeOwnershipTransfer(
 }
 
 /**
- * Returns a world that records whether a child of a control plane has read a resource that is absent or has no status yet.
- * That resource is being recreated. The desired state is incomplete meanwhile, and applying it would restart Pods twice.
+ * Wraps a snapshot to detect when a nested custom resource reads another one that is absent or has no status yet. That
+ * resource is being recreated. Until then the desired state is incomplete, and applying it would restart Pods twice.
  */
 export function trackMissingDependencies(
   cr: KubeObject,

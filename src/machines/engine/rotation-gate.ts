@@ -12,10 +12,10 @@ export const ROTATION_PENDING = 'RotationPending';
 /** A `rotate` annotation that ends with this suffix does not wait. The rotation may be what repairs the resource. */
 export const FORCE_ROTATION_SUFFIX = ':force';
 
-/** A change of a dependent resource does not trigger a reconcile. */
+/** Dependents are polled because their changes do not trigger a reconcile of this resource. */
 const DEPENDENT_POLL_MS = 10_000;
 
-/** Returns true if the finding's action replaces a credential that cannot coexist with its successor, and is not forced. */
+/** Returns true if the action is a rotation that invalidates the old credential immediately and is not forced. */
 export function isGatedRotation({ rotationRestarts }: ManagedResource<unknown>, { action }: Observation): boolean {
   return (
     rotationRestarts !== undefined &&
@@ -25,10 +25,11 @@ export function isGatedRotation({ rotationRestarts }: ManagedResource<unknown>, 
 }
 
 /**
- * Returns the `RotationPending` condition if the rotation of a child must wait, or undefined if it can start.
+ * Returns the `RotationPending` condition if the rotation of a managed resource must wait, or undefined if it can
+ * start.
  *
- * The old credential stops working at once, so every Pod that uses it must be replaceable (ADR 32). `steps` are the
- * resource's steps without the rotation.
+ * The old credential stops working immediately, so every Pod that uses it must be replaceable (ADR 32). `steps` are the
+ * step statuses without the rotation.
  */
 export function rotationPendingCondition(
   cr: KubeObject,

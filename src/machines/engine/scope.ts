@@ -6,82 +6,97 @@ import { isSameInputValue, type Checkpoint } from './ledger.ts';
 import type { ResolvedIngressRules } from './reached.ts';
 import type { CustomResource } from './resource.ts';
 
-/** What the person who installed the operator decided for every cloud. */
+/** The installation-wide settings of the operator. They apply to every control plane. */
 export interface OperatorConfig {
-  /** `quay.io/openstack.kolla`: where images come from when a CR names none. */
+  /** The registry and path of the default images, such as `quay.io/openstack.kolla`. */
   readonly imagePrefix: string;
-  /** What may run besides that: beginnings of images, each with its registry. */
+  /** Additional image prefixes that are allowed to run. Each includes its registry. */
   readonly allowedImages: readonly string[];
-  /** `ubuntu-noble`, `rocky-9`, `debian-bookworm`: the second half of Kolla's tags. */
+  /** The distribution suffix of Kolla image tags, such as `ubuntu-noble`, `rocky-9` or `debian-bookworm`. */
   readonly distro: string;
-  /** Of OpenStack, for new clouds; undefined: the newest that is supported for long. */
+  /** The OpenStack release for new control planes. If undefined, the newest SLURP release is used. */
   readonly release: string | undefined;
   readonly pullSecret: string | undefined;
   readonly jobDeadlineSeconds: number;
-  /** Whether parts that need root on a node may be run, in namespaces that admit them. */
+  /** True if privileged node agents may run. The namespace must also allow them. */
   readonly allowPrivileged: boolean;
 }
 
-/** Whether an annotation `rotate` has more than one request in it: one is done at a time. */
+/** Returns true if a `rotate` annotation lists more than one request. Only one is supported at a time. */
 export function hasMultipleRotationTargets(request: string): boolean {
   return request.includes(',');
 }
 
-/** A Secret as the cache keeps it: a keyed digest for each key, never the data. */
+/** A Secret as the cache stores it. It has a keyed digest of each value instead of the data. */
 export interface CachedSecret extends KubeObject {
   digests: Readonly<Record<string, string>>;
-  /** When somebody else than the operator has last written what is in it. */
+  /** The time at which a client other than the operator last wrote the data. */
   externallyModifiedAt?: string;
   /** Set if the checkpoint annotation comes from a restore, so it can be older than the status. */
   hasRestoredCheckpoint?: true;
-  /** Where a person has written it: keys whose value is no line of text, or, called by a number, no Fernet key. */
+  /**
+   * The keys with an invalid user-written value. A value must be one line of text, or a Fernet key if its key is a
+   * number.
+   */
   invalidKeys?: readonly string[];
   certificates?: SecretCertificates;
   /** For each key of an operator-managed Secret that holds certificates: their `certificateID` values. */
   certificateIDs?: Readonly<Record<string, readonly string[]>>;
 }
 
-/** The keys that Secrets of users are read by: the cache has them, however many others there are. */
+/**
+ * The keys that the operator reads from user-provided Secrets. The cache always keeps them, even if a Secret has many
+ * other keys.
+ */
 export const userSecretKeys = ['password', 'transport_url'] as const;
 
-/** What the cache has of an object of ours into which somebody has written more than is read of any. */
+/** The cache entry for an owned object that exceeds the size limit for reading. */
 export interface OversizedObject extends KubeObject {
   readonly unreadBytes: number;
 }
 
-/** Child → how often the run for this key has failed. */
+/** Maps a resource ID to the serialized inputs of its Job and the number of failed runs with those inputs. */
 export type FailedJobAttempts = Readonly<Record<string, { readonly key: string; readonly failures: number }>>;
 
-/** Another custom resource that this one uses. */
+/** A dependency of a custom resource, together with its cached object. */
 export interface ResolvedDependency {
   readonly kind: string;
   readonly name: string;
-  /** Undefined while it does not exist. */
+  /** Undefined if the dependency does not exist. */
   readonly object: KubeObject | undefined;
 }
 
-/** How the pure part reads the cluster: the cache, at one instant. */
+/** Read-only access to the cache at one instant. Pure code reads the cluster only through this interface. */
 export interface CacheReader {
   get(type: ResourceType, ref: ObjectRef): KubeObject | undefined;
-  /** Of a foreign object that `get` does not know: nobody can tell whether it is there, for it may not be read, or was not yet. */
+  /**
+   * For an external object that `get` does not return: true if the operator has not read it yet or lacks permission to
+   * read it.
+   */
   isExistenceUnknown(type: ResourceType, ref: ObjectRef): boolean;
-  /** Whether the cluster knows this type, of those that it may go without. */
+  /** Returns true if the API server serves this optional resource type. */
   isServed(type: ResourceType): boolean;
-  /** Why the cluster lets no Pod of this workload or Job in, or what the probe of this Pod says; where it was asked for and told. */
+  /**
+   * Returns the cause that Events report for a pending diagnosis: why the Pods of a workload or Job are denied
+   * admission, or why a Pod's probe fails. Returns undefined if no cause has been fetched.
+   */
   diagnosis(uid: string): string | undefined;
-  /** Objects of this type that carry the labels of this resource, whoever made them. */
+  /** Returns the objects of this type that have the labels of this custom resource, regardless of their creator. */
   listLabeled(type: ResourceType): readonly KubeObject[];
   /** Returns the names of the nodes that have a Pod of a component of another resource in the namespace. */
   nodesRunning(resource: Pick<ResolvedDependency, 'kind' | 'name'>, component: string): readonly string[];
   /** Pods of the resources that depend on this one. Their changes trigger no reconcile, and their messages are not redacted. */
   podsOfDependents(): readonly KubeObject[];
-  /** Pods that carry all these labels. */
+  /** Returns the Pods that have all of these labels. */
   pods(namespace: string, labels: Readonly<Record<string, string>>): readonly KubeObject[];
   /** The Pods of all custom resources in the namespace. Their status messages are not redacted, so never quote them. */
   namespacePods(): readonly KubeObject[];
 }
 
-/** Everything a child may know when it says what it wants and what it sees. The same scope always gives the same answer. */
+/**
+ * All inputs that a managed resource may use to render its desired state and to observe the live object. Equal contexts
+ * give equal results.
+ */
 export interface RenderContext<Spec> {
   readonly kind: string;
   readonly cr: CustomResource<Spec>;
@@ -91,31 +106,33 @@ export interface RenderContext<Spec> {
   /** Milliseconds since the epoch. */
   readonly now: number;
   readonly lookup: CacheReader;
-  /** What is known to have happened; survives the loss of the status. */
+  /** The record of completed work. It survives the loss of the status. */
   readonly checkpoint: Checkpoint;
-  /** What the status alone says of it: of all records the one that only an operator can write. Undefined where there is none. */
+  /**
+   * The copy of the checkpoint in the status, which only an operator normally writes. Undefined if there is no status.
+   */
   readonly statusCheckpoint: Checkpoint | undefined;
-  /** With which images a resource, this one or another, is known to have been complete. */
+  /** Returns the images with which the given custom resource has completed a rollout. */
   readonly deployedImages: (cr: KubeObject) => readonly string[];
-  /** Failed runs so far, by child. */
+  /** The failed Job runs so far, by resource ID. */
   readonly attempts: FailedJobAttempts;
-  /** The value of one of our annotations on the CR, unless it was acted on already. */
+  /** Returns the value of a request annotation on the custom resource, or undefined if that value has been handled. */
   readonly pendingRequest: (annotation: keyof typeof Annotation) => string | undefined;
   readonly ingressRules: ResolvedIngressRules;
-  /** Whether this resource uses such a one. */
+  /** Returns true if the spec refers to the named dependency. */
   readonly hasDependency: (name: string) => boolean;
-  /** Throws where it goes without. */
+  /** Resolves the named dependency. Throws if the spec does not refer to it. */
   readonly dependency: (name: string) => ResolvedDependency;
-  /** Another custom resource of the namespace, also one that it does not use. */
+  /** Returns any custom resource in the namespace, even one that is not a dependency. */
   readonly getCustomResource: (kind: string, name: string) => KubeObject | undefined;
   readonly namespaceTerminating: boolean;
-  /** For contents: another in each namespace. */
+  /** The digest function for content. Its results differ between namespaces. */
   readonly digest: KeyedDigestFn;
-  /** For text that says itself of which namespace it is, such as proofs: the same in all. */
+  /** The digest function for signatures. It is the same in all namespaces, so its input must include the namespace. */
   readonly sign: KeyedDigestFn;
 }
 
-/** Whether this digest on record is of what that key of the Secret holds. */
+/** Returns true if the recorded digest matches the current value of the Secret's key. */
 export function matchesSecretDigest(
   { digests = {} }: Partial<CachedSecret>,
   key: string,
@@ -124,7 +141,7 @@ export function matchesSecretDigest(
   return isSameInputValue(recordedDigest, digests[key]);
 }
 
-/** `<cr>-<suffix>`, or the CR's own name where the suffix is empty. */
+/** Returns `<cr>-<suffix>`, or the name of the custom resource if the suffix is empty. */
 export function managedResourceName(scope: { readonly name: string }, suffix: string): string {
   return suffix === '' ? scope.name : `${scope.name}-${suffix}`;
 }

@@ -31,22 +31,22 @@ const trustedImages = (cr: KubeObject, ...objects: readonly KubeObject[]) =>
     settings: defaultOperatorConfig,
   });
 
-describe('that an image ran before', () => {
+describe('a completed image in the status', () => {
   const completed = { api: disallowedImage };
   const signature = signCompletedImages(digest, resource(completed), completed);
 
-  it('is believed by the proof of the operator that wrote the status', () => {
+  it("is trusted if it has the operator's signature", () => {
     expect(trustedImages(resource(completed, signature))).toEqual(completed);
   });
 
   it.each([
-    { what: 'without a proof', cr: resource(completed) },
+    { what: 'without a signature', cr: resource(completed) },
     {
-      what: 'with the proof of another key',
+      what: 'with a signature from another key',
       cr: resource(completed, signCompletedImages(digestWithOtherKey, resource({}), completed)),
     },
-    { what: 'with the proof of another record', cr: resource({ api: `${disallowedImage}-other` }, signature) },
-  ])('is not believed $what', ({ cr }) => {
+    { what: 'with the signature of another checkpoint', cr: resource({ api: `${disallowedImage}-other` }, signature) },
+  ])('is not trusted $what', ({ cr }) => {
     expect(trustedImages(cr)).toEqual({});
   });
 
@@ -56,7 +56,7 @@ describe('that an image ran before', () => {
     expect(trustedImages(resource(completed), deployment(disallowedImage, 'uid-of-another'))).toEqual({});
   });
 
-  it('needs none where the image is allowed, and is of a child that the kind has', () => {
+  it('is trusted without a signature if it is allowed and the kind has that resource ID', () => {
     const allowed = `${defaultOperatorConfig.imagePrefix}/keystone:1`;
     expect(trustedImages(resource({ api: allowed, zzz: allowed }))).toEqual({ api: allowed });
   });

@@ -12,7 +12,7 @@ import { readStatusCheckpoint, readStoredStatus } from './status/stored.ts';
 
 type CompletedImages = Checkpoint['completed'];
 
-/** Proves that a status says of a resource what an operator wrote there: with which images its children were complete. */
+/** Returns the signature that proves that the operator wrote the completed images in a resource's status. */
 export function signCompletedImages(sign: KeyedDigestFn, cr: KubeObject, completed: CompletedImages): string {
   const { namespace = '', name } = cr.metadata;
   const entries = Object.entries(completed).sort(([a], [b]) => (a < b ? -1 : 1));
@@ -20,9 +20,11 @@ export function signCompletedImages(sign: KeyedDigestFn, cr: KubeObject, complet
 }
 
 /**
- * With which image each child was once complete, by the status, as far as that can be believed: an image that ran before
- * goes on though it is not allowed, and who may write a status is not to choose one. So it bears a proof; where it does
- * not, because the key was lost, that counts which is allowed anyhow or runs now.
+ * Returns the trusted entries of `completed` in the status, which maps resource IDs to images.
+ *
+ * A completed image bypasses the allow list, so a user who can write the status must not be able to add one. With a
+ * valid signature, all entries are trusted. Without one, as after the loss of the digest key, only images that are
+ * allowed or currently running are trusted.
  */
 export function trustedCompletedImages(
   kind: KindDefinition,
@@ -37,7 +39,7 @@ export function trustedCompletedImages(
   const entries = Object.entries(completed);
   if (entries.length === 0 || readStoredStatus(cr)?.machine.signature === signCompletedImages(sign, cr, completed))
     return completed;
-  // The members of a child can depend on the spec, the live objects and the checkpoint, as those of a cluster do.
+  // The instances of a resource, such as cluster members, can depend on the spec, the live objects and the checkpoint.
   const { name, namespace = '' } = cr.metadata;
   const [checkpoint, digest] = [readStatusCheckpoint(cr), namespacedDigest(sign, namespace)];
   const scope = { kind: cr.kind, name, namespace, cr, lookup, settings, checkpoint, digest } as RenderContext<unknown>;
@@ -45,7 +47,7 @@ export function trustedCompletedImages(
   const isTrusted = ([id, image]: readonly [string, string]): boolean => {
     const managed = resources.find((candidate) => candidate.id === id);
     if (managed === undefined) return false;
-    // Of a resource it says that it was Ready, and no image.
+    // The entry of a nested custom resource records only that it was Ready. It contains no image.
     if (managed.type.group === API_GROUP || isImageAllowed(image, settings)) return true;
     const live = lookup.get(managed.type, { namespace: scope.namespace, name: managed.name(scope) });
     const isControlled = live !== undefined && getControllerRef(live)?.uid === cr.metadata.uid;

@@ -10,7 +10,7 @@ import {
   type SecretTemplate,
 } from './text.ts';
 
-/** Characters that mean something somewhere, and others. */
+/** Strings that mix arbitrary characters with those that are special in at least one encoding. */
 const hostile = fc.string({
   unit: fc.oneof(
     fc.constantFrom(...'$\'"\\;#=:@/?&%`{}[]()|<> \t,.!*~^+-', '${x}', '$x', 'é', '漢', '😀', '\u0085', '\u2028'),
@@ -18,7 +18,7 @@ const hostile = fc.string({
   ),
   maxLength: 24,
 });
-/** What a password of the database may be. */
+/** Valid database passwords. */
 const ascii = hostile.map((text) => text.replaceAll(/[^\0-\x7f]/g, '~')).filter((text) => text !== '');
 const lineBreaks = fc.constantFrom('a\nb', '\r', 'x\r\ny', 'a\0b', '\n', '[x]\nkey = y');
 
@@ -29,14 +29,14 @@ const secret = (encoding: SecretValueRef['encoding'], before: string, after: str
 ];
 const render = (text: SecretTemplate, value: string): string => renderTemplate(text, () => value);
 
-/** `mysql --execute`: what stands between single quotes, as MariaDB reads it. */
+/** Returns the single-quoted string literals of an SQL script, parsed as MariaDB does. */
 function parseSql(text: string): string[] {
   const found: string[] = [];
   for (let index = 0; index < text.length; index++) {
     if (text[index] !== "'") continue;
     let value = '';
     for (index++; ; index++) {
-      if (index >= text.length) throw new Error('a string does not end');
+      if (index >= text.length) throw new Error('unterminated string literal');
       if (text[index] === '\\') value += text[++index];
       else if (text[index] === "'" && text[index + 1] === "'") value += text[++index];
       else if (text[index] === "'") break;
@@ -47,21 +47,24 @@ function parseSql(text: string): string[] {
   return found;
 }
 
-/** A quoted value of a MariaDB option file: escapes are \b \t \n \r \s \\ \" \'. */
+/** Parses a quoted value of a MariaDB option file, including its backslash escapes. */
 function parseOption(line: string): string {
   const quoted = /^password = "(.*)"$/su.exec(line)?.[1];
   if (quoted === undefined) throw new Error('not quoted');
   const escapes: Record<string, string> = { b: '\b', t: '\t', n: '\n', r: '\r', s: ' ' };
   let value = '';
   for (let index = 0; index < quoted.length; index++) {
-    if (quoted[index] === '"') throw new Error('the value ends before its end');
+    if (quoted[index] === '"') throw new Error('unescaped quote inside the value');
     if (quoted[index] !== '\\') value += quoted[index];
     else value += escapes[quoted[++index] ?? ''] ?? quoted[index];
   }
   return value;
 }
 
-/** As oslo.config reads it: sections, `key = value`, one pair of quotes taken away, then `$` substituted. */
+/**
+ * Parses a file as oslo.config does: it reads sections and `key = value` lines, strips one pair of quotes, and then
+ * substitutes `$`.
+ */
 function parseOslo(text: string): Record<string, Record<string, string>> {
   const sections: Record<string, Record<string, string>> = {};
   let section: Record<string, string> = {};
@@ -83,7 +86,7 @@ function parseOslo(text: string): Record<string, Record<string, string>> {
 }
 
 describe('a secret value', () => {
-  it('survives as the password of a URL', () => {
+  it('round-trips as the password in a URL', () => {
     fc.assert(
       fc.property(hostile, (value) => {
         const url = new URL(render(secret('url', 'mysql+pymysql://keystone:', '@mariadb.ns.svc:3306/keystone'), value));
@@ -94,7 +97,7 @@ describe('a secret value', () => {
     );
   });
 
-  it('as a URL stands in an ini file without anything that oslo.config would substitute, quote or comment', () => {
+  it('contains no special oslo.config characters when it is URL-encoded', () => {
     fc.assert(
       fc.property(hostile, (value) => {
         const text = secret('url', '', '');
@@ -106,7 +109,7 @@ describe('a secret value', () => {
     );
   });
 
-  it('survives between single quotes of SQL, and ends no statement', () => {
+  it('round-trips in an SQL string literal without terminating the statement', () => {
     fc.assert(
       fc.property(ascii, (value) => {
         const text: SecretTemplate = [
@@ -118,7 +121,7 @@ describe('a secret value', () => {
     );
   });
 
-  it('survives between double quotes of a MariaDB option file', () => {
+  it('round-trips as a quoted value in a MariaDB option file', () => {
     fc.assert(
       fc.property(ascii, (value) => {
         expect(parseOption(render(secret('option', 'password = "', '"'), value))).toBe(value);
@@ -127,7 +130,7 @@ describe('a secret value', () => {
     );
   });
 
-  it('survives as a value of oslo.config, with its neighbours', () => {
+  it('round-trips as an oslo.config value without affecting other options', () => {
     fc.assert(
       fc.property(hostile, (value) => {
         const text = iniTemplate({ one: { before: 'b', password: secret('ini', '', ''), after: 1 }, two: { x: true } });
@@ -140,7 +143,7 @@ describe('a secret value', () => {
     );
   });
 
-  it.each(['ini', 'sql', 'option'] as const)('with a line break or a NUL is refused as %s', (encoding) => {
+  it.each(['ini', 'sql', 'option'] as const)('is rejected as %s if it contains a line break or a NUL', (encoding) => {
     fc.assert(
       fc.property(lineBreaks, (value) => {
         expect(() => render(secret(encoding, '', ''), value)).toThrow(TerminalError);
@@ -148,7 +151,7 @@ describe('a secret value', () => {
     );
   });
 
-  it('survives between double quotes of JSON, with line breaks', () => {
+  it('round-trips in a JSON string, including line breaks', () => {
     fc.assert(
       fc.property(fc.oneof(hostile, lineBreaks), (value) => {
         const text = render(secret('json', '{"password":"', '","after":1}'), value);
@@ -158,24 +161,39 @@ describe('a secret value', () => {
   });
 
   it.each([
-    { value: 'pässwort', encoding: 'sql', says: 'beyond ASCII', symptom: 'denies the login: PyMySQL sends Latin-1' },
-    { value: '😀', encoding: 'option', says: 'beyond ASCII', symptom: 'denies the login: SQL reads another charset' },
-    { value: '', encoding: 'sql', says: 'is empty', symptom: 'lets everybody in' },
-    { value: '', encoding: 'option', says: 'is empty', symptom: 'lets everybody in' },
-    { value: 'x'.repeat(1025), encoding: 'option', says: 'is too long', symptom: 'reads its end as another option' },
+    {
+      value: 'pässwort',
+      encoding: 'sql',
+      says: 'is not ASCII',
+      symptom: 'fails the login because PyMySQL sends Latin-1',
+    },
+    {
+      value: '😀',
+      encoding: 'option',
+      says: 'is not ASCII',
+      symptom: 'fails the login because SQL uses another charset',
+    },
+    { value: '', encoding: 'sql', says: 'is empty', symptom: 'disables authentication' },
+    { value: '', encoding: 'option', says: 'is empty', symptom: 'disables authentication' },
+    {
+      value: 'x'.repeat(1025),
+      encoding: 'option',
+      says: 'is too long',
+      symptom: 'turns the remainder into another option',
+    },
     {
       value: 'x\ud83d',
       encoding: 'url',
-      says: 'half a character',
-      symptom: 'ends in a URIError that is tried again for ever',
+      says: 'has a lone surrogate',
+      symptom: 'causes a URIError that is retried forever',
     },
-  ] as const)('as $encoding $says, which otherwise $symptom', ({ value, encoding }) => {
+  ] as const)('is rejected as $encoding if it $problem, which otherwise $symptom', ({ value, encoding }) => {
     expect(() => render(secret(encoding, '', ''), value)).toThrow(TerminalError);
     expect(() => render(secret(encoding, '', ''), value)).toThrow('Secret/s');
     expect(() => render(secret(encoding, '', ''), value)).toThrow(/\bk\b/);
   });
 
-  it('with a line break is one line in a URL', () => {
+  it('stays on one line in a URL even if it contains a line break', () => {
     fc.assert(
       fc.property(lineBreaks, (value) => {
         const encoded = render(secret('url', '', ''), value);
@@ -186,8 +204,8 @@ describe('a secret value', () => {
   });
 });
 
-describe('fill', () => {
-  it('reads every reference, and changes nothing else', () => {
+describe('renderTemplate', () => {
+  it('substitutes every reference and leaves literal text unchanged', () => {
     const text: SecretTemplate = [
       "'$ ",
       { secret: 'a', key: 'x', encoding: 'url' },
@@ -198,7 +216,7 @@ describe('fill', () => {
     expect(listSecretRefs(text).map((ref) => ref.secret)).toEqual(['a', 'b']);
   });
 
-  it('throws what reading throws', () => {
+  it('propagates an error from the read callback', () => {
     expect(() =>
       renderTemplate(secret('url', '', ''), () => {
         throw new Error('gone');
@@ -207,13 +225,13 @@ describe('fill', () => {
   });
 });
 
-describe('ini', () => {
-  it('has an option once for each of several values', () => {
+describe('iniTemplate', () => {
+  it('repeats a multi-valued option once for each value', () => {
     const template = iniTemplate({ pci: { alias: { each: ['a', '$b'] }, report: true } });
     expect(renderTemplate(template, String)).toBe('[pci]\nalias = a\nalias = $$b\nreport = true\n');
   });
 
-  it('keeps plain strings from being substituted, and refuses line breaks in them', () => {
+  it('escapes plain strings and rejects line breaks in them', () => {
     expect(render(iniTemplate({ DEFAULT: { a: '$b', n: 3 } }), '')).toBe('[DEFAULT]\na = $$b\nn = 3\n');
     expect(() => escapeIniValue('x\n[other]')).toThrow(TerminalError);
   });

@@ -1,22 +1,31 @@
 import { TerminalError } from '../../kube/errors.ts';
 
 /**
- * Text with secrets in it that are not known here: a list of plain strings and references. The value is read from the
- * Secret when the file is written, so neither the cache nor a machine ever holds it.
+ * A list of literal strings and references to Secret values. The references are resolved only when the file is written,
+ * so the cache and the state machines never hold a secret value.
  */
 export type SecretTemplate = readonly (string | SecretValueRef)[];
 
+/** A reference to one key of a Secret, with the encoding that its position in the template requires. */
 export interface SecretValueRef {
   readonly secret: string;
   readonly key: string;
-  /** A Secret that a person made and named in a spec. Any other has to be proven ours, or it counts as not there. */
+  /**
+   * Set for a user-provided Secret that a spec names. Any other Secret must be trusted, or it is treated as missing.
+   */
   readonly providedBy?: 'user';
-  /** The other resource that keeps it, as `RabbitMQ/cloud`; the one that reads it by default. */
+  /** The custom resource that owns the Secret, such as `RabbitMQ/cloud`. Defaults to the resource that reads it. */
   readonly owner?: string;
   /**
-   * How the value is made safe where it stands: inside a URL, as a value of oslo.config's ini, as a password between
-   * single quotes of SQL or between double quotes of a MariaDB option file, or between double quotes of JSON. `broker`:
-   * a whole URL of oslo.messaging, as a value of its ini. `pem`: a whole file, of a key or certificates.
+   * Selects how the value is escaped.
+   *
+   * - `url`: part of a URL.
+   * - `ini`: an oslo.config value.
+   * - `sql`: a password in single quotes in SQL.
+   * - `option`: a password in double quotes in a MariaDB option file.
+   * - `json`: the content of a JSON string.
+   * - `broker`: a complete oslo.messaging URL as an oslo.config value.
+   * - `pem`: a complete key or certificate file.
    */
   readonly encoding: 'url' | 'ini' | 'sql' | 'option' | 'json' | 'broker' | 'pem';
 }
@@ -25,7 +34,11 @@ export function listSecretRefs(template: SecretTemplate): readonly SecretValueRe
   return template.filter((part) => typeof part !== 'string');
 }
 
-/** Fills the references in. Throws what `read` throws, and TerminalError for a value that its place cannot hold. */
+/**
+ * Substitutes the Secret values into a template. Errors from `read` are propagated.
+ *
+ * @throws TerminalError if a value cannot be represented in its encoding.
+ */
 export function renderTemplate(template: SecretTemplate, read: (ref: SecretValueRef) => string): string {
   return template.map((part) => (typeof part === 'string' ? part : encode(read(part), part))).join('');
 }
@@ -35,7 +48,7 @@ function encode(value: string, { secret, key, encoding }: SecretValueRef): strin
   if (problem !== undefined) throw new TerminalError(`The key '${key}' of Secret/${secret} ${problem}`);
   switch (encoding) {
     case 'url':
-      // A percent-encoded value has no `$`, so oslo.config's substitution is not touched either.
+      // A percent-encoded value contains no `$`, so it cannot trigger oslo.config's substitution.
       return encodeURIComponent(value).replace(/[!'()*]/g, (c) => `%${c.charCodeAt(0).toString(16).toUpperCase()}`);
     case 'ini':
     case 'broker':
@@ -51,7 +64,7 @@ function encode(value: string, { secret, key, encoding }: SecretValueRef): strin
   }
 }
 
-/** MariaDB takes 4,094 bytes of an option file as a line, and what is after them as the next option. */
+/** MariaDB reads at most 4,094 bytes per line of an option file and parses the remainder as the next option. */
 const maxOptionLength = 1024;
 
 const brokerHost = String.raw`[^\s/?#@,:[\]]+:[^\s/?#@,[\]]*@[\w.-]+:\d+`;
@@ -67,12 +80,12 @@ const brokerUrlPattern = new RegExp(
   'i',
 );
 
-/** Whether it is of keys or certificates as a file has them. */
+/** Returns true if the value consists only of PEM blocks. */
 export function isPem(value: string): boolean {
   return /^(-----BEGIN ([A-Z ]{1,40})-----\n[A-Za-z0-9+/=\n]+\n-----END \2-----\n?)+$/.test(value);
 }
 
-/** Why the value cannot stand there, and what to do; undefined where it can. */
+/** Returns the problem and its fix if the value cannot be used with this encoding. Otherwise returns undefined. */
 function validateValue(value: string, encoding: SecretValueRef['encoding']): string | undefined {
   if (!value.isWellFormed()) return 'contains invalid Unicode (a lone surrogate). Replace the value';
   if (encoding === 'url' || encoding === 'json') return undefined;
@@ -91,7 +104,8 @@ function validateValue(value: string, encoding: SecretValueRef['encoding']): str
     );
   }
   if (value === '') return 'is empty. Set a password for the database user';
-  // PyMySQL sends a password as Latin-1, MariaDB's client as it is, and SQL is read in the charset of the connection.
+  // PyMySQL sends a password as Latin-1, the MariaDB client sends its raw bytes, and SQL is decoded in the connection's
+  // charset.
   if (/[^\0-\x7f]/.test(value))
     return 'contains non-ASCII characters, which database clients encode inconsistently. Use only ASCII characters in the password';
   if (encoding === 'option' && value.length > maxOptionLength)
@@ -100,8 +114,10 @@ function validateValue(value: string, encoding: SecretValueRef['encoding']): str
 }
 
 /**
- * Safe as a value for oslo.config: `$` begins a substitution there, `\$` stands for one, and blanks and one pair of quotes
- * around the whole are taken away. Throws on what no ini file can hold.
+ * Escapes a value for oslo.config. That parser substitutes `$name`, treats `\$` as a literal `$`, and strips
+ * surrounding whitespace and one pair of quotes.
+ *
+ * @throws TerminalError if an INI file cannot represent the value.
  */
 export function escapeIniValue(value: string): string {
   const problem = validateValue(value, 'ini');
@@ -112,14 +128,18 @@ export function escapeIniValue(value: string): string {
 
 type IniValue = string | number | boolean | SecretTemplate;
 
-/** An option that stands there several times. */
+/** An option that is repeated once for each value. */
 interface MultiValuedOption {
   readonly each: readonly string[];
 }
 
+/** The content of an INI file, by section and option name. */
 export type IniSections = Readonly<Record<string, Readonly<Record<string, IniValue | MultiValuedOption>>>>;
 
-/** An ini file for oslo.config or MariaDB. Plain strings are made safe; a `Text` is taken as it stands. */
+/**
+ * Builds an INI file for oslo.config or MariaDB. Plain strings are escaped, and a `SecretTemplate` is inserted
+ * unchanged.
+ */
 export function iniTemplate(sections: IniSections): SecretTemplate {
   const out: (string | SecretValueRef)[] = [];
   for (const [section, values] of Object.entries(sections)) {

@@ -5,17 +5,17 @@ import type { KindDefinition } from './kind.ts';
 import type { Checkpoint } from './ledger.ts';
 import type { FailedJobAttempts, CacheReader, OperatorConfig } from './scope.ts';
 
-/** What surrounds a resource as it is looked at. */
+/** The cluster state and operator settings that are the input for observing one custom resource. */
 export interface ClusterSnapshot {
   readonly lookup: CacheReader;
   readonly settings: OperatorConfig;
   readonly now: number;
-  /** Keyed, and the same in every namespace. */
+  /** The keyed digest function. It is the same in every namespace. */
   readonly digest: KeyedDigestFn;
   readonly checkpoint: Checkpoint;
-  /** What the status alone says. */
+  /** The copy of the checkpoint in the status. */
   readonly statusCheckpoint: Checkpoint | undefined;
-  /** With which images a resource, this one or another, is known to have been complete. */
+  /** Returns the images with which the given custom resource has completed a rollout. */
   readonly deployedImages: (cr: KubeObject) => readonly string[];
   readonly attempts: FailedJobAttempts;
   readonly kinds: readonly KindDefinition[];
@@ -26,13 +26,14 @@ export interface ClusterSnapshot {
   /** The resource that controls this one, read from the API server. Set only while this one is being deleted. */
   readonly parent?: KubeObject | undefined;
   readonly namespaceTerminating: boolean;
-  /** The definition of its kind is being deleted, and all of the kind with it. */
+  /** True if the CRD of this kind is being deleted, which deletes all resources of the kind. */
   readonly crdTerminating: boolean;
   readonly getCustomResource: (kind: string, name: string) => KubeObject | undefined;
-  /** That there is a record which nothing proves. */
+  /** Events that report a checkpoint annotation without a valid signature. */
   readonly unsignedCheckpointEvents?: readonly EventSpec[];
 }
 
+/** A custom resource whose spec refers to a resource that is being deleted. */
 export interface ReferringResource {
   readonly kind: string;
   readonly name: string;

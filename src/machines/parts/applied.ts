@@ -17,48 +17,61 @@ import { managedResourceName, type RenderContext } from '../engine/scope.ts';
 import { buildDeleteAction } from './deletion-of.ts';
 import { detectForeignFields, revertDrift, removeForeignFields, type SpecDefaulter } from './restored.ts';
 
-/** What a child looks like when all is well, and how its live object is judged. */
+/** Declares the desired state of a managed resource and how to assess the health of its live object. */
 export interface AppliedResourceOptions<Spec> {
   readonly id: string;
-  /** `<cr>-<suffix>`; the id unless said otherwise. */
+  /** The object is named `<cr>-<suffix>`. Defaults to `id`. */
   readonly suffix?: string;
   readonly type: ResourceType;
   readonly verb?: ManagedResourceVerb;
   readonly holds?: 'data' | 'nothing';
-  /** The object without status, or why it cannot be said yet. */
+  /** Returns the desired object without a status, or the reason why it cannot be computed yet. */
   readonly desired: (scope: RenderContext<Spec>, self: ManagedResource<Spec>) => DesiredResult;
-  /** The whole spec, with every default, where others may add nothing; undefined: that cannot be said of this live one. */
+  /**
+   * Set this if other clients must not add any field to the spec. Returns the desired spec with all defaults filled in.
+   */
   readonly withDefaults?: SpecDefaulter;
-  /** How well the live object does; its existence is enough where this is absent. */
+  /** Assesses the health of the live object. If omitted, the object is ready as soon as it exists. */
   readonly assessHealth?: (scope: RenderContext<Spec>, live: KubeObject, desired: DesiredObject) => HealthResult;
 }
 
+/** The desired state of one Kubernetes object. */
 export interface DesiredObject {
   readonly object: KubeObject;
   readonly files?: FileTemplates;
   readonly secretDigests?: SecretValueDigests;
-  /** The digest of `files` and the Secrets in them: their content is not in `object`. */
+  /**
+   * The digest of `files` and of the Secret values that they reference. It is needed because `object` does not include
+   * their content.
+   */
   readonly contentDigest?: string;
-  /** Annotations for other programs: written with any change that is ours, and not looked at afterwards. */
+  /**
+   * Annotations for other controllers. The operator writes them with every apply, but does not check them for drift.
+   */
   readonly extraAnnotations?: Readonly<Record<string, string>> | undefined;
 }
 
+/** The desired object, or the reason why it is blocked or cannot be computed. */
 export type DesiredResult = DesiredObject | { readonly blocked: BlockingReason } | UndeterminedState;
 
 type BlockingReason = Omit<Observation, 'health' | 'completed' | 'action'>;
 
-/** Why it cannot be said now what is wanted. */
+/** The reason why the desired state cannot be computed at the moment. An existing object is left unchanged. */
 export interface UndeterminedState {
   readonly unknown: BlockingReason;
 }
 
+/** The result of a health check on a live object. */
 export type HealthResult = Pick<Observation, 'health' | 'completed' | 'reason' | 'message'> &
   Partial<Omit<Observation, 'health' | 'completed' | 'reason' | 'message'>> & {
-    /** Something is not as wanted that a comparison of the objects cannot see. */
+    /** Describes drift that a field comparison cannot detect, such as modified Secret data. */
     readonly hiddenDrift?: string;
   };
 
-/** A child kept by server-side apply: created when absent, brought back when it differs, never taken from a stranger. */
+/**
+ * Declares a resource that the operator manages with server-side apply. The object is created if it is missing, and
+ * drift is reverted. An object with another owner is reported as a conflict and left unchanged.
+ */
 export function serverSideAppliedResource<Spec>(options: AppliedResourceOptions<Spec>): ManagedResource<Spec> {
   const resource: ManagedResource<Spec> = {
     id: options.id,
@@ -82,7 +95,7 @@ function observeAppliedResource<Spec>(
     return crdNotInstalled(options.type, involvedObject, scope.now);
   const desired = options.desired(scope, resource);
   const live = scope.lookup.get(options.type, { namespace: scope.namespace, name });
-  // What is there stays as it is while nobody can say whether it should be otherwise.
+  // An existing object stays unchanged and counts as completed while its desired state is unknown.
   if ('unknown' in desired) return { ...desired.unknown, health: 'blocked', completed: live !== undefined };
   if ('blocked' in desired) return { ...desired.blocked, health: 'blocked', completed: false };
   const object = withAppliedDigest(scope, desired);
@@ -116,7 +129,7 @@ function observeAppliedResource<Spec>(
   const conflict = findOwnershipConflict(scope, resource, live, object);
   if (conflict !== undefined) return conflict;
   const { hiddenDrift, ...assessment } = assessLiveObject(scope, options, live, { ...desired, object });
-  // What an earlier wish has left goes with the apply.
+  // If the desired state has changed, extra fields may come from the previous apply. The next apply removes those.
   const isDesiredUnchanged = isLastApplied(live, { object });
   const addedFields = isDesiredUnchanged ? detectForeignFields(live, object, options.withDefaults) : undefined;
   const removal = addedFields === undefined ? {} : removeForeignFields(scope, options.type, live, addedFields);
@@ -144,7 +157,9 @@ function observeAppliedResource<Spec>(
   return { involvedObject, ...assessment, ...removal, ...repair, ...(requeueAt === Infinity ? {} : { requeueAt }) };
 }
 
-/** It may be installed at any time, and nothing else tells of it. */
+/**
+ * Reports a missing CRD. The operator polls every 30 s, because no watch event announces the installation of the CRD.
+ */
 function crdNotInstalled(
   { kind, group, version }: ResourceType,
   involvedObject: Observation['involvedObject'],
@@ -173,8 +188,8 @@ function assessLiveObject<Spec>(
 }
 
 /**
- * The object with the digest of everything we want of it, so that a field we want no more shows as a difference too. Its
- * namespace is a part of it.
+ * Returns the desired object with an annotation that holds its digest. The digest changes when a field is removed from
+ * the desired state, which a field comparison would miss. The digest also covers the namespace.
  */
 function withAppliedDigest<Spec>(scope: RenderContext<Spec>, desired: DesiredObject): KubeObject {
   const digest = scope.sign(JSON.stringify([desired.object, desired.contentDigest ?? desired.extraAnnotations]));
@@ -191,7 +206,7 @@ function withExtraAnnotations(object: KubeObject, extraAnnotations: DesiredObjec
   return { ...object, metadata: { ...metadata, annotations: { ...extraAnnotations, ...metadata.annotations } } };
 }
 
-/** Whether what was applied last is what is wanted now: anything else that differs is somebody's edit. */
+/** Returns true if the desired state has not changed since the last apply. Any remaining difference is then drift. */
 export function isLastApplied(live: KubeObject, { object }: DesiredObject): boolean {
   const [last, desired] = [live, object].map(({ metadata }) => metadata.annotations?.[Annotation.applied]);
   return isSameInputValue(last, desired);
@@ -202,7 +217,9 @@ const differenceCache = new WeakMap<
   { readonly desiredDigest: string; readonly difference: Difference | undefined }
 >();
 
-/** What was found the last time that this very object was compared with what is wanted; its digest tells whether it was the same. */
+/**
+ * Compares the live object with the desired one. The result is cached for each live object and desired-state digest.
+ */
 function cachedDifference(live: KubeObject, object: KubeObject): Difference | undefined {
   const desiredDigest = object.metadata.annotations?.[Annotation.applied] ?? '';
   const cached = differenceCache.get(live);

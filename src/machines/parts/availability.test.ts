@@ -6,7 +6,7 @@ import { haSpecOverrides } from './availability.ts';
 
 const kind = 'OpenStackControlPlane';
 
-it('makes the parts of a running cloud highly available one after the other, and none after one that fails', async () => {
+it('switches the components of a running control plane to HA in order, and stops at one that fails', async () => {
   const { cluster, log, cr, waitUntilSettled } = await startClusteredResourceFixture(kind, 'c', /^c-/);
   await cluster.apply(kind, 'c', { ovnNetwork: {} });
   await waitUntilSettled();
@@ -23,7 +23,7 @@ it('makes the parts of a running cloud highly available one after the other, and
   expect(conditionOf(cr(), 'Ready')?.message).toContain('MariaDB/c-mariadb');
   clearFault();
   await waitUntilSettled();
-  // Neutron is told the other addresses of OVN as soon as there are some.
+  // Neutron restarts out of order, because it receives the new OVN addresses as soon as they exist.
   const order = 'mariadb rabbitmq ovn keystone glance placement nova memcached';
   expect(
     restartedComponents()
@@ -36,18 +36,18 @@ it('makes the parts of a running cloud highly available one after the other, and
 const liveComponents = (specs: Record<string, object>) => (name: string) =>
   specs[name] && { apiVersion: '', kind: name, metadata: { name }, spec: specs[name] };
 
-it('makes no cluster of the database before the services are told to wait', () => {
+it('does not cluster the database before the services are pinned to Single', () => {
   expect(haSpecOverrides('MariaDB', {}, liveComponents({ MariaDB: {}, Nova: {} }))).toEqual({});
   const pinned = liveComponents({ MariaDB: {}, Nova: { availability: 'Single' } });
   expect(haSpecOverrides('MariaDB', {}, pinned)).toMatchObject({ replicas: 3 });
 });
 
-it('takes nothing from a service that has followed its database before, though that is not Ready', () => {
+it('keeps a service in HA mode that has already switched with its database, even if the database is not Ready', () => {
   const components = liveComponents({ MariaDB: { galeraEnabled: true }, Nova: { replicas: 2 } });
   expect(haSpecOverrides('Nova', {}, components)).toEqual({ availability: 'HA', replicas: 2 });
 });
 
-it('leaves Memcached the tolerations of its block', () => {
+it('keeps the tolerations that the user configured for Memcached', () => {
   const tolerations = [{ key: 'control' }, { key: 'node.kubernetes.io/not-ready' }];
   expect(haSpecOverrides('Memcached', { tolerations }, liveComponents({}))).toMatchObject({
     tolerations: [...tolerations, { key: 'node.kubernetes.io/unreachable' }],
@@ -58,7 +58,7 @@ it.each([
   [{}, 3],
   [{ northboundDBReplicas: 1 }, 1],
   [{ northboundDBReplicas: 5 }, 5],
-])('gives OVN with the block %o %i members', (componentSpec, northboundDBReplicas) => {
+])('runs OVN configured as %o with %i northbound members', (componentSpec, northboundDBReplicas) => {
   expect(haSpecOverrides('OVNNetwork', componentSpec, () => undefined)).toMatchObject({ northboundDBReplicas });
 });
 

@@ -3,7 +3,7 @@ import type { KubeObject } from '../../kube/object.ts';
 import type { RenderContext } from '../engine/scope.ts';
 import { isResourceNotReady } from './data/in-turn.ts';
 
-/** Of a service. */
+/** The `spec.availability` field of an OpenStack service. */
 export const availabilityField = z
   .enum(['Single', 'HA'])
   .optional()
@@ -11,14 +11,14 @@ export const availabilityField = z
     'Whether the service is tuned for high availability. HA raises the CPU request of the API Pods and shortens timeouts, so that the service quickly fails over when a database or RabbitMQ cluster member stops responding. Single keeps the standard settings. If omitted, the service is tuned for high availability when its dependencies, such as MariaDB, run as clusters.',
   );
 
-/** The field by which what is used so is a cluster. */
+/** Maps each dependency to the boolean spec field that makes it run as a cluster. */
 export const clusterEnabledFields = {
   database: 'galeraEnabled',
   messaging: 'clusterEnabled',
   network: 'enableRaftClustering',
 };
 
-/** Whether what a service uses so is a cluster, and it is to count on that. */
+/** Returns true if the dependency runs as a cluster and the service does not set `availability: Single`. */
 export function usesClusteredDependency<Spec>(
   scope: RenderContext<Spec>,
   dependency: keyof typeof clusterEnabledFields,
@@ -27,20 +27,27 @@ export function usesClusteredDependency<Spec>(
   return specOf(scope.dependency(dependency).object)[clusterEnabledFields[dependency]] === true;
 }
 
-/** Whether a service is meant to lose nodes. */
+/**
+ * Returns true if the service is tuned to tolerate node loss, either explicitly or because its database is a cluster.
+ */
 export function isHighlyAvailable<Spec>(scope: RenderContext<Spec>): boolean {
   return specOf(scope.cr)['availability'] === 'HA' || usesClusteredDependency(scope, 'database');
 }
 
 /**
- * The Pods of a lost node all load at once on the others, and processors are shared by what is asked for: so an API asks for
- * more than it needs at rest, and the one that all others ask for most.
+ * Returns the CPU request for the API Pods of a highly available service.
+ *
+ * After a node loss, all replacement Pods start at the same time and share the CPU in proportion to their requests. An
+ * API therefore requests more than it needs when idle. Keystone requests the most, because all other services call it.
  */
 export function apiCpuRequest<Spec>(scope: RenderContext<Spec>): { readonly cpu?: string } {
   return isHighlyAvailable(scope) ? { cpu: scope.kind === 'Keystone' ? '300m' : '150m' } : {};
 }
 
-/** Of a Pod that is the only one and holds nothing: it leaves a lost node at once, not after Kubernetes' five minutes. */
+/**
+ * Tolerations for a stateless single Pod. The Pod is evicted from a lost node immediately, instead of after the default
+ * five minutes.
+ */
 const immediateEvictionTolerations = ['not-ready', 'unreachable'].map((taint) => ({
   key: `node.kubernetes.io/${taint}`,
   operator: 'Exists',
@@ -58,11 +65,14 @@ interface ComponentSpec {
 }
 
 interface HaRolloutStep {
-  /** What `availability: HA` makes of its block; what that says itself stays. */
+  /**
+   * Returns the spec fields that `availability: HA` sets for the component. Values that the user configured take
+   * precedence.
+   */
   readonly haOverrides: (configured: ComponentSpec) => object;
-  /** The same until it is its turn. */
+  /** Returns the spec fields that apply while the component waits for earlier components to switch to HA. */
   readonly pendingOverrides: (configured: ComponentSpec) => object;
-  /** By the spec of its resource, and whether the database is a cluster. */
+  /** Returns true if the spec of the live component shows that it has already switched to HA. */
   readonly isApplied: (spec: ReturnType<typeof specOf>, isDatabaseClustered: boolean) => boolean;
 }
 
@@ -82,7 +92,9 @@ const apiStep: HaRolloutStep = {
 const missingTolerations = ({ tolerations = [] }: ComponentSpec) =>
   immediateEvictionTolerations.filter(({ key }) => tolerations.every((configured) => configured.key !== key));
 
-/** The parts of a control plane, in the order in which those of a running one become highly available. */
+/**
+ * The components of a control plane, in the order in which a running control plane switches them to high availability.
+ */
 const haRolloutOrder: Readonly<Record<string, HaRolloutStep>> = {
   MariaDB: clusterStep(clusterEnabledFields.database),
   RabbitMQ: clusterStep(clusterEnabledFields.messaging),
@@ -96,17 +108,18 @@ const haRolloutOrder: Readonly<Record<string, HaRolloutStep>> = {
     }),
     pendingOverrides: () => ({ northboundDBReplicas: 1, southboundDBReplicas: 1 }),
   },
-  // The node that goes may take Memcached along, and then all ask Keystone for every token: one Pod alone was not enough.
+  // If the lost node also ran Memcached, all services validate every token with Keystone. One remaining Pod could not
+  // handle that load.
   Keystone: { ...apiStep, haOverrides: ({ replicas = 3 }) => apiStep.haOverrides({ replicas }) },
   Glance: { ...apiStep, haOverrides: () => ({ availability: 'HA' }) },
   Placement: apiStep,
   Neutron: apiStep,
   Nova: apiStep,
-  // The last: until their turn its clients do without one that was replaced for five minutes.
+  // Memcached is last, because a client that has not switched to HA yet ignores a replaced Memcached for five minutes.
   Memcached: {
     haOverrides: (configured) => ({
       tolerations: [...(configured.tolerations ?? []), ...missingTolerations(configured)],
-      // With its usual share it took 23 s to start beside the other Pods of a drained node.
+      // With its default CPU request, Memcached took 23 s to start alongside the other Pods from a drained node.
       resources: configured.resources ?? { requests: { cpu: '200m' } },
     }),
     pendingOverrides: () => ({}),
@@ -115,8 +128,10 @@ const haRolloutOrder: Readonly<Record<string, HaRolloutStep>> = {
 };
 
 /**
- * What a part of a highly available control plane has besides its block. Each waits until those before it are Ready so: all
- * at once, nobody was answered for minutes. One that is made anew, or has had its turn, waits for nobody.
+ * Returns the fields that a highly available control plane adds to the spec of one component.
+ *
+ * A component switches to HA only after all earlier components have switched and are Ready. Switching all of them
+ * together caused an outage of several minutes. A new component, or one that has already switched, does not wait.
  */
 export function haSpecOverrides(
   kind: string,
@@ -129,7 +144,8 @@ export function haSpecOverrides(
     return live === undefined ? [] : [{ live, step, isApplied: step.isApplied(specOf(live), isDatabaseClustered) }];
   });
   const pendingIndex = existing.findIndex(({ live, isApplied }) => live.kind === kind && !isApplied);
-  // A service that was not told to wait would follow its database at once.
+  // Services must be pinned to `availability: Single` first. Otherwise they would switch to HA as soon as the database
+  // does.
   const areServicesPinned = existing.every(
     ({ live, step, isApplied }) => isApplied || !step.isApplied(specOf(live), true),
   );

@@ -2,7 +2,7 @@ import type { Observation } from '../engine/child.ts';
 
 type JobOutputs = Readonly<Record<string, string>>;
 
-/** Returns `found` with additional entries for the checkpoint. */
+/** Returns the observation with additional `jobOutputs` entries for the checkpoint. */
 export function withCheckpointOutputs(observation: Observation, jobOutputs: JobOutputs): Observation {
   return {
     ...observation,
@@ -13,7 +13,10 @@ export function withCheckpointOutputs(observation: Observation, jobOutputs: JobO
   };
 }
 
-/** Returns `found` with checkpoint entries that are saved before its object is created or applied. */
+/**
+ * Returns the observation with `jobOutputs` entries that are saved in the checkpoint before its object is created or
+ * applied.
+ */
 export function withWriteAheadOutputs(observation: Observation, jobOutputs: JobOutputs): Observation {
   const { action } = observation;
   if (action?.verb !== 'create' && action?.verb !== 'apply') return observation;

@@ -3,7 +3,7 @@ import type { Action } from '../engine/child.ts';
 
 type DeleteAction = Extract<Action, { verb: 'delete' }>;
 
-/** The deletion of this very object: not of one that has its name later. */
+/** Returns an action that deletes the object. A UID precondition protects a later object with the same name. */
 export function buildDeleteAction(
   type: ResourceType,
   live: KubeObject,

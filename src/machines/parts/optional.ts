@@ -3,14 +3,17 @@ import { isOwnedOrAdoptable, buildManagedObject } from '../engine/ownership.ts';
 import type { RenderContext } from '../engine/scope.ts';
 import { buildDeleteAction } from './deletion-of.ts';
 
-/** Why a child is not wanted: a word for the condition, a sentence for a person. */
+/** The condition reason and message that explain why a managed resource is disabled. */
 export interface DisabledReason {
-  /** `NotNeeded` is not worth telling once all is done; any other is. */
+  /** The status omits the reason `NotNeeded` once reconciliation is complete. It shows any other reason. */
   readonly reason: string;
   readonly message: string;
 }
 
-/** The child, but where there is a reason against it: then it is taken away, and its step is done without it. */
+/**
+ * Makes a managed resource conditional. While `getDisabledReason` returns a reason, the object is deleted and its step
+ * completes without it.
+ */
 export function optionalResource<Spec>(
   resource: ManagedResource<Spec>,
   getDisabledReason: (scope: RenderContext<Spec>) => DisabledReason | undefined,
@@ -36,7 +39,7 @@ function observeDisabledResource<Spec>(
     live?.metadata.deletionTimestamp === undefined &&
     live !== undefined &&
     isOwnedOrAdoptable(scope, resource, live, buildManagedObject(scope, resource, resource.id));
-  // What holds data stays, as it does when its resource goes.
+  // An object that holds data is retained, as it is when its custom resource is deleted.
   if (!existsAndIsOwned || resource.holds === 'data')
     return { health: 'ready', completed: true, reason, message, involvedObject };
   return {
@@ -49,7 +52,7 @@ function observeDisabledResource<Spec>(
   };
 }
 
-/** Marks a child as non-blocking: the resource stays Ready while the child is absent. */
+/** Marks a managed resource as non-blocking: the custom resource stays Ready while the object is absent. */
 export function nonBlockingResource<Spec>(resource: ManagedResource<Spec>): ManagedResource<Spec> {
   return {
     ...resource,

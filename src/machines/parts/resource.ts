@@ -10,20 +10,20 @@ import { serverSideAppliedResource, type HealthResult } from './applied.ts';
 import { specRelease } from './data/releases.ts';
 import { optionalResource } from './optional.ts';
 
-/** One resource that another is made of. */
+/** A custom resource that the control plane creates and owns, such as its Keystone or MariaDB. */
 export interface ControlPlaneComponent<Spec> {
-  /** The suffix of its name. */
+  /** The suffix of the component's name. */
   readonly id: string;
   readonly kind: KindDefinition;
-  /** Its spec; undefined where there is to be none, and one that is there goes. */
+  /** Returns the desired spec, or undefined if the component is disabled. A disabled component is deleted. */
   readonly spec: (scope: RenderContext<Spec>) => object | undefined;
-  /** Why it is not as it is to be in the end, and is left so for now. */
+  /** Returns a message if the component is temporarily held back from its final spec. */
   readonly holdReason?: (scope: RenderContext<Spec>) => string | undefined;
 }
 
 /**
- * A resource of another kind. It counts as done once it was Ready at its own generation: that it is no more for a
- * while undoes nothing that was built on it.
+ * Declares a custom resource of another kind as a managed resource. It counts as completed once it has been Ready at
+ * its current generation. A later outage does not reset the steps that depend on it.
  */
 export function componentResource<Spec>(component: ControlPlaneComponent<Spec>): ManagedResource<Spec> {
   const managed = serverSideAppliedResource<Spec>({
@@ -44,7 +44,8 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
     ...conditional,
     isDesired: (scope) => component.spec(scope) !== undefined,
     deletionPolicy: (scope) => (component.spec(scope) as { deletionPolicy?: string } | undefined)?.deletionPolicy,
-    // One that is asked for again is another one.
+    // The checkpoint entries of a disabled component are cleared, so that it starts as a new component if it is enabled
+    // again.
     observe: (scope) => {
       const observed = conditional.observe(scope);
       const key = releaseKey(component.id);
@@ -64,7 +65,10 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
 
 const releaseKey = (id: string): string => `${id}-release`;
 
-/** Returns the release in the spec of a child resource. While the child is being recreated, returns its last known release. */
+/**
+ * Returns the release in the spec of a component. While the component is being recreated, returns its last known
+ * release.
+ */
 export function currentComponentRelease<Spec>(
   scope: RenderContext<Spec>,
   { id, kind }: Pick<ControlPlaneComponent<Spec>, 'id' | 'kind'>,
@@ -77,10 +81,10 @@ interface ScalableSpec {
   readonly replicas?: number;
 }
 
-/** By the live spec, which stays the same object while its status is written. */
+/** The key is the live spec, because that object keeps its identity across status updates. */
 const defaultedSpecCache = new WeakMap<object, { readonly text: string; readonly defaulted: object | undefined }>();
 
-/** What is wanted, with every default; undefined where the live one cannot be read. */
+/** Returns the desired spec with all schema defaults, or undefined if the live spec is missing or invalid. */
 function withSpecDefaults(
   kind: KindDefinition,
   desired: ScalableSpec,
@@ -91,7 +95,7 @@ function withSpecDefaults(
   let cached = defaultedSpecCache.get(live);
   if (cached?.text !== text)
     defaultedSpecCache.set(live, (cached = { text, defaulted: kind.declaration.spec.safeParse(desired).data }));
-  // How many there are is left to whoever scales it where this resource does not say.
+  // If the control plane does not set `replicas`, manual or automatic scaling is not treated as drift.
   const isScaledExternally = kind.plan.scaleTarget !== undefined && desired.replicas === undefined;
   return isScaledExternally ? { ...cached.defaulted, replicas: live.replicas } : cached.defaulted;
 }
@@ -129,14 +133,15 @@ function assessComponentHealth<Spec>(
     since: notReady.since,
     ...(isStalled ? { stalled: true } : {}),
     ...(needsAttention ? { warning: true } : {}),
-    // What it notes as an outage is one of the whole; else it is being changed.
+    // An open outage of the component is also an outage of the control plane. Otherwise, an available component is only
+    // rolling out.
     ...(available && !hasOpenOutage ? { rollingOut: true } : {}),
   };
 }
 
 /**
- * The fields of a kind as a block in the spec of another, without those that the other sets, and with the rules that
- * speak of what is left.
+ * Returns the spec schema of a kind for embedding in the control plane spec. `omittedFields` lists the fields that the
+ * control plane sets itself.
  */
 export function embeddedSpecSchema(kind: KindDefinition, omittedFields: readonly string[]): z.ZodObject {
   const { shape } = kind.declaration.spec;
@@ -154,7 +159,7 @@ export function embeddedSpecSchema(kind: KindDefinition, omittedFields: readonly
 const ovnReplicasDescription =
   'Number of members of this OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.';
 
-/** Fields without a default of their own, where a resource is described within another. */
+/** Descriptions of the fields that lose their default when embedded, because the control plane decides their value. */
 const fieldsWithoutDefault: Readonly<Record<string, string>> = {
   deletionPolicy:
     'Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.',
@@ -173,7 +178,10 @@ function withoutDefault(field: z.ZodType, description = ''): z.ZodType {
   return inner.optional().describe(description);
 }
 
-/** With the rules that speak of what is left of the kind's fields. */
+/**
+ * Adds the kind's description and CEL rules to an embedded spec schema. Rules that refer to an omitted field are
+ * dropped.
+ */
 export function withEmbeddedSpecRules<T extends z.ZodType>(
   schema: T,
   kind: KindDefinition,
@@ -190,7 +198,7 @@ export function withEmbeddedSpecRules<T extends z.ZodType>(
   }) as T;
 }
 
-/** How a resource that was made stands, for the status of the one that made it. */
+/** Returns the summary of one component for the status of the control plane. */
 export function getComponentStatus<Spec>(
   scope: RenderContext<Spec>,
   { id, kind }: ControlPlaneComponent<Spec>,

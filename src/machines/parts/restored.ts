@@ -11,10 +11,16 @@ const foreignFieldsCache = new WeakMap<
   { readonly desiredDigest: string; readonly additions: ForeignFields | undefined }
 >();
 
-/** The spec that is wanted with all its defaults; undefined where the live one has more than this version knows. */
+/**
+ * Returns the desired spec with all defaults filled in. Returns undefined if the live spec has fields that this
+ * operator version does not recognize.
+ */
 export type SpecDefaulter = (desired: unknown, live: unknown) => unknown;
 
-/** What others have added where they may not; remembered for as long as neither object changes. */
+/**
+ * Returns the fields that other clients added in violation of the field policy. The result is cached until the live or
+ * the desired object changes.
+ */
 export function detectForeignFields(
   live: KubeObject,
   desired: KubeObject,
@@ -41,9 +47,9 @@ function objectFieldPolicy(desired: KubeObject, spec: FieldPolicy = {}): FieldPo
       spec,
       metadata: {
         fields: {
-          // Data that gets an owner goes with it.
+          // An added owner reference would let the garbage collector delete a retained object together with that owner.
           ...(isRetained ? { ownerReferences: { isExclusive: true } } : {}),
-          // With this label a Service is nothing to kube-proxy, and leads nowhere.
+          // kube-proxy ignores a Service that has this label, so the Service would receive no traffic.
           labels: { fields: { [KubernetesLabel.serviceProxy]: { isExclusive: true } } },
         },
       },
@@ -51,12 +57,13 @@ function objectFieldPolicy(desired: KubeObject, spec: FieldPolicy = {}): FieldPo
   };
 }
 
-/** From so many times in a row a person is told that somebody does not give in. */
+/** After this many consecutive repairs of the same fields, the resource reports `Stalled`. */
 const stalledAfterRepairs = 2;
 
 /**
- * Takes away what others have added: at once, and then ever more seldom. A tool that puts it back each time would
- * otherwise restart Pods without end; how often it was done stands on the object itself.
+ * Removes the fields that other clients added. The first removal is immediate, and later ones back off. Without the
+ * back-off, a tool that adds the field again each time would restart the Pods endlessly. An annotation on the object
+ * counts the repairs.
  */
 export function removeForeignFields<Spec>(
   scope: RenderContext<Spec>,
@@ -83,8 +90,10 @@ export function removeForeignFields<Spec>(
 }
 
 /**
- * Brings back what others have changed, in the same turns: an admission policy changes it again as it is written, and no
- * apply ever helps. `instead`: what to do about that one.
+ * Reverts the fields that other clients changed, with the same back-off as `removeForeignFields`. The back-off is
+ * needed because a mutating admission policy repeats its change on every apply.
+ *
+ * @param hint Advice that is appended to the status message.
  */
 export function revertDrift<Spec>(
   scope: RenderContext<Spec>,
@@ -97,7 +106,10 @@ export function revertDrift<Spec>(
   return repairWithBackoff(scope, live, action, description);
 }
 
-/** What others have added is taken away first, for that brings back the rest; `repair` where something else differs. */
+/**
+ * Corrects both types of drift. Added fields are removed first, because that patch also restores the fields that they
+ * displaced. Otherwise, `repair` is executed if it is set.
+ */
 export function correctDrift<Spec>(
   scope: RenderContext<Spec>,
   type: ResourceType,

@@ -1,6 +1,6 @@
 import type { KubeObject } from '../../kube/object.ts';
 
-/** A condition, as the controller of another project writes it. */
+/** A status condition written by a third-party controller, such as cert-manager. */
 export interface ExternalCondition {
   readonly type: string;
   readonly status: string;
@@ -9,7 +9,7 @@ export interface ExternalCondition {
   readonly observedGeneration?: number;
 }
 
-/** Those of this type that are about the object as it is now. */
+/** Returns the conditions of the given type that apply to the current generation of the object. */
 export function currentConditionsOfType(
   { metadata }: KubeObject,
   conditions: readonly ExternalCondition[],

@@ -19,7 +19,7 @@ const spec = z.strictObject({
 type Spec = z.output<typeof spec>;
 const names = ({ backends }: Spec): readonly string[] => backends;
 
-/** Made up: a volume, a Job and a workload for each back end that the spec names. */
+/** A test-only kind with a volume, a Job and a Deployment for each back end in the spec. */
 const storage = defineKind(
   { kind: 'Storage', plural: 'storages', description: 'Back ends.', spec },
   {
@@ -53,7 +53,7 @@ const storage = defineKind(
         ],
       },
       Deployed: {
-        description: 'Each back end answers.',
+        description: 'Each back end is available.',
         resources: [
           resourcePerName<Spec>({
             id: 'backend',
@@ -89,7 +89,7 @@ const waitForReady = async (): Promise<void> => {
   expect(await cloud.clock.advanceUntil(() => isObserved() && isReady(cr()), 600_000)).toBe(true);
   await cloud.clock.advance(10_000);
 };
-/** Name → uid of what is there. */
+/** Maps `Kind/name` to the UID of each existing object. */
 const existingUids = () =>
   Object.fromEntries(
     [Builtin.Deployment, Builtin.Job, Builtin.PersistentVolumeClaim].flatMap((type) =>
@@ -99,13 +99,13 @@ const existingUids = () =>
     ),
   );
 
-describe('A step whose children follow the spec', () => {
+describe('a step with one resource for each name in the spec', () => {
   beforeAll(async () => {
     cloud = await createTestCluster({ kinds: [storage] });
     await cloud.start();
   });
 
-  it('is one effect in the picture, however many there are', () => {
+  it('invokes one actor for each declaration, regardless of the number of names', () => {
     const { Ready } = buildKindMachine(storage).states as Record<string, { invoke: { id: string }[] }>;
     expect(Ready?.invoke.map(({ id }) => id)).toEqual([
       'hold',
@@ -116,13 +116,13 @@ describe('A step whose children follow the spec', () => {
     ]);
   });
 
-  it('is done with none', async () => {
+  it('completes with an empty list', async () => {
     await applyBackends([]);
     await waitForReady();
     expect(existingUids()).toEqual({});
   });
 
-  it('has all for each, by the same steps, and says which of them it waits for', async () => {
+  it('creates all objects for each name, and reports which one it is waiting for', async () => {
     cloud.world.faults.inject('image-missing:s-backend-b');
     await applyBackends(['a', 'b']);
     const readyMessage = (): string => conditionOf(cr(), 'Ready')?.message ?? '';
@@ -140,7 +140,7 @@ describe('A step whose children follow the spec', () => {
     ]);
   });
 
-  it('takes away what is named no more, but its data, and touches no other', async () => {
+  it('deletes the objects of a removed name, retains its volume, and leaves the others unchanged', async () => {
     const before = existingUids();
     await applyBackends(['b', 'c']);
     await waitForReady();
@@ -157,7 +157,7 @@ describe('A step whose children follow the spec', () => {
     for (const [name, uid] of Object.entries(after)) if (name.endsWith('-b')) expect(uid, name).toBe(before[name]);
   });
 
-  it('goes with all that there ever was', async () => {
+  it('deletes all objects, including retained volumes, when the custom resource is deleted', async () => {
     await cloud.admin.delete(storage.type, { namespace: 'default', name: 's' });
     expect(await cloud.clock.advanceUntil(() => cr() === undefined, 600_000)).toBe(true);
     await cloud.clock.advance(60_000);

@@ -3,13 +3,13 @@ import type { ManagedResource } from '../engine/child.ts';
 import { optionalResource } from './optional.ts';
 
 /**
- * One child for each name in the spec, such as one workload for each back end. Who takes a name out takes away what was
- * there for it, but for its data; the others are not touched.
+ * Declares one managed resource for each name in the spec, such as one workload for each back end. Removing a name
+ * deletes its object, unless the object holds data. The other objects are not affected.
  */
 export function resourcePerName<Spec>(options: {
   readonly id: string;
   readonly names: (spec: Spec) => readonly string[];
-  /** The child for a name; `id` is to be its own. */
+  /** Returns the managed resource for one name. The resource must use the given `id`. */
   readonly resourceFor: (id: string, name: string) => ManagedResource<Spec>;
 }): ManagedResource<Spec> {
   const prefix = `${options.id}-`;
@@ -38,7 +38,7 @@ export function resourcePerName<Spec>(options: {
   };
 }
 
-/** One child, or instead of it the members of `several`, where the spec asks for a cluster. */
+/** Uses the instances of `clustered` if the spec enables clustering, and `single` otherwise. */
 export function singleOrClusteredResource<Spec>(
   single: ManagedResource<Spec>,
   clustered: ManagedResource<Spec>,

@@ -4,7 +4,7 @@ import { Builtin } from '../../kube/object.ts';
 
 const GiB = 2 ** 30;
 
-it('Amounts that are written as numbers are taken like texts, and nothing is applied again for them', async () => {
+it('treats numeric quantities like strings and does not reapply the workload for them', async () => {
   const cloud = await createTestCluster();
   const operator = await cloud.start();
   const resources = { requests: { cpu: 2, memory: GiB }, limits: { cpu: '2.0005', memory: '2Gi' } };

@@ -7,18 +7,19 @@ import { supportedReleases, defaultRelease } from './data/releases.ts';
 import { apiTlsField } from './tls/tls-spec.ts';
 import { objectNameField, celValidations, patternStringField } from './validation.ts';
 
-/** Fields that several kinds share. Every leaf is bounded; every bound has a reason a person can guess. */
+/** Spec fields that several kinds share. Every leaf field has a size or range limit. */
 
 export { caSecretNameField, issuerRefField, tlsModes, type TlsSpec } from './tls/tls-spec.ts';
 export { objectNameField, celValidations, patternStringField, apiTlsField };
 
-/** A whole number or a text, as Kubernetes takes them; `quantityValue` reads both. */
+/** A Kubernetes resource quantity, as an integer or a string. `parseQuantity` parses both forms. */
 export type Quantity = string | number;
 
 /**
- * A quantity within bounds, of which `q` tells. It has no pattern, of which the API server would only quote. Each text is
- * gone through once: a server before Kubernetes 1.34 reckons with one of any length here, and refuses a definition for
- * what that might cost.
+ * Returns the schema of a bounded quantity. `boundsExpression` is a CEL expression over the parsed quantity `q`.
+ *
+ * The schema has no `pattern`, because the API server would only quote it in the error. The rule parses the string only
+ * once: before Kubernetes 1.34, the cost estimate assumes an unbounded string here and can reject the CRD.
  */
 function quantitySchema(boundsExpression: string, errorMessage: string) {
   const rule = `[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, ${boundsExpression}))`;
@@ -56,7 +57,8 @@ const labelValue = patternStringField(
   'a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit',
 );
 
-// Kubernetes lets a key have 253 + 1 + 63 characters; with 253 for all of it, no prefix can be too long either.
+// Kubernetes allows 253 + 1 + 63 characters in a key. Limiting the whole key to 253 also keeps the prefix within its
+// limit.
 const labelKeyPattern =
   /^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/;
 const labelKeyMessage = 'each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk';
@@ -72,7 +74,7 @@ export const imageField = patternStringField(
     "Container image to run. The image must be on the operator's list of allowed images. Defaults to the Kolla image for the selected OpenStack release, pulled from the registry that the operator's --image-prefix flag specifies.",
   );
 
-/** What a Pod would be refused for later. */
+/** Rejects tolerations that the API server would later reject in a Pod. */
 const tolerationRules: readonly CelValidationRule[] = [
   {
     rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''",
@@ -90,7 +92,7 @@ const tolerationRules: readonly CelValidationRule[] = [
   },
 ];
 
-/** What other programs are told by an object. */
+/** A map of user-provided annotations that the operator sets on an object for other controllers. */
 export const annotationsField = z
   .record(labelKey, z.string().max(1024))
   .optional()
@@ -102,6 +104,7 @@ export const annotationsField = z
     }),
   });
 
+/** Spec fields for the resources and the scheduling of Pods. */
 export const schedulingFields = {
   resources: z
     .strictObject({
@@ -179,7 +182,10 @@ function requestWithinLimitRule(resourceName: 'cpu' | 'memory'): CelValidationRu
   };
 }
 
-/** Also true of what is no quantity: that is told where it stands. */
+/**
+ * Returns a CEL expression for `lower <= upper`. It is also true for an invalid quantity, which the rule on that field
+ * reports.
+ */
 function atMostExpression(lower: string, upper: string): string {
   return `[string(${lower})].all(a, [string(${upper})].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))`;
 }
@@ -200,7 +206,9 @@ export const spreadField = z
     'Pod anti-affinity between the Pods of this cluster. Required schedules each Pod on a different node. Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.',
   );
 
-/** Of a kind that is one server, or a cluster of members where the field `by` says so. */
+/**
+ * Returns the CEL rules for a kind that runs as a single server, or as a cluster if the boolean `flagField` is true.
+ */
 export function clusterReplicaRules(flagField: string, cluster: string): readonly CelValidationRule[] {
   return [
     {
@@ -240,7 +248,10 @@ export const storageField = z
   .prefault({})
   .describe('Size and StorageClass of the persistent volume that stores the data.');
 
-/** The rules of a field made with `storage`. */
+/**
+ * Returns the CEL rules for a field that uses `storageField`: the size cannot shrink, and the StorageClass is
+ * immutable.
+ */
 export function storageRulesFor(field: string): readonly CelValidationRule[] {
   const [current, old] = [`self.${field}`, `oldSelf.${field}`];
   return [
@@ -257,7 +268,10 @@ export function storageRulesFor(field: string): readonly CelValidationRule[] {
 
 export const storageRules = storageRulesFor('storage');
 
-/** Not a `z.enum`: a resource of a release that this version does not know is told so, and stays as it is. */
+/**
+ * This is not a `z.enum`, so that a spec with an unsupported release still parses. The operator then reports the
+ * release and leaves the workloads unchanged.
+ */
 export const releaseField = z
   .string()
   .meta({ enum: Object.keys(supportedReleases) })
@@ -266,7 +280,7 @@ export const releaseField = z
     `OpenStack release that selects the container images. If omitted, an existing custom resource keeps its current release, and a new one uses the operator's default release (${defaultRelease} unless the operator runs with the --release flag).`,
   );
 
-/** Of every kind that has both. */
+/** CEL rules for every kind that has both `spec.release` and `spec.image`. */
 export const releaseMatchesImageRules: readonly CelValidationRule[] = [
   {
     rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)",
@@ -274,7 +288,7 @@ export const releaseMatchesImageRules: readonly CelValidationRule[] = [
   },
 ];
 
-/** A reference to another resource of the same namespace, by name. */
+/** Returns the schema of a field that names another custom resource in the same namespace. */
 export function dependencyRefField(kind: string, defaultName: string) {
   return patternStringField(
     32,
@@ -296,7 +310,10 @@ export const databaseCredentialsField = z
   .prefault({})
   .describe('Credentials that the service uses to connect to its MariaDB database.');
 
-/** The rule on names that every kind has: those of its children are longer, and have to fit, too. */
+/**
+ * Returns the CEL rule for `metadata.name`. The length limit leaves room for the suffixes in the names of managed
+ * resources.
+ */
 export function metadataNameRule(max = 32): CelValidationRule {
   return {
     rule: `self.metadata.name.size() <= ${max} && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')`,
@@ -335,11 +352,12 @@ export const networkPolicyField = z
     'If set, the operator creates a NetworkPolicy that allows incoming connections only from the clients that need this service. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.',
   );
 
+/** The spec of a kind that supports `spec.networkPolicy`. */
 export interface NetworkPolicySpec {
   readonly networkPolicy?: z.output<typeof networkPolicyField>;
 }
 
-/** What every OpenStack service but Keystone says besides what is its own. */
+/** Spec fields that all OpenStack services except Keystone share. */
 export const commonServiceFields = {
   replicas: replicasField(),
   image: imageField,
@@ -357,6 +375,7 @@ export const commonServiceFields = {
   deletionPolicy: deletionPolicyField,
 };
 
+/** CEL rules for every service that stores its data in MariaDB. */
 export const databaseServiceRules: readonly CelValidationRule[] = [
   ...releaseMatchesImageRules,
   {
@@ -366,14 +385,14 @@ export const databaseServiceRules: readonly CelValidationRule[] = [
   },
 ];
 
-/** The peers that those fields name. */
+/** The dependencies that the `…Ref` fields of `commonServiceFields` refer to. */
 export const commonServiceDependencies = {
   database: { kind: 'MariaDB', ref: (cr: { readonly mariadbRef: string }) => cr.mariadbRef, critical: true },
   cache: { kind: 'Memcached', ref: (cr: { readonly memcachedRef: string }) => cr.memcachedRef },
   identity: { kind: 'Keystone', ref: (cr: { readonly keystoneRef: string }) => cr.keystoneRef, critical: true },
 } as const;
 
-/** A host, by name or by address. */
+/** A hostname or an IP address. */
 export const hostNameField = patternStringField(
   253,
   /^[A-Za-z0-9]([-A-Za-z0-9.:]*[A-Za-z0-9])?$/,

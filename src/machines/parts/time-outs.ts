@@ -2,7 +2,7 @@ import type { RenderContext } from '../engine/scope.ts';
 import type { IniSections } from '../engine/text.ts';
 import { isHighlyAvailable, usesClusteredDependency } from './availability.ts';
 
-/** Seconds after which the next address of a cluster of MariaDB is tried. */
+/** The connect timeout after which a client tries the next proxy address of a MariaDB cluster. */
 export const databaseFailoverTimeoutSeconds = 1;
 
 /**
@@ -14,11 +14,11 @@ const clusterTimeouts = {
     connection_parameters: `connect_timeout=${databaseFailoverTimeoutSeconds}&read_timeout=20&write_timeout=20`,
   },
   messaging: { heartbeat_timeout_threshold: 15 },
-  // Milliseconds until it asks, and as many for the answer.
+  // The client sends a probe after this many idle milliseconds, and waits as long again for the reply.
   network: { ovsdb_probe_interval: 10_000 },
 };
 
-/** For the section by which a service calls what it uses so. */
+/** Returns the timeout options for the configuration section that connects a service to the dependency. */
 export function clusterClientTimeouts<Spec>(
   scope: RenderContext<Spec>,
   dependency: keyof typeof clusterTimeouts,
@@ -26,7 +26,10 @@ export function clusterClientTimeouts<Spec>(
   return usesClusteredDependency(scope, dependency) ? clusterTimeouts[dependency] : {};
 }
 
-/** Seconds for which a Memcached that did not answer is done without; 300 by default, however soon it is back. */
+/**
+ * How long a client skips an unresponsive Memcached server. The upstream default is 300 s, even if the server returns
+ * sooner.
+ */
 const memcachedDeadRetrySeconds = 3;
 
 /** Options of `[keystone_authtoken]` and `[cache]` that bound the wait for Keystone and Memcached. */
@@ -44,7 +47,10 @@ export function tokenValidationTimeouts<Spec>(scope: RenderContext<Spec>): {
   };
 }
 
-/** The environment of a Job, which wins over its files: one step of a migration may take an hour. */
+/**
+ * Returns environment variables that remove the database read and write timeouts for a Job, because one migration step
+ * can take an hour. The variables override the configuration files.
+ */
 export function jobDatabaseTimeoutEnv<Spec>(scope: RenderContext<Spec>): Readonly<Record<string, string>> | undefined {
   if (!usesClusteredDependency(scope, 'database')) return undefined;
   const sections = ['DATABASE', 'API_DATABASE', 'PLACEMENT_DATABASE'];
@@ -65,8 +71,10 @@ function apiTimeout<Spec>(scope: RenderContext<Spec>, seconds: number): number {
 }
 
 /**
- * For the Pods of services, proxies and members of MariaDB: the kernel finds all idle connections to a lost node dead after
- * 8 s. Else a request waits for one of each pool after the other, and a transaction from there keeps its locks for two hours.
+ * Returns TCP keepalive sysctls for highly available services and for the proxies and members of a Galera cluster.
+ *
+ * With them, the kernel closes all idle connections to a lost node after 8 s. Without them, a request times out on each
+ * pooled connection in sequence, and a transaction from the lost node keeps its locks for two hours.
  */
 export function tcpKeepaliveSysctls<Spec>(scope: RenderContext<Spec>): { sysctls?: { name: string; value: string }[] } {
   if (!isHighlyAvailable(scope) && (scope.cr.spec as { galeraEnabled?: boolean }).galeraEnabled !== true) return {};

@@ -2,9 +2,11 @@ import { z } from 'zod';
 import type { CelValidationRule } from '../engine/kind.ts';
 
 /**
- * A string that matches a regular expression. The CRD checks it twice: the CEL rule provides a helpful message, and the
- * `pattern` reports the field even if the API server skips all CEL rules, as it does after an invalid enum value.
- * The form may hold no single quote: it stands between such in the rule.
+ * Returns the schema of a string that matches a regular expression. The CRD checks it twice: the CEL rule provides a
+ * helpful message, and the `pattern` reports the field even if the API server skips all CEL rules, as it does after an
+ * invalid enum value.
+ *
+ * The pattern must not contain a single quote, because the CEL rule embeds it in single quotes.
  */
 export function patternStringField(maxLength: number, pattern: RegExp, errorMessage: string) {
   return z
@@ -14,14 +16,19 @@ export function patternStringField(maxLength: number, pattern: RegExp, errorMess
     .meta(celValidations({ rule: `self.matches(r'${pattern.source}')`, message: errorMessage }));
 }
 
-/** The rules of one field; those of the whole spec are in the declaration. */
+/**
+ * Returns schema metadata with the CEL rules of one field. Rules that span several fields belong in the CRD definition.
+ */
 export function celValidations(...rules: readonly CelValidationRule[]): Record<string, unknown> {
   return { 'x-kubernetes-validations': rules };
 }
 
 const objectNamePattern = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/;
 
-/** A name of an object: of the same namespace, or of the cluster. */
+/**
+ * Returns the schema of a Kubernetes object name. `subject` describes the object in the error message, such as "a
+ * StorageClass".
+ */
 export function objectNameField(subject: string, maxLength = 63) {
   return patternStringField(
     maxLength,

@@ -25,15 +25,19 @@ import type {
 } from '@kubernetes/client-node';
 import type { FieldPolicy } from '../../kube/additions.ts';
 
-// Of every field of what we make: whose it is where we leave it out. Ours is what decides what an object does: which
-// programs run, as whom, with what, and where a name leads. Others may say where Pods run, how much they get, and what
-// is written on them. The compiler asks for each field that a new version of Kubernetes brings.
+// These policies decide whether another client may set a field that the operator omits. The operator manages the fields
+// that determine what an object does: which processes run, as which user, with which data, and where traffic is routed.
+// Other clients may set scheduling, resources and metadata. The types force a decision for each field that a new
+// Kubernetes version adds.
 
-/** Anybody's. */
+/** Any client may set this field. */
 const unmanaged: FieldPolicy = {};
-/** Nobody else's: what they put there goes. */
+/** Only the operator may set this field. It removes a value that another client sets. */
 const managed: FieldPolicy = { isExclusive: true };
-/** Nor may anything be added inside. Use it only for values in which the API server sets no defaults. */
+/**
+ * Like `managed`, and other clients may not add anything inside the value. Use it only for values in which the API
+ * server sets no defaults.
+ */
 const managedExactly: FieldPolicy = { isExclusive: true, isAtomic: true };
 
 type Fields<T> = Readonly<Record<keyof T, FieldPolicy>>;
@@ -42,12 +46,12 @@ function managedWithDefault(value: unknown): FieldPolicy {
   return { defaultValue: value };
 }
 
-/** The server fills it in, so it is always there. */
+/** The policy for an object that may exist even if the operator omits it, because the API server fills it in. */
 function alwaysPresent<T>(fields: Fields<T>): FieldPolicy {
   return { fields };
 }
 
-/** Not there unless we want it: an object, or a list of such. */
+/** The policy for an object, or a list of objects, that may exist only if the operator sets it. */
 function managedObject<T>(fields: Fields<T>): FieldPolicy {
   return { isExclusive: true, fields };
 }
@@ -225,13 +229,16 @@ const podSpec = alwaysPresent<V1PodSpec>({
   volumes,
 });
 
-/** Annotations are how a restart is asked for, and how other tools leave their marks. */
+/** Template metadata is unmanaged, because `kubectl rollout restart` and other tools write annotations there. */
 const template = alwaysPresent<V1PodTemplateSpec>({ metadata: unmanaged, spec: podSpec });
 
-/** Do not use `whole` for a strategy: the API server defaults the parameters that the operator omits. */
+/** Do not use `managedExactly` for a strategy: the API server defaults the parameters that the operator omits. */
 const strategy = <T>(fields: Fields<T>): FieldPolicy => ({ discriminator: 'type', fields });
 
-/** By the kind of a child. What is not here has no field that others may write and that decides anything. */
+/**
+ * The field policy for the spec of each Kubernetes kind. Unlisted kinds have no mutable spec field that needs
+ * protection.
+ */
 export const specFieldPoliciesByKind: Readonly<Record<string, FieldPolicy>> = {
   PodDisruptionBudget: alwaysPresent<V1PodDisruptionBudgetSpec>({
     maxUnavailable: managed,
@@ -280,7 +287,7 @@ export const specFieldPoliciesByKind: Readonly<Record<string, FieldPolicy>> = {
     progressDeadlineSeconds: unmanaged,
     replicas: unmanaged,
     revisionHistoryLimit: unmanaged,
-    selector: unmanaged, // cannot be changed
+    selector: unmanaged, // immutable
     strategy: strategy<V1DeploymentStrategy>({ rollingUpdate: unmanaged, type: managedWithDefault('RollingUpdate') }),
     template,
   }),
@@ -288,22 +295,22 @@ export const specFieldPoliciesByKind: Readonly<Record<string, FieldPolicy>> = {
     minReadySeconds: managed,
     ordinals: managed,
     persistentVolumeClaimRetentionPolicy: managedWithDefault({ whenDeleted: 'Retain', whenScaled: 'Retain' }),
-    podManagementPolicy: unmanaged, // cannot be changed
+    podManagementPolicy: unmanaged, // immutable
     replicas: unmanaged,
     revisionHistoryLimit: unmanaged,
-    selector: unmanaged, // cannot be changed
-    serviceName: unmanaged, // cannot be changed
+    selector: unmanaged, // immutable
+    serviceName: unmanaged, // immutable
     template,
     updateStrategy: strategy<V1StatefulSetUpdateStrategy>({
       rollingUpdate: { fields: { partition: managedWithDefault(0) } },
       type: managedWithDefault('RollingUpdate'),
     }),
-    volumeClaimTemplates: unmanaged, // cannot be changed
+    volumeClaimTemplates: unmanaged, // immutable
   }),
   DaemonSet: alwaysPresent<V1DaemonSetSpec>({
     minReadySeconds: managed,
     revisionHistoryLimit: unmanaged,
-    selector: unmanaged, // cannot be changed
+    selector: unmanaged, // immutable
     template,
     updateStrategy: strategy<V1DaemonSetUpdateStrategy>({
       rollingUpdate: unmanaged,

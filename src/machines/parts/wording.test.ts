@@ -33,7 +33,7 @@ import { buildCandidateCertificate } from './tls/signer.ts';
 
 type ScopeOptions = NonNullable<Parameters<typeof createRenderContext<object>>[0]>;
 
-/** A scope for any part. Each situation sets only the fields of the spec that its part reads. */
+/** Returns a render context for any managed resource. Each case sets only the spec fields that its resource reads. */
 const scope = (overrides: ScopeOptions = {}) =>
   createRenderContext<never>(overrides as Parameters<typeof createRenderContext<never>>[0]);
 const observe = <Spec>(resource: ManagedResource<Spec>, overrides: ScopeOptions = {}) =>

@@ -14,8 +14,8 @@ const secret = (name: string, annotations: Record<string, string> = {}, secretNa
   metadata: { name, namespace: secretNamespace, labels: { [Label.managedBy]: MANAGED_BY }, annotations },
 });
 
-describe('of Secrets that somebody makes by the thousand with our label', () => {
-  it('five hundred are kept in a namespace, and ours as well, there and in others', async () => {
+describe('a flood of unsigned Secrets with the operator label', () => {
+  it('is limited to 500 cached objects per namespace and does not displace signed Secrets', async () => {
     const { world, admin, clock, random } = await createTestCluster();
     await admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'other' } });
     for (let index = 0; index < 700; index++) await admin.create(Builtin.Secret, secret(`a${index}`));

@@ -24,16 +24,16 @@ import { Store, type StoreChange } from './store.ts';
 const maxUnsignedObjects = 500;
 
 /**
- * Everything the operator knows of the cluster. Our children are watched by label, our resources wholly, and an object
- * of somebody else's, such as a user's Secret, by its name and only while a resource refers to it: nothing here grows
- * with objects that are not ours.
+ * The operator's in-memory view of the cluster. Custom resources are cached in full and managed resources are selected
+ * by label. An external object, such as a user's Secret, is watched by name and only while a custom resource refers to
+ * it, so memory use does not grow with unrelated objects.
  */
 export class Caches {
   readonly #options: CachesOptions;
   readonly #stores = new Map<string, Store>();
   readonly #reflectors: Reflector[] = [];
   readonly #external: ExternalObjectCache;
-  /** Resource → what stands in its way. */
+  /** Maps a custom resource key to the unowned objects that occupy names it needs. */
   readonly #nameConflicts = new Map<string, readonly ExternalRef[]>();
   readonly #running: Promise<void>[] = [];
 
@@ -56,7 +56,7 @@ export class Caches {
     }
   }
 
-  /** Starts to watch. `onChange` is told of every change with the type it concerns. */
+  /** Starts all reflectors. `onChange` is called for every change, with the type of the changed object. */
   start(signal: AbortSignal, onChange: (type: ResourceType, change: StoreChange) => void): void {
     for (const reflector of this.#reflectors) {
       this.#store(reflector.type)?.onChange((change) => onChange(reflector.type, change));
@@ -73,14 +73,14 @@ export class Caches {
     await Promise.all(this.#reflectors.map((reflector) => reflector.synced));
   }
 
-  /** What was seen longer than `youngMs` ago is listed again; resolves when that is done. */
+  /** Relists every type whose last list is older than `maxAgeMs`. Resolves when those lists are complete. */
   async relistStale(maxAgeMs: number): Promise<void> {
     await Promise.all(this.#reflectors.map((reflector) => reflector.relist(maxAgeMs)));
   }
 
   /**
-   * Everything is listed again, and nothing that is known is believed until then: the cluster went back in time. Resolves
-   * when all that had been listed before is.
+   * Discards all known resourceVersions and relists everything, as required after an etcd restore. Resolves when every
+   * reflector that was already synced has finished its new list.
    */
   async invalidateAndRelist(): Promise<void> {
     await Promise.all(
@@ -88,41 +88,41 @@ export class Caches {
     );
   }
 
-  /** Resolves when nothing is watched any more. */
+  /** Resolves when all watches have stopped. */
   async waitForStop(): Promise<void> {
     await Promise.all([...this.#running, this.#external.stop()]);
   }
 
-  /** From the label-selected cache; a foreign object from its own watch. */
+  /** Returns an object from the cache of its type, or from its dedicated watch if it is an external object. */
   get(type: ResourceType, ref: ObjectRef): KubeObject | undefined {
     return this.#store(type)?.get(ref) ?? this.#external.get(type, ref);
   }
 
-  /** Of a foreign object: it was never looked for with success. */
+  /** Returns true if no read of this external object has succeeded yet, so it is unknown whether it exists. */
   isUnsynced(type: ResourceType, ref: ObjectRef): boolean {
     return this.#external.isUnsynced(type, ref);
   }
 
-  /** Whether the cluster knows this type of children. */
+  /** Returns true if the API server serves this type. A type is not served while its CRD is missing. */
   isServed(type: ResourceType): boolean {
     return this.#reflectors.some(
       (candidate) => qualifiedResourceName(candidate.type) === qualifiedResourceName(type) && candidate.isServed,
     );
   }
 
-  /** Objects that carry the labels of one resource. */
+  /** Returns the objects whose labels assign them to the given custom resource. */
   listByOwner(type: ResourceType, namespace: string, kind: string, name: string): KubeObject[] {
     return this.#store(type)?.byIndex('owner', `${namespace}/${kind.toLowerCase()}/${name}`) ?? [];
   }
 
-  /** Objects of the same resource and component as this one: the Pods of a Job, for instance. */
+  /** Returns the objects with the same owner and component labels as `object`, for example the Pods of a Job. */
   listByComponent(type: ResourceType, object: KubeObject): KubeObject[] {
     const componentOf = ({ metadata }: KubeObject): string | undefined => metadata.labels?.[Label.component];
     const all = ownerIndexKeys(object).flatMap((owner) => this.#store(type)?.byIndex('owner', owner) ?? []);
     return all.filter((candidate) => componentOf(candidate) === componentOf(object));
   }
 
-  /** All resources of a kind in a namespace. */
+  /** Returns all cached objects of a type in a namespace. Only custom resources and Pods have this index. */
   inNamespace(type: ResourceType, namespace: string): KubeObject[] {
     return this.#store(type)?.byIndex('namespace', namespace) ?? [];
   }
@@ -131,12 +131,12 @@ export class Caches {
     return this.#store(type)?.list() ?? [];
   }
 
-  /** The answer to a write of our own, or to a read of this moment. */
+  /** Stores the response to a write or a live read, so that later cache reads do not return an older version. */
   upsert(type: ResourceType, object: KubeObject): void {
     const isManaged =
       object.metadata.labels?.[Label.managedBy] === MANAGED_BY ||
       this.#options.kinds.some((kind) => kind.type === type);
-    // What a person adopted has not our labels yet, and is watched by its name.
+    // A manually adopted object does not have the operator's labels yet, so it is still watched by name.
     const store = isManaged ? this.#store(type) : this.#external.storeOf(type, object.metadata);
     if (store === undefined) return;
     if (store.wasMissedByWatch(object))
@@ -144,7 +144,10 @@ export class Caches {
     store.upsert(object);
   }
 
-  /** An object of somebody else's that has a name which the resource `key` needs: it is watched for it until it is gone. */
+  /**
+   * Records an unowned object that occupies a name which the custom resource `key` needs. The object is watched until
+   * it is deleted.
+   */
   trackNameConflict(key: string, { metadata: { namespace, name }, ...object }: KubeObject): void {
     const type = this.#reflectors.find((candidate) => candidate.type.kind === object.kind)?.type;
     if (type === undefined) return;
@@ -152,7 +155,7 @@ export class Caches {
     this.#nameConflicts.set(key, [...this.#remainingConflicts(key), { type, ref }]);
   }
 
-  /** Those that may still be there. */
+  /** Returns the conflicting objects that may still exist, and drops the others. */
   #remainingConflicts(key: string): readonly ExternalRef[] {
     const remaining = (this.#nameConflicts.get(key) ?? []).filter(
       ({ type, ref }) => !this.#external.isKnownMissing(type, ref) && this.#store(type)?.get(ref) === undefined,
@@ -162,7 +165,10 @@ export class Caches {
     return remaining;
   }
 
-  /** Looks at exactly these objects and the known strangers for the resource `key`: see `ForeignObjects.lookFor`. */
+  /**
+   * Replaces the external watches of the custom resource `key` with `refs` plus its known name conflicts. Returns true
+   * if a new watch was started.
+   */
   setWatches(
     key: string,
     refs: readonly ExternalRef[],
@@ -172,7 +178,7 @@ export class Caches {
     return this.#external.setWatches(key, [...refs, ...this.#remainingConflicts(key)], onChange, signal);
   }
 
-  /** The resource `key` is gone: nothing is looked at for it any more. */
+  /** Stops all external watches that only the deleted custom resource `key` needed. */
   removeWatches(key: string): void {
     this.#nameConflicts.delete(key);
     this.#external.removeWatches(key);
@@ -191,7 +197,7 @@ export class Caches {
       onVersionRegression,
     } = this.#options;
     const trim = transform(type);
-    // Anybody can write a label, and whose an object is.
+    // Any client can set labels and owner references, so the number of unsigned objects in the cache is limited.
     const unproven = (object: KubeObject): readonly string[] =>
       type === Builtin.Pod || hasValidSignature(object) ? [] : [object.metadata.namespace ?? ''];
     const hasCapacity = (object: KubeObject): boolean =>
@@ -227,15 +233,18 @@ export interface CachesOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly kinds: readonly KindDefinition[];
-  /** Undefined: all namespaces. */
+  /** The namespace to watch, or undefined for all namespaces. */
   readonly namespace: string | undefined;
   readonly transform: (type: ResourceType) => (object: KubeObject) => KubeObject;
-  /** Whether an object that bears our label is worth keeping. */
+  /** Returns true if an object with the operator's label may belong to the operator and should be cached. */
   readonly isPossiblyOwned: (object: KubeObject) => boolean;
-  /** Whether it certainly is, by its proof. */
+  /** Returns true if the object has a valid ownership signature. */
   readonly hasValidSignature: (object: KubeObject) => boolean;
   readonly onError: (error: unknown) => void;
-  /** Told that the cluster knows less than it has told before; `about` is the object that proves it, if it is one. */
+  /**
+   * Called when the API server returns an older state than it returned before. `regression` identifies the object that
+   * showed this, if a single object did.
+   */
   readonly onVersionRegression: (reason: string, regression?: VersionRegression) => void;
 }
 

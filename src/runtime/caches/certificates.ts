@@ -1,13 +1,16 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { certificateID, type SecretCertificates, type ParsedCertificate } from '../../machines/engine/certificates.ts';
 
-/** Of PEM under one key: four certificates of RSA 4096. */
+/** The maximum size of the PEM data under one Secret key. It fits four RSA 4096 certificates. */
 const maxPemBytes = 8192;
 
-/** What the `data` of a Secret says by `tls.crt`, `tls.key` and `ca.crt`. What cannot be read is as if it were not there. */
+/**
+ * Parses `tls.crt`, `tls.key` and `ca.crt` from the base64-encoded `data` of a Secret. A value that cannot be parsed is
+ * treated as missing.
+ */
 export function parseTlsSecretData(data: Readonly<Record<string, string>>): SecretCertificates {
   const [tlsCertificates, caCertificates] = [parseCertificates(data['tls.crt']), parseCertificates(data['ca.crt'])];
-  // An authority that was renewed with its key is there twice.
+  // A CA that was renewed with the same key appears twice. Prefer the certificate that expires last.
   const signers = [...tlsCertificates, ...caCertificates].sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo));
   const chain = tlsCertificates.slice(0, 1);
   for (const last of chain) {
@@ -56,7 +59,7 @@ function decodePem(base64 = ''): string {
   return base64.length > (maxPemBytes / 3) * 4 ? '' : Buffer.from(base64, 'base64').toString();
 }
 
-/** OpenSSL throws for whatever a person may have written instead. */
+/** Returns undefined if `read` throws. OpenSSL throws on malformed input, which a user can put in any Secret. */
 function tryParse<T>(read: () => T): T | undefined {
   try {
     return read();
@@ -65,7 +68,7 @@ function tryParse<T>(read: () => T): T | undefined {
   }
 }
 
-/** Extensions of which Node does not tell, as they begin in the hex of DER. */
+/** Patterns for the X.509 extensions that Node does not expose. They match the hex-encoded DER. */
 const extensions = {
   keyUsage: /0603551d0f/,
   subjectKeyID: /0603551d0e04160414(.{40})/,
@@ -91,7 +94,7 @@ function toCertificateView(certificate: X509Certificate): ParsedCertificate {
   };
 }
 
-/** A certificate of cert-manager has no subject unless one is asked for. */
+/** Formats a distinguished name as one line. It can be missing, because cert-manager sets no subject by default. */
 function formatDistinguishedName(name = ''): string {
   return name.replaceAll('\n', ', ').slice(0, 200);
 }

@@ -7,10 +7,9 @@ import { ExternalObjectCache } from './foreign.ts';
 
 let clock: VirtualClock;
 let cache: ExternalObjectCache;
-/** What the cluster has, by name. */
+/** The objects in the fake cluster, by name. */
 let clusterObjects: Map<string, KubeObject>;
 let version: number;
-/** How many watches are open now. */
 let openWatches: number;
 let listCount: number;
 let enqueued: string[];
@@ -52,8 +51,8 @@ beforeEach(() => {
 const setWatches = (key: string, ...names: number[]) =>
   cache.setWatches(key, names.map(secret), (changedKey) => enqueued.push(changedKey), signal);
 
-describe('objects of others', () => {
-  it('of a thousand in one namespace eight are watched, and a change of any other is seen all the same', async () => {
+describe('ExternalObjectCache', () => {
+  it('watches eight of a thousand objects in one namespace and detects changes to the rest by polling', async () => {
     for (let index = 0; index < 1000; index++) await setWatches(`cr${index}`, index);
     await clock.advance(1);
     expect([openWatches, cache.watchCount]).toEqual([8, 8]);
@@ -64,7 +63,7 @@ describe('objects of others', () => {
     expect(cache.get(Builtin.Secret, secret(999).ref)).toBeDefined();
   });
 
-  it('are asked for ten times in a second at most, all together', async () => {
+  it('polls at most ten times per second in total', async () => {
     for (let index = 0; index < 1000; index++) await setWatches(`cr${index}`, index);
     await clock.advance(200_000);
     listCount = 0;
@@ -72,7 +71,7 @@ describe('objects of others', () => {
     expect(listCount).toBeLessThanOrEqual(1000);
   });
 
-  it('that lie in no namespace take no watch and no turn from the resources of another one', async () => {
+  it('counts cluster-scoped objects against the limits of the requesting namespace only', async () => {
     const storageClass = (name: string) => ({ type: Builtin.StorageClass, ref: { name } });
     for (let index = 0; index < 1000; index++)
       await cache.setWatches(`MariaDB/a/m${index}`, [storageClass(`none${index}`)], () => {}, signal);
@@ -87,7 +86,7 @@ describe('objects of others', () => {
     expect(enqueued).toEqual(['Keystone/b/k8']);
   });
 
-  it('that several resources need are watched once, until none does', async () => {
+  it('shares one watch between custom resources and stops it when the last one releases it', async () => {
     await setWatches('a', 1, 2);
     await setWatches('b', 1);
     expect(openWatches).toBe(2);

@@ -6,29 +6,30 @@ import { Reflector } from './reflector.ts';
 import { Store } from './store.ts';
 
 /**
- * So many are watched, each on a connection of its own: for the resources of one namespace, and in all. The others are asked
- * for now and then.
+ * The maximum number of watches, per requesting namespace and in total. Each watch needs its own connection. Objects
+ * beyond the limit are polled.
  */
 const maxWatches = { perNamespace: 8, total: 100 } as const;
 const minPollIntervalMs = 10_000;
-/** Of all those together no more than ten are asked for in a second, as many for each namespace. */
+/** Limits polling to ten requests per second in total. Namespaces share that rate equally. */
 const pollSpacingMs = 100;
 
 /**
- * Objects of somebody else's, such as a user's Secret: each is known by its name, once for all resources that need it,
- * and for no longer than one does. Whoever names thousands of them takes no more connections than who names a few.
+ * Caches objects that the operator does not manage, such as a user's Secret. Each object is tracked by name, once for
+ * all custom resources that refer to it, and only while at least one does. The number of connections is bounded even if
+ * specs refer to thousands of objects.
  */
 export class ExternalObjectCache {
   readonly #options: ExternalObjectCacheOptions;
   readonly #tracked = new Map<string, TrackedObject>();
-  /** Resource → what it needs. */
+  /** Maps a custom resource key to the tracking keys of the objects that it refers to. */
   readonly #namesByResource = new Map<string, ReadonlySet<string>>();
 
   constructor(options: ExternalObjectCacheOptions) {
     this.#options = options;
   }
 
-  /** Undefined: nobody needs it, or it is not there. */
+  /** Returns undefined if the object is not tracked or does not exist. */
   get(type: ResourceType, ref: ObjectRef): KubeObject | undefined {
     return this.storeOf(type, ref)?.get(ref);
   }
@@ -37,13 +38,13 @@ export class ExternalObjectCache {
     return this.#tracked.get(trackingKey(type, ref))?.store;
   }
 
-  /** Whether it is known not to be there. */
+  /** Returns true if the object was read successfully and does not exist. */
   isKnownMissing(type: ResourceType, ref: ObjectRef): boolean {
     const tracked = this.#tracked.get(trackingKey(type, ref));
     return tracked?.reflector.isSynced === true && tracked.store.get(ref) === undefined;
   }
 
-  /** It was never looked for with success. */
+  /** Returns true if no read of the object has succeeded yet. */
   isUnsynced(type: ResourceType, ref: ObjectRef): boolean {
     return this.#tracked.get(trackingKey(type, ref))?.reflector.isSynced !== true;
   }
@@ -52,15 +53,17 @@ export class ExternalObjectCache {
     return [...this.#tracked.values()].map(({ reflector }) => reflector);
   }
 
-  /** How many have a connection of their own. */
+  /** The number of objects that are watched rather than polled. */
   get watchCount(): number {
     return this.#count(({ isWatched }) => isWatched);
   }
 
   /**
-   * Looks at exactly these for the resource `key`, and no longer at those it needed before. Resolves when each has been
-   * looked for, or after two seconds: what cannot be read is `isUnread`, and `onChange` is told when it was. True: some are
-   * looked at only from now on.
+   * Replaces the set of objects that are tracked for the custom resource `key`. Resolves when every newly tracked
+   * object has been read, or after two seconds. An object that is still unread then reports `isUnsynced`, and
+   * `onChange` is called after its first successful read.
+   *
+   * @returns True if tracking started for at least one object.
    */
   async setWatches(
     key: string,
@@ -72,7 +75,7 @@ export class ExternalObjectCache {
     for (const name of this.#namesByResource.get(key) ?? []) if (!names.has(name)) this.#release(name, key);
     if (names.size === 0) this.#namesByResource.delete(key);
     else this.#namesByResource.set(key, names);
-    // Only for what begins now: one that cannot be read must not hold up every look.
+    // Wait only for newly tracked objects. Otherwise one unreadable object would delay every reconcile.
     const started: TrackedObject[] = [];
     for (const { type, ref } of refs) {
       const existing = this.#tracked.get(trackingKey(type, ref));
@@ -88,13 +91,13 @@ export class ExternalObjectCache {
     return true;
   }
 
-  /** Nothing is needed for `key` any more. */
+  /** Releases all objects that are tracked for the custom resource `key`. */
   removeWatches(key: string): void {
     for (const name of this.#namesByResource.get(key) ?? []) this.#release(name, key);
     this.#namesByResource.delete(key);
   }
 
-  /** Looks at nothing any more; resolves when that is so. */
+  /** Stops all watches and polls. Resolves when they have stopped. */
   async stop(): Promise<void> {
     const running = [...this.#tracked.values()].map((tracked) => {
       tracked.controller.abort();
@@ -110,7 +113,10 @@ export class ExternalObjectCache {
     this.#tracked.delete(name);
   }
 
-  /** `asker`: the namespace of the resource that needs it first. The object itself may lie in none, as a StorageClass does. */
+  /**
+   * Starts to watch or poll an object. It counts against the limits of `requesterNamespace`, the namespace of the first
+   * custom resource that needs it, because the object itself may be cluster-scoped (a StorageClass, for example).
+   */
   #track(
     type: ResourceType,
     ref: ObjectRef,
@@ -153,7 +159,10 @@ export class ExternalObjectCache {
     return tracked;
   }
 
-  /** Whoever names thousands makes nobody wait but himself. */
+  /**
+   * Returns the poll interval for a namespace. A namespace that refers to thousands of objects slows down only its own
+   * polls.
+   */
   #pollIntervalMs(requesterNamespace: string): number {
     const pollingNamespaces = [...this.#tracked.values()].flatMap((tracked) =>
       tracked.isWatched ? [] : [tracked.requesterNamespace],
@@ -182,10 +191,10 @@ interface TrackedObject {
   readonly store: Store;
   readonly reflector: Reflector;
   readonly controller: AbortController;
-  /** Resources that need it. */
+  /** The keys of the custom resources that refer to the object. */
   readonly subscribers: Set<string>;
   readonly requesterNamespace: string;
-  /** False: it is asked for now and then. */
+  /** False if the object is polled instead of watched. */
   readonly isWatched: boolean;
   readonly stopped: Promise<void>;
 }

@@ -3,8 +3,8 @@ import { AdaptivePageSize } from './page-size.ts';
 
 const MiB = 2 ** 20;
 
-describe('PageSize', () => {
-  it('asks for more where objects are small, and for no more than 500', () => {
+describe('AdaptivePageSize', () => {
+  it('doubles the limit for small objects, up to 500', () => {
     const pages = new AdaptivePageSize();
     const limits = [1, 2, 3, 4].map(() => {
       pages.recordPage(pages.limit, pages.limit * 2000);
@@ -13,7 +13,7 @@ describe('PageSize', () => {
     expect(limits).toEqual([200, 400, 500, 500]);
   });
 
-  it('asks for as many large objects as make a page of 8 MiB, for one at least', () => {
+  it('limits a page of large objects to 8 MiB, but requests at least one object', () => {
     const pages = new AdaptivePageSize();
     pages.recordPage(100, 100 * MiB);
     expect(pages.limit).toBe(8);
@@ -21,7 +21,7 @@ describe('PageSize', () => {
     expect(pages.limit).toBe(1);
   });
 
-  it('asks for half as many where a page did not come in time', () => {
+  it('halves the limit after a timeout', () => {
     const pages = new AdaptivePageSize();
     pages.recordTimeout();
     expect(pages.limit).toBe(50);

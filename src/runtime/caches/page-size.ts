@@ -1,6 +1,6 @@
 /**
- * How many objects to ask for at once: as many as make a page of some megabytes, by what was seen last. The server holds
- * a whole page, and nobody knows before how large its objects are: somebody else may have written them.
+ * Chooses the `limit` of list requests so that a page is about 8 MiB, based on the previous page. The API server holds
+ * a whole page in memory, and object sizes are unknown in advance because other clients can write the objects.
  */
 export class AdaptivePageSize {
   #limit = INITIAL_LIMIT;
@@ -9,13 +9,13 @@ export class AdaptivePageSize {
     return this.#limit;
   }
 
-  /** A page has come. */
+  /** Adjusts the limit to the size of a received page. The limit at most doubles. */
   recordPage(items: number, bytes = 0): void {
     const fitting = bytes === 0 ? MAX_LIMIT : Math.floor((TARGET_PAGE_BYTES * Math.max(items, 1)) / bytes);
     this.#limit = Math.max(1, Math.min(fitting, this.#limit * 2, MAX_LIMIT));
   }
 
-  /** A page did not come in time. */
+  /** Halves the limit after a request has timed out. */
   recordTimeout(): void {
     this.#limit = Math.max(1, Math.floor(this.#limit / 2));
   }

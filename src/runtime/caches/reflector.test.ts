@@ -41,10 +41,13 @@ const page = (version: number, items: KubeObject[] = [], next = ''): KubeList =>
 
 const added = (name: string, version: number): WatchEvent => ({ type: 'ADDED', object: pod(name, version) });
 
-/** One watch: waits (number), says an event, fails with an error; at its end the server closes. `open` stays open. */
+/**
+ * The steps of one watch. A number waits, an event is delivered, an error is thrown, and `open` blocks. The server
+ * closes the watch after the last step.
+ */
 type WatchScript = (number | WatchEvent | Error | 'open')[];
 
-/** Answers the n-th call with the n-th entry of its script, and from then on with the last one. */
+/** Creates a reflector whose client serves the n-th call from the n-th script entry and then repeats the last entry. */
 function createReflector(
   listScript: (KubeList | Error)[],
   watchScript: WatchScript[],
@@ -87,7 +90,7 @@ const names = () => store.list().map((object) => object.metadata.name);
 const watchStartTimes = () => watches.map((watch) => watch.at);
 
 describe('Reflector', () => {
-  it('lists page by page, is synced after the last, and watches on from the version of the list', async () => {
+  it('lists page by page, syncs after the last page and watches from the version of the list', async () => {
     const reflector = createReflector(
       [page(10, [pod('a', 1)], 'more'), page(10, [pod('b', 2)])],
       [[added('c', 11), 'open']],
@@ -111,13 +114,16 @@ describe('Reflector', () => {
   it.each([
     { fraction: 0, seconds: 300 },
     { fraction: 0.999999, seconds: 600 },
-  ])('asks the server to close after 5 to 10 minutes: $seconds s at $fraction', async ({ fraction, seconds }) => {
-    void createReflector([page(1)], [['open']], fraction).start(abort.signal);
-    await clock.advance(0);
-    expect(watches[0]?.timeoutSeconds).toBe(seconds);
-  });
+  ])(
+    'requests a watch timeout of 5 to 10 minutes: $seconds s for the random value $fraction',
+    async ({ fraction, seconds }) => {
+      void createReflector([page(1)], [['open']], fraction).start(abort.signal);
+      await clock.advance(0);
+      expect(watches[0]?.timeoutSeconds).toBe(seconds);
+    },
+  );
 
-  it('watches on from the last event or bookmark when the server closes, with one object for a list, without an error or a gap', async () => {
+  it('resumes a closed watch from the last event or bookmark after listing one object, without an error or a gap', async () => {
     const deleted: WatchEvent = { type: 'DELETED', object: pod('a', 12) };
     const closed: WatchScript = [added('a', 11), deleted, 5_000, { type: 'BOOKMARK', resourceVersion: '30' }];
     const reflector = createReflector([page(10), page(30)], [closed, ['open']]);
@@ -133,7 +139,7 @@ describe('Reflector', () => {
     expect(reflector.stats).toEqual({ lists: 1, watches: 2, events: 2, errors: 0 });
   });
 
-  it('lists again when its version has expired, and says so', async () => {
+  it('relists and reports the error when its resourceVersion has expired', async () => {
     const expired = new ApiError('Expired', 'too old');
     void createReflector([page(10, [pod('a', 1)]), page(50, [pod('b', 40)])], [[2_000, expired], ['open']]).start(
       abort.signal,
@@ -145,7 +151,7 @@ describe('Reflector', () => {
     expect(errors).toEqual([expired]);
   });
 
-  it('knows that there is nothing of a type that the cluster may go without, until it comes', async () => {
+  it('treats a missing optional type as empty until the type is served', async () => {
     const unknown = new ApiError('NotFound', 'the server could not find the requested resource');
     const script = [page(10, [pod('a', 1)]), unknown, unknown, unknown, page(20, [pod('b', 20)])];
     const reflector = createReflector(script, [[unknown], ['open']], 0.5, { ...Builtin.Pod, isOptional: true });
@@ -158,7 +164,7 @@ describe('Reflector', () => {
     expect(errors).toEqual([]);
   });
 
-  it('begins the list anew when a page has expired', async () => {
+  it('restarts the list when the continue token has expired', async () => {
     const expired = new ApiError('Expired', 'continue token too old');
     const reflector = createReflector([page(10, [pod('a', 1)], 'more'), expired, page(20, [pod('b', 2)])], [['open']]);
     void reflector.start(abort.signal);
@@ -168,7 +174,7 @@ describe('Reflector', () => {
     expect(reflector.isSynced).toBe(true);
   });
 
-  it('goes on through every kind of failure and reports each', async () => {
+  it('reports every kind of failure and keeps retrying', async () => {
     const failures = [new ApiError('Network', 'reset'), new ApiError('Forbidden', 'no'), new TypeError('a bug')];
     const reflector = createReflector([...failures, page(1, [pod('a', 1)])], [['open']]);
     void reflector.start(abort.signal);
@@ -179,21 +185,24 @@ describe('Reflector', () => {
   });
 });
 
-describe('Reflector, where etcd may have been put back to an earlier copy', () => {
+describe('Reflector, after a possible etcd restore', () => {
   it.each([
     { what: 'fails', script: [5_000, new ApiError('Network', 'reset')] satisfies WatchScript, at: 5_000 },
-    { what: 'is silent', script: ['open'] satisfies WatchScript, at: 90_000 },
-  ])('lists anew after a watch that $what: one from a version to come would be silent for ever', async (testCase) => {
-    void createReflector([page(10, [pod('undone', 9)]), page(4, [pod('a', 3)])], [testCase.script, ['open']]).start(
-      abort.signal,
-    );
-    await clock.advance(testCase.at);
-    expect(names()).toEqual(['a']);
-    expect(watches.map(({ resourceVersion }) => resourceVersion)).toEqual(['10', '4']);
-    expect(regressions).toEqual([mentioning('pods', 4, 10)]);
-  });
+    { what: 'stays idle', script: ['open'] satisfies WatchScript, at: 90_000 },
+  ])(
+    'relists after a watch that $what, because a watch from a future version never delivers events',
+    async (testCase) => {
+      void createReflector([page(10, [pod('undone', 9)]), page(4, [pod('a', 3)])], [testCase.script, ['open']]).start(
+        abort.signal,
+      );
+      await clock.advance(testCase.at);
+      expect(names()).toEqual(['a']);
+      expect(watches.map(({ resourceVersion }) => resourceVersion)).toEqual(['10', '4']);
+      expect(regressions).toEqual([mentioning('pods', 4, 10)]);
+    },
+  );
 
-  it('lists anew after a watch that was closed, when one object comes of an earlier version', async () => {
+  it('relists after a closed watch if the server reports an older resourceVersion', async () => {
     const closed: WatchScript = [5_000, { type: 'BOOKMARK', resourceVersion: '30' }];
     void createReflector([page(10, [pod('undone', 9)]), page(20), page(20, [pod('a', 3)])], [closed, ['open']]).start(
       abort.signal,
@@ -205,7 +214,7 @@ describe('Reflector, where etcd may have been put back to an earlier copy', () =
     expect(regressions).toEqual([mentioning('pods', 20, 30)]);
   });
 
-  it('lists what is in doubt at once, whatever it does, and tells when that is done', async () => {
+  it('relists immediately when invalidated, even during a backoff, and resolves when the list is complete', async () => {
     const refused = new ApiError('Network', 'refused');
     const reflector = createReflector(
       [page(10, [pod('undone', 9)]), refused, refused, refused, refused, refused, page(4, [pod('a', 3)])],
@@ -213,7 +222,7 @@ describe('Reflector, where etcd may have been put back to an earlier copy', () =
       1,
     );
     void reflector.start(abort.signal);
-    // It would wait for 12.8 s now.
+    // The next backoff would last 12.8 s.
     await clock.advance(12_100);
     expect(lists).toHaveLength(5);
     let isDone = false;
@@ -228,7 +237,7 @@ describe('Reflector, where etcd may have been put back to an earlier copy', () =
     expect(errors).toHaveLength(6);
   });
 
-  it('lets nobody wait for a list that will not come', async () => {
+  it('resolves pending relists when it stops', async () => {
     const reflector = createReflector([page(10), new ApiError('Network', 'refused')], [['open']]);
     void reflector.start(abort.signal);
     await clock.advance(0);
@@ -241,39 +250,39 @@ describe('Reflector, where etcd may have been put back to an earlier copy', () =
 });
 
 describe('Reflector, back-off', () => {
-  it('waits twice as long after each failure, up to 30 s, half of it at random', async () => {
+  it('doubles the backoff after each failure, up to 30 s', async () => {
     const refused = new ApiError('Network', 'refused');
     void createReflector([page(1)], [[refused]], 1).start(abort.signal);
     await clock.advance(120_000);
     expect(watchStartTimes().slice(0, 8)).toEqual([0, 800, 2_400, 5_600, 12_000, 24_800, 50_400, 80_400]);
   });
 
-  it('takes the jitter from the random port', async () => {
+  it('takes the jitter from the injected random source', async () => {
     void createReflector([page(1)], [[new ApiError('Network', 'refused')]], 0).start(abort.signal);
     await clock.advance(1_200);
     expect(watchStartTimes()).toEqual([0, 400, 1_200]);
   });
 
-  it('does not storm a server that says one event and closes', async () => {
+  it('backs off from a server that sends one event and closes the watch', async () => {
     void createReflector([page(1)], [[added('a', 5)]], 1).start(abort.signal);
     await clock.advance(60_000);
     expect(watchStartTimes()).toEqual([0, 800, 2_400, 5_600, 12_000, 24_800, 50_400]);
   });
 
-  it('leaves no gap when a proxy cuts a working watch again and again', async () => {
+  it('leaves no gap when a proxy repeatedly cuts a working watch', async () => {
     void createReflector([page(1)], [[50_000, new ApiError('Network', 'cut')]], 1).start(abort.signal);
     await clock.advance(200_000);
     expect(watchStartTimes()).toEqual([0, 50_000, 100_000, 150_000, 200_000]);
   });
 
-  it('starts from the shortest back-off again after a stable minute', async () => {
+  it('resets the backoff after a stable minute', async () => {
     const cut = new ApiError('Network', 'cut');
     void createReflector([page(1)], [[cut], [cut], [cut], [60_000, cut], [cut], ['open']], 1).start(abort.signal);
     await clock.advance(120_000);
     expect(watchStartTimes()).toEqual([0, 800, 2_400, 5_600, 65_600, 67_200]);
   });
 
-  it('waits as long as the server asks', async () => {
+  it('honors Retry-After', async () => {
     const busy = new ApiError('TooManyRequests', 'busy', { retryAfterMs: 7_000 });
     void createReflector([page(1)], [[busy], ['open']]).start(abort.signal);
     await clock.advance(30_000);
@@ -282,7 +291,7 @@ describe('Reflector, back-off', () => {
 });
 
 describe('Reflector, health', () => {
-  it('reconnects when nothing is heard for 90 s, and says so', async () => {
+  it('reconnects and reports an error after 90 s without data', async () => {
     const reflector = createReflector([page(1)], [[60_000, added('a', 5), 'open'], ['open']]);
     void reflector.start(abort.signal);
     await clock.advance(149_999);
@@ -293,7 +302,7 @@ describe('Reflector, health', () => {
     expect(errors).toMatchObject([{ reason: 'Network', message: mentioning('pods', 90) }]);
   });
 
-  it('ends at once when its signal aborts between the list and the watch', async () => {
+  it('stops immediately when its signal aborts between the list and the watch', async () => {
     const reflector = createReflector([page(1, [pod('a', 1)])], [['open']]);
     store.onChange(() => queueMicrotask(() => abort.abort()));
     let isStopped = false;
@@ -310,7 +319,7 @@ describe('Reflector, health', () => {
     expect(errors).toEqual([]);
   });
 
-  it('does not take its own attempts for signs of life', async () => {
+  it('does not count failed attempts as activity', async () => {
     const refused = new ApiError('Network', 'refused');
     const reflector = createReflector([page(1), refused], [[refused]]);
     expect(reflector.lastActivityMs()).toBe(Infinity);
@@ -323,7 +332,7 @@ describe('Reflector, health', () => {
   it.each([
     { where: 'in a watch', script: ['open'] satisfies WatchScript, ms: 10 },
     { where: 'in its back-off', script: [new ApiError('Network', 'x')] satisfies WatchScript, ms: 10 },
-  ])('ends soon after its signal aborts $where, without an error or another request', async ({ script, ms }) => {
+  ])('stops without an error or another request when its signal aborts $where', async ({ script, ms }) => {
     const reflector = createReflector([page(1)], [script]);
     let isStopped = false;
     void reflector.start(abort.signal).then(() => (isStopped = true));

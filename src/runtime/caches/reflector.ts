@@ -6,19 +6,19 @@ import { AdaptivePageSize } from './page-size.ts';
 import { isNewerResourceVersion, type Store } from './store.ts';
 
 /**
- * Keeps a store equal to what the server has of one (type, selector).
- * Works until its signal aborts, whatever happens; failures go to `onError`, but for a type that is known to be missing.
+ * Keeps a store in sync with the API server for one type and selector, like the Reflector of client-go. It retries
+ * until its signal aborts and passes failures to `onError`, except for a type that is already known to be missing.
  *
- *     list, page by page ──▶ watch ──▶ closed: list one; watch again from the last version
- *              ▲               ├─────▶ failed, silent, Expired ──┐
- *              └───────────────┴─────── the list is older ◀──────┘
+ * The reflector lists page by page and then watches. If the server closes the watch, the reflector lists one object to
+ * check the server's resourceVersion and resumes the watch. It relists if that version has regressed, or if the watch
+ * fails, expires or stays idle.
  *
- * A watch from a version that the server has not reached says nothing for ever: not even that. So where etcd may have
- * been put back to a copy, which nobody does without an end of all watches, a list is asked first.
+ * The check is needed because a watch from a resourceVersion that the server has not reached delivers neither events
+ * nor an error. That happens after an etcd restore, and a restore procedure closes all watches.
  */
 export class Reflector<T extends KubeObject = KubeObject> {
   readonly type: ResourceType;
-  /** Resolves after the first complete list; stays pending if the signal aborts before. */
+  /** Resolves after the first complete list. Stays pending if the signal aborts first. */
   readonly synced: Promise<void>;
   readonly #options: ReflectorOptions<T>;
   readonly #stats = { lists: 0, watches: 0, events: 0, errors: 0 };
@@ -27,13 +27,13 @@ export class Reflector<T extends KubeObject = KubeObject> {
   #isSynced = false;
   #isServed = true;
   #isStopped = false;
-  /** Where the next watch begins; undefined: list first. */
+  /** The resourceVersion at which the next watch starts. Undefined forces a list first. */
   #version: string | undefined;
   #lastActivity = -Infinity;
   #listedAt = -Infinity;
-  /** Told when the next complete list is there, or there will be none. */
+  /** Callbacks that run when the next list is complete or the reflector stops. */
   #listWaiters: (() => void)[] = [];
-  /** Ends what is under way; then it is listed. */
+  /** Aborts the current request or backoff, so that the next attempt starts immediately. */
   #interrupt = (): void => {};
 
   constructor(options: ReflectorOptions<T>) {
@@ -48,24 +48,27 @@ export class Reflector<T extends KubeObject = KubeObject> {
     return this.#isSynced;
   }
 
-  /** False while the server says that it does not know the type: its CustomResourceDefinition is missing. */
+  /** False while the API server responds with NotFound for the type, which means that its CRD is missing. */
   get isServed(): boolean {
     return this.#isServed;
   }
 
-  /** Counts since the start. */
+  /** Request, event and error counts since the reflector started. */
   get stats(): Readonly<ReflectorStats> {
     return this.#stats;
   }
 
-  /** Milliseconds since the server last said anything: a page, an event, a bookmark, an orderly end. Infinite before. */
+  /**
+   * Returns the milliseconds since the last page, event, bookmark or clean end of a watch. Returns Infinity before the
+   * first response.
+   */
   lastActivityMs(): number {
     return this.#options.clock.monotonic() - this.#lastActivity;
   }
 
   /**
-   * Lists again, unless that was done within the last `youngMs`; resolves when it is done, or the signal has aborted.
-   * A watch that has been silent may have missed anything. Stays pending if the signal aborts before the first list.
+   * Relists unless the last list is at most `maxAgeMs` old, because an idle watch may have missed events. Resolves when
+   * the list is complete or the signal aborts. Stays pending if the signal aborts before the first list.
    */
   async relist(maxAgeMs: number): Promise<void> {
     await this.synced;
@@ -73,7 +76,10 @@ export class Reflector<T extends KubeObject = KubeObject> {
     await this.#forceRelist();
   }
 
-  /** Lists again at once, and believes nothing of what it has; what was not listed yet is not waited for. */
+  /**
+   * Discards the store's known resourceVersions and relists immediately. Waits for the list only if the reflector was
+   * already synced.
+   */
   async invalidateAndRelist(): Promise<void> {
     this.#options.store.invalidate();
     const done = this.#forceRelist();
@@ -89,7 +95,10 @@ export class Reflector<T extends KubeObject = KubeObject> {
     });
   }
 
-  /** Call once. Resolves when the signal has aborted and nothing more will be stored; never rejects. */
+  /**
+   * Runs the list and watch loop. Call it once. Resolves after the signal has aborted and the last store update is
+   * done, and never rejects.
+   */
   async start(signal: AbortSignal): Promise<void> {
     const { clock, random, onError } = this.#options;
     let delay = INITIAL_BACKOFF_MS;
@@ -101,18 +110,18 @@ export class Reflector<T extends KubeObject = KubeObject> {
       if (!attempt.signal.aborted) {
         if (failure !== undefined) {
           this.#stats.errors++;
-          // That the type is not known is told once, not at each look.
+          // Report a missing type once, not on every attempt.
           if (wasServed || this.#isServed) onError(failure);
         }
         const elapsedMs = clock.monotonic() - startedAt;
         if (elapsedMs >= BACKOFF_RESET_MS) delay = INITIAL_BACKOFF_MS;
-        // Attempts begin at least a delay apart. So a server that answers and fails at once is left alone
-        // for longer and longer, while a watch that a proxy cuts every minute goes on without a gap.
+        // The backoff is measured from the start of the attempt. A server that fails immediately is retried less and
+        // less often, while a watch that a proxy cuts every minute resumes without a gap.
         const gap = delay * (0.5 + 0.5 * random.fraction()) - elapsedMs;
         const retryAfterMs = isApiError(failure) ? (failure.retryAfterMs ?? 0) : 0;
         await sleep(clock, Math.max(gap, retryAfterMs), attempt.signal);
       }
-      // Who is told to list again does so at once, however long it would have waited.
+      // A forced relist resets the backoff.
       delay = attempt.signal.aborted ? INITIAL_BACKOFF_MS : Math.min(delay * 2, MAX_BACKOFF_MS);
       attempt.end();
     }
@@ -120,7 +129,7 @@ export class Reflector<T extends KubeObject = KubeObject> {
     this.#resolveListWaiters();
   }
 
-  /** One list and watch, and the pause after it: a signal that aborts with the given one, or is interrupted. */
+  /** Returns the signal for one list, watch and backoff. It aborts when `signal` aborts or `#interrupt` is called. */
   #beginAttempt(signal: AbortSignal): { signal: AbortSignal; end: () => void } {
     const controller = new AbortController();
     const abort = (): void => controller.abort();
@@ -141,11 +150,12 @@ export class Reflector<T extends KubeObject = KubeObject> {
       else await this.#relistIfRegressed(this.#version, signal);
       await this.#watch(signal);
     } catch (error) {
-      // A server that is only busy is spared the list.
+      // Do not add the load of a relist to a server that is only throttling requests.
       if (!isApiError(error, 'TooManyRequests')) this.#version = undefined;
       if (isApiError(error, 'Timeout')) this.#pages.recordTimeout();
       if (isApiError(error, 'NotFound')) {
-        // What it watched cannot be resumed, and a restart would not bring it back: the server has said what there is.
+        // The watch cannot be resumed. The response counts as activity, because restarting the operator would not bring
+        // the type back.
         this.#isServed = false;
         this.#recordActivity();
         if (this.type.isOptional === true) return this.#markEmpty();
@@ -156,7 +166,10 @@ export class Reflector<T extends KubeObject = KubeObject> {
     }
   }
 
-  /** One object is enough to tell which version the server has reached. */
+  /**
+   * Relists if the server's resourceVersion is older than `version`. A list with a limit of 1 is enough to read that
+   * version.
+   */
   async #relistIfRegressed(version: string, signal: AbortSignal): Promise<void> {
     const { metadata } = await this.#options.client.list<T>(this.type, { ...this.#selection(), limit: 1, signal });
     signal.throwIfAborted();
@@ -199,7 +212,7 @@ export class Reflector<T extends KubeObject = KubeObject> {
     }
   }
 
-  /** Of a type that is not served there are no objects, and that is all there is to know. */
+  /** Empties the store and marks it as synced, because a type that is not served has no objects. */
   #markEmpty(): void {
     const { store } = this.#options;
     store.beginListing().end(store.latestVersion);
@@ -259,7 +272,10 @@ export class Reflector<T extends KubeObject = KubeObject> {
     this.#version = event.object.metadata.resourceVersion ?? this.#version;
   }
 
-  /** A signal that aborts with the given one, and when nothing was heard for too long: the connection may be half dead. */
+  /**
+   * Returns a signal that aborts when `signal` aborts or the watch has been idle for too long, which indicates a
+   * half-open connection.
+   */
   #startWatchdog(signal: AbortSignal): {
     signal: AbortSignal;
     hasTimedOut: () => boolean;
@@ -272,7 +288,8 @@ export class Reflector<T extends KubeObject = KubeObject> {
     else signal.addEventListener('abort', abort, { once: true });
     const startedAt = clock.monotonic();
     let hasTimedOut = false;
-    // Looks now and then instead of being re-armed by each event: there can be thousands a second.
+    // Check on a timer instead of resetting the timer on every event, because there can be thousands of events per
+    // second.
     const check = (): void => {
       const idleMs = clock.monotonic() - Math.max(startedAt, this.#lastActivity);
       hasTimedOut = idleMs >= IDLE_LIMIT_MS;
@@ -313,11 +330,11 @@ export interface ReflectorOptions<T extends KubeObject> {
   readonly namespace?: string;
   readonly labelSelector?: string;
   readonly fieldSelector?: string;
-  /** Nothing is watched: it is listed, and again after so long. */
+  /** If set, the reflector polls at this interval instead of watching. */
   readonly pollIntervalMs?: () => number;
-  /** Told of every failure; the reflector goes on by itself. */
+  /** Called for every failure. The reflector retries automatically. */
   readonly onError: (error: unknown) => void;
-  /** Told that the server has listed an earlier state than was known already; the list is in the store. */
+  /** Called when a list has an older resourceVersion than one observed before. The store already contains that list. */
   readonly onVersionRegression?: (reason: string) => void;
 }
 
@@ -328,7 +345,7 @@ export interface ReflectorStats {
   errors: number;
 }
 
-/** Longer than the pause between two bookmarks, which is about a minute. */
+/** Longer than the interval between watch bookmarks, which is about one minute. */
 const IDLE_LIMIT_MS = 90_000;
 const INITIAL_BACKOFF_MS = 800;
 const MAX_BACKOFF_MS = 30_000;

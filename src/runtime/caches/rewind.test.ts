@@ -14,7 +14,7 @@ function secret(version: string): KubeObject {
   return { apiVersion: 'v1', kind: 'Secret', metadata: { ...ref, resourceVersion: version } };
 }
 
-describe('An answer of the API server', () => {
+describe('withVersionRegressionCheck', () => {
   const clientReturning = (version: string): KubeClient => {
     const respond = async (): Promise<KubeObject> => secret(version);
     return {
@@ -46,14 +46,14 @@ describe('An answer of the API server', () => {
     { verb: 'apply', request: (client: KubeClient) => client.apply(Builtin.Secret, secret('1')) },
     { verb: 'replace', request: (client: KubeClient) => client.replace(Builtin.Secret, secret('1')) },
     { verb: 'mergePatch', request: (client: KubeClient) => client.mergePatch(Builtin.Secret, ref, {}) },
-  ])('to $verb proves that etcd went back when it is older than what was known', async ({ request }) => {
+  ])('reports an etcd restore when the response to $verb is older than the cached version', async ({ request }) => {
     expect(await regressionsFor('100', '99', request)).toEqual([mentioning('secrets', 'openstack/keystone', 99, 100)]);
     expect(await regressionsFor('99', '100', request)).toEqual([]);
     expect(await regressionsFor('99', '99', request)).toEqual([]);
     expect(await regressionsFor(undefined, '99', request)).toEqual([]);
   });
 
-  it('is compared with what was known when it was asked for, not when it came', async () => {
+  it('compares with the version that was cached when the request started, not when the response arrived', async () => {
     let cachedVersion = '5';
     const slow = {
       get: async () => {
@@ -71,13 +71,13 @@ describe('An answer of the API server', () => {
   });
 });
 
-describe('What is known, once etcd was put back', () => {
+describe('EtcdRestoreDetector', () => {
   let clock: VirtualClock;
   let lines: string[];
   let lists: number;
   let recoveries: number;
   let detections: number;
-  /** Of what proved it: the version in the API server's cache and in etcd, or an error. */
+  /** The version of the regressed object in the API server's cache and in etcd, or the error that reads fail with. */
   let server: { cached: string; live: string | undefined } | ApiError;
   let abort: AbortController;
   let detector: EtcdRestoreDetector;
@@ -114,22 +114,22 @@ describe('What is known, once etcd was put back', () => {
       .map((line) => JSON.parse(line) as { level: number })
       .filter((line) => line.level === pino.levels.values[level]);
 
-  it('is listed anew once, and may be acted on then', async () => {
+  it('relists once and then allows reconciles', async () => {
     expect(await detector.waitUntilConsistent()).toBe(true);
-    detector.reportRegression('first proof', regression);
-    detector.reportRegression('another proof of the same', regression);
+    detector.reportRegression('first regression', regression);
+    detector.reportRegression('second regression', regression);
     let isConsistent: boolean | undefined;
     void detector.waitUntilConsistent().then((result) => (isConsistent = result));
-    expect(detector.problem).toContain('first proof');
+    expect(detector.problem).toContain('first regression');
     expect(detector.problem).not.toContain('kube-apiserver');
     expect(etcdRestoreCheck({ restoreDetector: detector })()).toBe(detector.problem);
     await clock.advance(0);
     expect([isConsistent, lists, detections, recoveries]).toEqual([true, 1, 1, 1]);
     expect(detector.problem).toBeUndefined();
-    expect(logged('warn')).toMatchObject([{ cause: 'first proof' }]);
+    expect(logged('warn')).toMatchObject([{ cause: 'first regression' }]);
   });
 
-  it('is not acted on while the API server lists what was undone, and a person is told what to do', async () => {
+  it('blocks reconciles and requests a restart while the API server serves a stale cache', async () => {
     server = { cached: '90', live: '50' };
     detector.reportRegression('the Lease is older', regression);
     let isConsistent: boolean | undefined;
@@ -143,7 +143,7 @@ describe('What is known, once etcd was put back', () => {
     expect([isConsistent, lists, detector.problem]).toEqual([true, 1, undefined]);
   });
 
-  it('waits for an API server that is being started anew', async () => {
+  it('waits for an API server that is restarting', async () => {
     server = new ApiError('Network', 'refused');
     detector.reportRegression('the Lease is older', regression);
     await clock.advance(300_000);
@@ -153,7 +153,7 @@ describe('What is known, once etcd was put back', () => {
     expect([lists, detector.problem]).toEqual([1, undefined]);
   });
 
-  it('tells those who wait that this process ends', async () => {
+  it('resolves waiters with false when it stops', async () => {
     server = new ApiError('Network', 'refused');
     detector.reportRegression('the Lease is older', regression);
     const waiting = detector.waitUntilConsistent();
@@ -162,7 +162,7 @@ describe('What is known, once etcd was put back', () => {
     expect(await detector.waitUntilConsistent()).toBe(false);
   });
 
-  it('can be undone a second time', async () => {
+  it('handles a second restore', async () => {
     detector.reportRegression('once');
     await clock.advance(0);
     detector.reportRegression('twice');

@@ -5,35 +5,35 @@ import { qualifiedResourceName, type KubeObject, type ObjectRef, type ResourceTy
 import { sleep, type Clock } from '../../kube/ports.ts';
 import { isNewerResourceVersion } from './store.ts';
 
-/** The object of which an older version was seen than before. */
+/** Identifies an object that the API server returned with an older resourceVersion than before. */
 export interface VersionRegression {
   readonly type: ResourceType;
   readonly ref: ObjectRef;
 }
 
 /**
- * What is done when the cluster's state has gone back in time: etcd was restored from a copy, and what we know was undone.
+ * Recovers from an etcd restore, which rolls the cluster back to a state that is older than the operator's cache.
  *
- * A watch tells nothing of it. What does, and calls `notice`: a list, a live object, the answer to a write or the Lease
- * with a version that is smaller than one seen before. Then everything is listed anew, and no resource is worked on
- * before that is done. Measured on a real kube-apiserver 1.36 with etcd 3.6:
+ * A watch does not reveal a restore. Callers invoke `reportRegression` when a list, a live read, a write response or
+ * the Lease has a lower resourceVersion than one observed before. The detector then relists everything, and no
+ * reconcile starts until that is done.
  *
- * |                                  | kube-apiserver started anew        | left running                                  |
- * | -------------------------------- | ---------------------------------- | --------------------------------------------- |
- * | a watch that was open            | ends                               | stays open, and silent                        |
- * | a watch from the undone future   | accepted, silent, no bookmark      | the same                                      |
- * | a list, with or without a limit  | as restored, its version smaller   | *the undone future*, out of its cache, for ever |
- * | get, and the answer to a write   | as restored                        | as restored                                   |
- * | a renewal of a Lease             | Conflict; the Lease is older       | the same                                      |
+ * Measured on kube-apiserver 1.36 with etcd 3.6:
+ * - An open watch closes if the API server is restarted. Otherwise it stays open and delivers nothing.
+ * - A watch from a rolled-back version is accepted, but delivers no events or bookmarks.
+ * - A list, with or without a limit, returns the restored state and a lower version if the API server is restarted.
+ * Otherwise it returns the pre-restore state from the watch cache indefinitely.
+ * - A get and a write response always return the restored state.
+ * - A Lease renewal always fails with Conflict, and the Lease is older.
  *
- * So one that was left running contradicts itself, and only its restart mends that. It is asked again after a pause that
- * grows to 15 s, and `problem` tells what a person has to do.
+ * An API server that was not restarted is therefore inconsistent until it is restarted. The detector checks it with a
+ * backoff of up to 15 s, and `problem` describes the required action.
  */
 export class EtcdRestoreDetector {
   readonly #options: EtcdRestoreDetectorOptions;
   #reason: string | undefined;
   #isServerCacheStale = false;
-  /** When all was listed anew last, and how often in a row that did not last a minute. */
+  /** When the last recovery finished. `#repeatCount` counts consecutive recoveries that lasted less than a minute. */
   #recoveredAt = Number.NEGATIVE_INFINITY;
   #repeatCount = 0;
   #isStopped = false;
@@ -44,7 +44,7 @@ export class EtcdRestoreDetector {
     options.signal.addEventListener('abort', () => this.stop(), { once: true });
   }
 
-  /** In words for a person, from when it is noticed until everything is listed anew. */
+  /** A message for the administrator. It is defined from the detection of a restore until the relist is complete. */
   get problem(): string | undefined {
     if (this.#reason === undefined) return undefined;
     const detail = this.#isServerCacheStale
@@ -53,19 +53,22 @@ export class EtcdRestoreDetector {
     return `etcd was restored to an earlier state (${this.#reason}). ${detail}`;
   }
 
-  /** Resolves to true when what is known may be believed, to false when this process ends before. */
+  /** Resolves to true when the cache can be trusted, or to false if the operator stops first. */
   async waitUntilConsistent(): Promise<boolean> {
     if (this.#isStopped || this.#reason === undefined) return !this.#isStopped;
     return new Promise((resolve) => this.#waiters.push(resolve));
   }
 
-  /** Nobody waits any more. */
+  /** Resolves all current and future `waitUntilConsistent` calls with false. */
   stop(): void {
     this.#isStopped = true;
     this.#resolveWaiters(false);
   }
 
-  /** `about` is what proved it, if it was one object. Again while it is being mended: nothing. */
+  /**
+   * Starts a recovery unless one is in progress. `regression` identifies the object that revealed the restore, if a
+   * single object did.
+   */
   reportRegression(reason: string, regression?: VersionRegression): void {
     const { log, signal, onDetected } = this.#options;
     if (this.#reason !== undefined || signal.aborted) return;
@@ -77,7 +80,7 @@ export class EtcdRestoreDetector {
 
   async #recover(regression: VersionRegression | undefined): Promise<void> {
     const { relist, onRecovered, clock, log, signal } = this.#options;
-    // Servers that do not agree would have everything listed without end.
+    // Back off, because API servers that disagree with each other would cause an endless series of relists.
     this.#repeatCount = clock.monotonic() - this.#recoveredAt < 60_000 ? this.#repeatCount + 1 : 0;
     if (this.#repeatCount > 1)
       await sleep(clock, Math.min(INITIAL_BACKOFF_MS * 2 ** this.#repeatCount, MAX_BACKOFF_MS), signal);
@@ -85,7 +88,7 @@ export class EtcdRestoreDetector {
       let verdict = await this.#checkServerCache(regression);
       if (verdict === 'agrees') {
         await relist();
-        // There may be several API servers, and one that was left running.
+        // Check again, because the list may have come from another API server that was not restarted.
         verdict = await this.#checkServerCache(regression);
       }
       if (signal.aborted) return;
@@ -95,7 +98,7 @@ export class EtcdRestoreDetector {
         log.error(this.problem);
       }
       await sleep(clock, delayMs, signal);
-      // One that does not answer is being started anew, perhaps.
+      // Keep the delay for an unreachable server, which may be restarting.
       if (verdict === 'contradicts') delayMs = Math.min(delayMs * 2, MAX_BACKOFF_MS);
     }
     this.#reason = undefined;
@@ -106,9 +109,12 @@ export class EtcdRestoreDetector {
     this.#resolveWaiters(true);
   }
 
-  /** Whether the API server's cache, out of which it lists, is ahead of etcd. It may be behind; asked first, it is never ahead by right. */
+  /**
+   * Checks whether the API server's watch cache, which serves lists, is ahead of etcd. The cache is read first, so a
+   * healthy cache can be behind etcd but never ahead.
+   */
   async #checkServerCache(regression: VersionRegression | undefined): Promise<'agrees' | 'contradicts' | 'unknown'> {
-    // What was listed as it is now was not out of such a cache.
+    // A list revealed the restore, so lists already return the restored state.
     if (regression === undefined) return 'agrees';
     const { client, signal } = this.#options;
     const { type, ref } = regression;
@@ -124,11 +130,11 @@ export class EtcdRestoreDetector {
       const cached = await versionOf(true);
       const live = await versionOf(false);
       if (cached === undefined) return 'agrees';
-      // It may just have been deleted.
+      // The object may have been deleted between the two reads.
       if (live === undefined) return 'unknown';
       return isNewerResourceVersion(cached, live) ? 'contradicts' : 'agrees';
     } catch {
-      // It is asked again.
+      // The caller retries.
       return 'unknown';
     }
   }
@@ -142,9 +148,9 @@ export interface EtcdRestoreDetectorOptions {
   readonly client: KubeClient;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Aborts when this process ends. */
+  /** Aborts when the operator stops. */
   readonly signal: AbortSignal;
-  /** Lists everything anew; resolves when that is done. */
+  /** Relists all objects. Resolves when the lists are complete. */
   readonly relist: () => Promise<void>;
   readonly onDetected: () => void;
   readonly onRecovered: () => void;
@@ -154,8 +160,8 @@ const INITIAL_BACKOFF_MS = 1_000;
 const MAX_BACKOFF_MS = 15_000;
 
 /**
- * The same client, but each object it hands out is compared with the version that was known when it was asked for.
- * The server answers from its present state: an older version proves that this state went back.
+ * Wraps a client so that each returned object is compared with the version that was cached when the request started.
+ * The API server responds from its current state, so an older resourceVersion proves that etcd was restored.
  */
 export function withVersionRegressionCheck(
   client: KubeClient,

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { shareStructure } from './sharing.ts';
 
-/** Of so few keys and values that two have much in common. */
+/** Generates JSON from so few keys and values that two samples often have equal subtrees. */
 const { text } = fc.letrec<{ text: string }>((tie) => ({
   text: fc.oneof(
     { maxDepth: 3 },
@@ -14,7 +14,7 @@ const { text } = fc.letrec<{ text: string }>((tie) => ({
   ),
 }));
 
-it('gives the same to the byte, whatever it shares with, and changes nothing', () => {
+it('returns identical JSON for any inputs and does not modify them', () => {
   fc.assert(
     fc.property(text, text, text, (...texts) => {
       const [value, first, second] = texts.map((each): unknown => JSON.parse(each));
@@ -25,7 +25,7 @@ it('gives the same to the byte, whatever it shares with, and changes nothing', (
   );
 });
 
-it('takes each part from the first that has it', () => {
+it('reuses each subtree from the first candidate that has it', () => {
   const before = { spec: { replicas: 1 }, status: { ready: [false] } };
   const sibling = { spec: { replicas: 1 }, status: { ready: [true] } };
   const result = shareStructure({ name: 'm', ...structuredClone(sibling) }, before, sibling);
@@ -33,7 +33,7 @@ it('takes each part from the first that has it', () => {
   expect(result.status).toBe(sibling.status);
 });
 
-it('looks no deeper than it is told', () => {
+it('stops at the given depth', () => {
   const value = { a: { b: {} } };
   expect(shareStructure(value, structuredClone(value), undefined, 1).a).toBe(value.a);
 });

@@ -2,15 +2,19 @@ import { isObject } from '../../kube/difference.ts';
 
 type Fields = Record<string, unknown>;
 
-/** Ours have a dozen levels; how many another has is chosen by who writes it. */
+/**
+ * Bounds the recursion. The operator's objects are about 12 levels deep, but other clients can nest objects
+ * arbitrarily.
+ */
 const maxDepth = 32;
 
 /**
- * Structural sharing: JSON that is `value` to the byte, made of the parts of `first` or `second` wherever those have the same
- * at the same place. Most of an object is as it was before, and as its neighbour is. None of the three is changed.
+ * Returns a value that serializes to exactly the same JSON as `value`, but reuses the subtrees of `first` or `second`
+ * that are equal at the same path. This saves memory, because most of an object equals its previous version or a
+ * sibling object. The arguments are not modified.
  */
 export function shareStructure<T>(value: T, first: unknown, second?: unknown, depth = maxDepth): T {
-  // Equal texts may be two in memory.
+  // Return the existing string, because two equal strings can be separate copies in memory.
   if (value === first) return first as T;
   if (value === second) return second as T;
   if (typeof value !== 'object' || value === null || depth === 0) return value;
@@ -40,7 +44,10 @@ function shareFields(value: Fields, first: Fields | undefined, second: Fields | 
   return copy;
 }
 
-/** What it has under these keys. They are the same only in the same order: digests are made of the text. */
+/**
+ * Returns the values of `fields` for `keys`. `hasSameKeys` also requires the same key order, because digests are
+ * computed from the serialized JSON.
+ */
 function valuesForKeys(
   fields: Fields | undefined,
   keys: string[],

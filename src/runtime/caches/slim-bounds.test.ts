@@ -27,7 +27,7 @@ const conditions = [{ type: 'Ready', status: 'False', reason: 'r', message: 'm',
 const state = { waiting: { reason: 'r', message: 'm' }, terminated: { reason: 'r', message: 'm' } };
 const containerStatuses = [{ name: 'c', image: 'i', imageID: 'i', containerID: 'c', state, lastState: state }];
 
-/** What somebody can write into an object of each type: all texts of its own. */
+/** The string fields that a client can write, by type. */
 const fieldsByType: Readonly<Record<string, object>> = {
   [qualifiedResourceName(Builtin.Pod)]: {
     spec: podSpec,
@@ -69,10 +69,10 @@ function sampleObject(type: ResourceType): KubeObject {
   });
 }
 
-/** The API server itself gives these, or bounds them. */
+/** The API server sets these fields or limits their length. */
 const serverBoundedPaths = new Set(['apiVersion', 'kind', 'metadata.name', 'metadata.namespace']);
 
-/** The same with each text large whose path is meant. */
+/** Returns a copy in which every string at a selected path is 100,000 characters longer. */
 function inflateStrings(value: unknown, shouldInflate: (path: string) => boolean, path = ''): unknown {
   if (typeof value === 'string') return !serverBoundedPaths.has(path) && shouldInflate(path) ? value + large : value;
   if (Array.isArray(value)) return value.map((item, index) => inflateStrings(item, shouldInflate, `${path}.${index}`));
@@ -94,32 +94,32 @@ function stringPaths(value: KubeObject): string[] {
 const cachedSize = (type: ResourceType, shouldInflate: (path: string) => boolean): number =>
   JSON.stringify(transform(type)(inflateStrings(sampleObject(type), shouldInflate) as KubeObject)).length;
 
-describe('of an object whose texts are large, the cache keeps little', () => {
-  it.each(types.map((type) => [type.kind, type] as const))('%s, whichever text it is', (_, type) => {
+describe('the cached size of an object stays small', () => {
+  it.each(types.map((type) => [type.kind, type] as const))('for a %s with any one oversized string', (_, type) => {
     const isSpec = (path: string): boolean => type.group === API_GROUP && path.startsWith('spec.');
     const sizes = stringPaths(sampleObject(type))
-      // A spec of ours is read as far as its definition lets it be written; its sum is below.
+      // The CRD limits each string in a spec. The tests below cover the total size.
       .filter((path) => !isSpec(path))
       .map((path) => [path, cachedSize(type, (each) => each === path)] as const);
     expect(sizes.filter(([, size]) => size > 20_000)).toEqual([]);
   });
 
-  it.each(types.map((type) => [type.kind, type] as const))('%s, though it is all of them', (_, type) => {
+  it.each(types.map((type) => [type.kind, type] as const))('for a %s in which every string is oversized', (_, type) => {
     expect(cachedSize(type, () => true)).toBeLessThan(30_000);
   });
 });
 
-describe('a resource whose spec is larger than any that is read', () => {
+describe('a custom resource with an oversized spec', () => {
   const glance = kinds.find(({ declaration }) => declaration.kind === 'Glance')!;
   const values = Array.from({ length: 16 }, () => 'x'.repeat(1024));
   const extraConfig = Array.from({ length: 64 }, () => ({ file: 'f', section: 's', key: 'k', values }));
   const cached = transform(glance.type)(buildObject(glance.type, 'g', { spec: { image: 'own', extraConfig } }));
 
-  it('says so, and what to take out', () => {
+  it('fails to parse with a message that names the limit and the field to shorten', () => {
     expect(parseCustomResource(glance, cached)).toMatch(mentions('spec', 1031, 128, 'extraConfig'));
   });
 
-  it('has its other fields, for the resources that use it', () => {
+  it('keeps its small fields for dependent resources', () => {
     expect(cached['spec']).toEqual({ image: 'own' });
   });
 });

@@ -11,7 +11,10 @@ import {
 
 const knownLabels = new Set<string>([...Object.values(Label), ...Object.values(KubernetesLabel)]);
 const knownAnnotations = new Set<string>([...Object.values(Annotation), ...Object.keys(pruneProtectionAnnotations)]);
-/** What a person writes there once to ask for something, and the status repeats. */
+/**
+ * Annotations that a user sets to request a one-time action, and annotations that echo such a request. The status
+ * repeats their values.
+ */
 const requestAnnotations = new Set<string>([
   Annotation.reconcileAt,
   Annotation.retry,
@@ -22,18 +25,21 @@ const requestAnnotations = new Set<string>([
 ]);
 const knownFinalizers = new Set([FINALIZER, 'orphan', 'foregroundDeletion']);
 const maxRequestLength = 256;
-/** Of a record or a list of adoptions, and of all that is kept of one object; ours are a tenth of it. */
+/**
+ * The limit on the total length of an object's cached annotations, including a checkpoint or adoption list. The
+ * operator writes about a tenth of this.
+ */
 const maxAnnotationsLength = 16_384;
-/** Of all labels that are read together. */
+/** The limit on the total length of an object's cached label values. */
 const maxLabelsLength = 2_048;
-/** Of a name with its group: no object has a longer one. */
+/** The maximum length of a Kubernetes qualified name, including its prefix. */
 const maxNameLength = 317;
 const maxOwners = 8;
 const maxFinalizers = 32;
 
 /**
- * The metadata that somebody here reads: whatever else others write there costs no memory. An annotation that is too long
- * to be one of ours keeps its beginning and a digest, so that another one is still another.
+ * Returns a copy with only the metadata that the operator reads, so that other clients' metadata uses no memory. An
+ * oversized value is replaced with a prefix and a digest, which keeps different values distinct.
  */
 export function trimMetadata<T extends KubeObject>(object: T): T {
   const { name, namespace, uid, resourceVersion, generation, creationTimestamp, deletionTimestamp } = object.metadata;
@@ -75,14 +81,14 @@ function pickBounded(
   return kept;
 }
 
-/** A name as it is; of what is no name, because it is too long for one, its beginning and a digest. */
+/** Returns `text` unchanged if it is short enough to be a Kubernetes name. Otherwise returns a prefix and a digest. */
 export function truncateName(text: string): string {
   return truncateWithDigest(text, maxNameLength);
 }
 
 function truncateWithDigest(value: string, maxLength: number): string {
   if (value.length <= maxLength) return value;
-  // A copy: a part of a text keeps the whole of it in memory.
+  // Copy the prefix, because a sliced string keeps the whole original in memory.
   const prefix = Buffer.from(value.slice(0, maxLength / 2)).toString();
   return `${prefix}…${createHash('sha256').update(value).digest('hex')}`;
 }
@@ -94,7 +100,10 @@ function trimFinalizers({ finalizers }: ObjectMeta): string[] | undefined {
   return [...finalizers.filter((name) => knownFinalizers.has(name)), OMITTED_FINALIZERS_MARKER];
 }
 
-/** The one that controls it is never left out. The API server bounds none of their texts. */
+/**
+ * Bounds the number and size of owner references, because the API server does not limit their strings. The controller
+ * reference is always kept.
+ */
 function trimOwnerReferences({ ownerReferences: all }: ObjectMeta): ObjectMeta['ownerReferences'] {
   const controlling = all?.filter(({ controller }) => controller === true) ?? [];
   const kept = all === undefined || all.length <= maxOwners ? all : [...new Set([...controlling, ...all])];

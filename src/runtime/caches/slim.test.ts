@@ -20,8 +20,8 @@ const transform = cacheTransform(digest);
 const digestInDefault = namespacedDigest(digest, 'default');
 const value = Buffer.from('hunter2hunter2').toString('base64');
 
-describe('what the cache keeps', () => {
-  it('of what cannot be measured is its name', () => {
+describe('cacheTransform', () => {
+  it('keeps only the metadata of an object that cannot be serialized', () => {
     const toJSON = (): never => {
       throw new RangeError('too deep');
     };
@@ -29,7 +29,7 @@ describe('what the cache keeps', () => {
     expect(Object.keys(cached)).toEqual(['apiVersion', 'kind', 'metadata', 'unreadBytes']);
   });
 
-  it('of a Secret is a digest for each key, and nowhere its data', () => {
+  it('replaces the data of a Secret with one digest per key', () => {
     const lastApplied = JSON.stringify({ data: { password: value } });
     const secret = buildObject(Builtin.Secret, 's', {
       type: 'Opaque',
@@ -55,7 +55,7 @@ describe('what the cache keeps', () => {
     for (const secretText of [value, 'hunter2', 'stringData', 'managedFields']) expect(text).not.toContain(secretText);
   });
 
-  it('of a Secret that a person made is besides which keys cannot be what they are to be', () => {
+  it('lists the keys of a user-provided Secret whose values are invalid', () => {
     const data = Object.fromEntries(
       Object.entries({
         line: 'a b',
@@ -76,11 +76,11 @@ describe('what the cache keeps', () => {
     expect(invalidKeys({ [Label.managedBy]: MANAGED_BY })).toBeUndefined();
   });
 
-  it('of a Secret without data are no digests', () => {
+  it('returns no digests for a Secret without data', () => {
     expect((transform(Builtin.Secret)(buildObject(Builtin.Secret, 's')) as CachedSecret).digests).toEqual({});
   });
 
-  it('of a Pod is how it does, where, and which Secrets it reads, not its spec', () => {
+  it('keeps the status and node name of a Pod and drops its spec', () => {
     const pod = buildObject(Builtin.Pod, 'p', {
       metadata: {
         uid: 'u',
@@ -133,11 +133,11 @@ describe('what the cache keeps', () => {
     });
   });
 
-  it('of a Pod that nobody has looked at yet is something too', () => {
+  it('accepts a Pod without a status', () => {
     expect(transform(Builtin.Pod)(buildObject(Builtin.Pod, 'p'))).toMatchObject({ status: { conditions: [] } });
   });
 
-  it('of a Job is no spec, but its annotations and status', () => {
+  it('keeps the annotations and status of a Job and drops its spec', () => {
     const full = buildJob('j', {}, {});
     const cached = transform(Builtin.Job)({
       ...full,
@@ -148,7 +148,7 @@ describe('what the cache keeps', () => {
     expect(cached).not.toHaveProperty('spec');
   });
 
-  it('of anything else is all but the noise, and the given object is not changed', () => {
+  it('drops only unused metadata from other objects and does not modify its input', () => {
     const full: KubeObject = { ...buildDeployment('d'), status: { replicas: 1 } };
     const noisy = { ...full, metadata: { ...full.metadata, managedFields: [{}] } };
     const before = structuredClone(noisy);
@@ -161,13 +161,13 @@ const large = 'x'.repeat(1_000_000);
 const manyEntries = (count: number, value: string): Record<string, string> =>
   Object.fromEntries(Array.from({ length: count }, (_, index) => [`key-${index}`, value]));
 
-describe('whatever somebody writes into an object, the cache keeps little of it', () => {
+describe('cacheTransform bounds the size of oversized input', () => {
   const spec = { template: { metadata: { annotations: manyEntries(10, large.slice(0, 20_000)) } } };
   const owner = { apiVersion: 'v1', kind: 'ConfigMap', name: 'c', uid: 'c' };
   it.each([
     { what: 'foreign annotations', of: { metadata: { annotations: { note: large } } } },
     { what: 'foreign labels', of: { metadata: { labels: manyEntries(10_000, 'x') } } },
-    { what: 'annotations of ours', of: { metadata: { annotations: { [Annotation.retry]: large } } } },
+    { what: 'operator annotations', of: { metadata: { annotations: { [Annotation.retry]: large } } } },
     { what: 'owners', of: { metadata: { ownerReferences: Array.from({ length: 9000 }, () => owner) } } },
     { what: 'finalizers', of: { metadata: { finalizers: Object.keys(manyEntries(9000, '')) } } },
     { what: 'keys of a Secret', type: Builtin.Secret, of: { data: manyEntries(20_000, 'eA==') } },
@@ -179,7 +179,7 @@ describe('whatever somebody writes into an object, the cache keeps little of it'
     for (const each of cached) expect(JSON.stringify(each).length).toBeLessThan(17_000);
   });
 
-  it('a long nonce stays another than the next, and what it rotates can be read', () => {
+  it('keeps long request annotations distinct and preserves the rotation target', () => {
     const [one, other] = ['1', '2'].map((end) => {
       const annotations = { [Annotation.rotate]: `password=${large}${end}` };
       return transform(keystoneType)(buildObject(keystoneType, 'k', { metadata: { annotations } })).metadata
@@ -189,13 +189,13 @@ describe('whatever somebody writes into an object, the cache keeps little of it'
     expect(one).not.toBe(other);
   });
 
-  it('the finalizers that are read are there, and that there are others', () => {
+  it('keeps known finalizers and replaces the others with a marker', () => {
     const finalizers = [...Object.keys(manyEntries(100, '')), 'orphan', FINALIZER];
     const cached = transform(keystoneType)(buildObject(keystoneType, 'k', { metadata: { finalizers } }));
     expect(cached.metadata.finalizers).toEqual(['orphan', FINALIZER, OMITTED_FINALIZERS_MARKER]);
   });
 
-  it('the key by which a Secret of a user is read is there, whatever else is', () => {
+  it('keeps the required key of a user-provided Secret that has too many keys', () => {
     const secret = { ...buildObject(Builtin.Secret, 's'), data: { ...manyEntries(20_000, 'eA=='), password: value } };
     expect((transform(Builtin.Secret)(secret) as CachedSecret).digests['password']).toBe(digestInDefault(value));
   });
@@ -210,7 +210,7 @@ function secretVolumes(count: number): object[] {
 
 const keystoneType = { group: API_GROUP, version: 'v1alpha1', kind: 'Keystone', plural: 'keystones', namespaced: true };
 
-describe('of what bears our label, the cache keeps', () => {
+describe('possiblyOwnedFilter', () => {
   const isPossiblyOwned = possiblyOwnedFilter(digest);
   const signature = ownershipSignature(
     { sign: digest, namespace: 'default', kind: 'Keystone', name: 'k' },
@@ -222,23 +222,27 @@ describe('of what bears our label, the cache keeps', () => {
   ];
   it.each([
     {
-      what: 'what a resource of ours controls',
+      what: 'accepts an object that a custom resource controls',
       metadata: { ownerReferences: controlledBy(`${API_GROUP}/v1alpha1`) },
       kept: true,
     },
-    { what: 'what bears its proof', metadata: signedMetadata('Keystone/k', signature), kept: true },
-    { what: 'nothing that another controls', metadata: { ownerReferences: controlledBy('apps/v1') }, kept: false },
+    { what: 'accepts an object with a valid signature', metadata: signedMetadata('Keystone/k', signature), kept: true },
     {
-      what: 'nothing with the proof of another object',
+      what: 'rejects an object with another controller',
+      metadata: { ownerReferences: controlledBy('apps/v1') },
+      kept: false,
+    },
+    {
+      what: 'rejects a signature for another owner',
       metadata: signedMetadata('Keystone/other', signature),
       kept: false,
     },
-    { what: 'nothing with the label alone', metadata: {}, kept: false },
+    { what: 'rejects an object that only has the label', metadata: {}, kept: false },
   ])('$what', ({ metadata, kept }) => {
     expect(isPossiblyOwned(buildObject(Builtin.Deployment, 'd', { metadata }))).toBe(kept);
   });
 
-  it('what holds data, which a status may know', () => {
+  it('accepts a Secret, because a status may track it', () => {
     expect(isPossiblyOwned(buildObject(Builtin.Secret, 's'))).toBe(true);
   });
 

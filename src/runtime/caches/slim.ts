@@ -11,15 +11,16 @@ import { isPem } from '../../machines/engine/text.ts';
 import { certificateIDsByKey, parseTlsSecretData } from './certificates.ts';
 import { truncateName, trimMetadata } from './slim-metadata.ts';
 
-/** A Pod as the cache keeps it: what tells how it does, and where. */
+/** A cached Pod. It has the status and the node name, but no spec. */
 export interface PodView extends KubeObject {
-  /** Where it runs. */
+  /** The node that the Pod is scheduled on. */
   nodeName?: string;
 }
 
 /**
- * What the cache keeps of an object: no Secret's data, no more of a Pod or Job than is ever read, of anything no metadata
- * of others, and a size that others cannot choose. Pure.
+ * Returns the pure function that trims objects of a type before they are cached. It replaces Secret data with digests,
+ * drops unused fields of Pods and Jobs, drops metadata that the operator does not read, and bounds the size of every
+ * object.
  */
 export function cacheTransform(digest: KeyedDigestFn): (type: ResourceType) => (object: KubeObject) => KubeObject {
   return (type) => {
@@ -41,9 +42,10 @@ export function cacheTransform(digest: KeyedDigestFn): (type: ResourceType) => (
 }
 
 /**
- * Whether an object that bears our label may be ours: a resource of ours controls it, it bears the proof of this operator,
- * or it holds data, of which a status may know. Anything else is a stranger, whatever it says, and found by its name where
- * that is in the way. Pods are known by what controls them.
+ * Returns a predicate for whether an object with the operator's label may belong to the operator. That is the case if
+ * one of its custom resources controls the object, if the object has a valid signature, or if it holds data that a
+ * status may track (Secrets and PVCs). Pods always pass, because their controller identifies them. Other objects count
+ * as unowned and are read by name when they cause a name conflict.
  */
 export function possiblyOwnedFilter(digest: KeyedDigestFn): (object: KubeObject) => boolean {
   return (object) => {
@@ -54,7 +56,7 @@ export function possiblyOwnedFilter(digest: KeyedDigestFn): (object: KubeObject)
   };
 }
 
-/** Whether an object bears the proof of this operator: nobody else can make one that does. */
+/** Returns a predicate for whether an object has a valid ownership signature, which only this operator can create. */
 export function ownershipSignatureVerifier(digest: KeyedDigestFn): (object: KubeObject) => boolean {
   return ({ kind, metadata }) => {
     const { [Annotation.owner]: owner = '', [Annotation.proof]: signature } = metadata.annotations ?? {};
@@ -67,23 +69,32 @@ export function ownershipSignatureVerifier(digest: KeyedDigestFn): (object: Kube
   };
 }
 
-/** Of a spec and a status; the largest that this operator makes is a third of it. */
+/**
+ * The size limit for a managed resource, and for the status of a custom resource. The largest that the operator writes
+ * is a third of this.
+ */
 const maxObjectBytes = 65_536;
-/** Of the spec of a resource, where the API server bounds each text and not their sum; those of whole clouds have 5 KB. */
+/**
+ * The size limit for the spec of a custom resource. The API server bounds each string but not their sum. A control
+ * plane spec is about 5 KB.
+ */
 export const maxSpecBytes = 131_072;
-/** Of one field of a spec that is larger than that. */
+/** When a spec exceeds `maxSpecBytes`, only its top-level fields up to this size are cached. */
 const maxSpecFieldBytes = 4_096;
-/** Of how a Pod does. */
+/** The size limit for a trimmed Pod. */
 const maxPodBytes = 16_384;
 /** In characters. The list of a Pod is about a quarter of this during a CA rollover. */
 const maxCertificateAnnotation = 1_024;
-/** In one Secret, and of their names together; ours have a dozen. */
+/**
+ * Limits on the number of keys in one Secret and on the total length of their names. The operator's Secrets have about
+ * 12 keys.
+ */
 const maxSecretKeys = 64;
 const maxSecretKeysLength = 4_096;
 
 /**
- * A resource of ours. A status that is larger than any that an operator writes is none: the next look writes it anew. Of a
- * spec that is too large the short fields are there, for those who use the resource, and that it was not read.
+ * Trims a custom resource. An oversized status is dropped, and the next reconcile rewrites it. An oversized spec is
+ * marked with its size and keeps only its small fields, which dependent resources read.
  */
 function trimCustomResource(resource: KubeObject): KubeObject {
   const { spec, status, ...rest } = trimMetadata(resource);
@@ -107,7 +118,8 @@ function jsonSize(value: unknown): number {
   try {
     return value === undefined ? 0 : JSON.stringify(value).length;
   } catch (error) {
-    // Nested too deep to be measured: one such object is not to end the list of all.
+    // The value is nested too deeply to serialize. Treat it as oversized, so that one object cannot fail the whole
+    // list.
     if (error instanceof RangeError) return maxSpecBytes + 1;
     throw error;
   }
@@ -172,7 +184,10 @@ function trimSecret(secret: KubeObject, digest: KeyedDigestFn): CachedSecret {
   };
 }
 
-/** All of them, unless they are more or longer than those of any Secret of ours. */
+/**
+ * Returns all key names if they are within the limits. Otherwise returns a bounded subset that starts with the keys
+ * that user-provided Secrets must have.
+ */
 function selectSecretKeys(names: readonly string[]): readonly string[] {
   if (names.length <= maxSecretKeys && names.join('').length <= maxSecretKeysLength) return names;
   let remainingLength = maxSecretKeysLength;
@@ -182,8 +197,8 @@ function selectSecretKeys(names: readonly string[]): readonly string[] {
 }
 
 /**
- * Whether this base64 is of one line of text; of a key with a number for its name, of 32 bytes as Fernet has them; of what
- * TLS is spoken by, of PEM.
+ * Returns true if a base64-encoded Secret value has the format that its key requires: PEM for a TLS key or certificate,
+ * a 32-byte Fernet key for a numeric key name, and a single line of text otherwise.
  */
 function isValidSecretValue(key: string, value: string): boolean {
   const text = Buffer.from(value, 'base64').toString();
@@ -252,7 +267,10 @@ function trimPod(pod: KubeObject): PodView {
   return { ...view, status: { phase: truncateName(status.phase ?? 'Unknown') } };
 }
 
-/** With the images that were asked for: the runtime names any that is the same. */
+/**
+ * Replaces the image in each container status with the image from the spec. The container runtime may report any other
+ * name for the same image.
+ */
 function withSpecImages(statuses: readonly { name: string }[], containers: readonly Container[] = []): object[] {
   return statuses.map((status) => {
     const image = containers.find(({ name }) => name === status.name)?.image;

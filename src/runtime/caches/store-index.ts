@@ -1,9 +1,12 @@
 import type { KubeObject } from '../../kube/object.ts';
 
-/** The objects of a store by the values that they are found by. */
+/** A secondary index of a store. It maps each index value to the objects that have it. */
 export class StoreIndex<T extends KubeObject> {
   readonly #valuesOf: (object: T) => readonly string[];
-  /** Most values have one object, beside which a set would be a tenth of all that is kept. */
+  /**
+   * A single object is stored without a Set. Most values have one object, and the Sets would add about 10% to the cache
+   * size.
+   */
   readonly #entries = new Map<string, T | Set<T>>();
 
   constructor(valuesOf: (object: T) => readonly string[]) {
@@ -15,7 +18,10 @@ export class StoreIndex<T extends KubeObject> {
     return entry === undefined ? [] : entry instanceof Set ? [...entry] : [entry];
   }
 
-  /** `old` as it was added, if it was; `fresh`, unless it is gone. */
+  /**
+   * Replaces `old`, which must be the instance that was added, with `updated`. `old` is undefined for an addition and
+   * `updated` for a removal.
+   */
   replace(old: T | undefined, updated: T | undefined): void {
     if (old !== undefined) for (const value of this.#valuesOf(old)) this.#delete(value, old);
     if (updated !== undefined) for (const value of this.#valuesOf(updated)) this.#add(value, updated);

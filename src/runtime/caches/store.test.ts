@@ -53,20 +53,20 @@ describe('Store', () => {
     expect(store.list().map((object) => object.metadata.name)).toEqual(['b']);
   });
 
-  it('tells only what changed when it is listed again', () => {
+  it('reports only actual changes after a relist', () => {
     const store = storeWith(secret('same', 1), secret('changed', 2), secret('gone', 3));
     const changes = recordChanges(store);
     relist(store, 20, secret('same', 1), secret('changed', 15), secret('new', 16));
     expect(changes).toEqual(['2→15 list', '-→16 list', '3→- list']);
   });
 
-  it('keeps what it had when a listing is given up half-way', () => {
+  it('keeps its objects when a listing is abandoned', () => {
     const store = storeWith(secret('a', 1), secret('b', 2));
     store.beginListing().add(secret('a', 1), '12');
     expect(store.size).toBe(2);
   });
 
-  it('strips managedFields and the last-applied annotation unless told otherwise', () => {
+  it('strips managedFields and the last-applied annotation by default', () => {
     const noisy = secret('a', 1);
     noisy.metadata.managedFields = [{}];
     noisy.metadata.annotations = { 'kubectl.kubernetes.io/last-applied-configuration': '{}', mine: '1' };
@@ -76,7 +76,7 @@ describe('Store', () => {
     expect(noisy.metadata.managedFields).toHaveLength(1);
   });
 
-  it('runs the transform on listed, watched and remembered objects alike', () => {
+  it('transforms listed, watched and upserted objects', () => {
     const store = new Store({ transform: (object) => ({ ...object, data: 'digest' }) });
     relist(store, 10, { ...secret('listed', 1), data: 'plain' });
     store.observe({ ...secret('watched', 11), data: 'plain' });
@@ -86,7 +86,7 @@ describe('Store', () => {
 });
 
 describe('Store, reading its own writes', () => {
-  it('looks once at what it is told twice: the digests of a Secret cost more than all else of it', () => {
+  it('transforms a version only once when it arrives as both a response and an event', () => {
     const transform = vi.fn((object: KubeObject) => object);
     const store = new Store({ transform });
     store.upsert(secret('a', 5));
@@ -95,7 +95,7 @@ describe('Store, reading its own writes', () => {
     expect(transform).toHaveBeenCalledTimes(2);
   });
 
-  it('shows a write at once and tells it once', () => {
+  it('makes a write visible immediately and reports it once', () => {
     const store = storeWith(secret('a', 5));
     const changes = recordChanges(store);
     store.upsert(secret('a', 11));
@@ -112,7 +112,7 @@ describe('Store, reading its own writes', () => {
       arrive: (s: Store) => s.observeDeleted(secret('a', 15, { uid: 'before' })),
     },
     { what: 'an older bookmark', arrive: (store: Store) => store.advanceWatchVersion('19') },
-    { what: 'an older write, answered late', arrive: (store: Store) => store.upsert(secret('a', 19)) },
+    { what: 'the response to an older write', arrive: (store: Store) => store.upsert(secret('a', 19)) },
   ])('keeps a write when $what arrives afterwards', ({ arrive }) => {
     const store = storeWith(secret('a', 5));
     store.upsert(secret('a', 20));
@@ -123,7 +123,7 @@ describe('Store, reading its own writes', () => {
   it.each([
     { what: 'with an older version of it', objects: [secret('a', 5)] },
     { what: 'without it', objects: [] },
-  ])('keeps a write when a list that was asked for before arrives afterwards, $what', ({ objects }) => {
+  ])('keeps a write when a list that started earlier arrives $what', ({ objects }) => {
     const store = storeWith(secret('a', 5));
     const listing = store.beginListing();
     store.upsert(secret('a', 20));
@@ -135,7 +135,7 @@ describe('Store, reading its own writes', () => {
   it.each([
     { what: 'a newer event', arrive: (store: Store) => store.observe(secret('a', 21)), expected: '21' },
     { what: 'a newer deletion', arrive: (s: Store) => s.observeDeleted(secret('a', 21)), expected: undefined },
-    { what: 'a list as new, without it', arrive: (store: Store) => relist(store, 20), expected: undefined },
+    { what: 'a list of the same version without it', arrive: (store: Store) => relist(store, 20), expected: undefined },
     { what: 'a newer list', arrive: (s: Store) => relist(s, 30, secret('a', 25)), expected: '25' },
     {
       what: 'a successor of the same name',
@@ -143,14 +143,14 @@ describe('Store, reading its own writes', () => {
       expected: '22',
     },
     { what: 'a newer event of another object', arrive: (s: Store) => s.observe(secret('b', 21)), expected: undefined },
-  ])('lets go of a write when $what arrives', ({ arrive, expected }) => {
+  ])('replaces or drops a write when $what arrives', ({ arrive, expected }) => {
     const store = storeWith(secret('a', 5));
     store.upsert(secret('a', 20));
     arrive(store);
     expect(versionIn(store, 'a')).toBe(expected);
   });
 
-  it('does not bring an object back whose deletion it saw before the answer of its own write', () => {
+  it('does not resurrect an object whose deletion arrived before the write response', () => {
     const store = storeWith();
     store.observe(secret('a', 11));
     store.observeDeleted(secret('a', 12));
@@ -158,7 +158,7 @@ describe('Store, reading its own writes', () => {
     expect(store.size).toBe(0);
   });
 
-  it('ends up like the server, and never goes back behind an answered write, in whatever order news arrives', () => {
+  it('converges with the server and never falls behind a write response, for any delivery order', () => {
     const write = fc.record({ name: fc.constantFrom('a', 'b'), delete: fc.boolean(), isOwnWrite: fc.boolean() });
     fc.assert(
       fc.property(
@@ -168,7 +168,7 @@ describe('Store, reading its own writes', () => {
           const store = new Store();
           const server = new Map<string, KubeObject>();
           const minVersions = new Map<string, number>();
-          // Our answers may overtake the watch and the watch may overtake our answers; each keeps its own order.
+          // Responses and watch events interleave arbitrarily, but each stream keeps its own order.
           const responses: (() => void)[] = [];
           const events: (() => void)[] = [];
           let delivered = 0;
@@ -218,8 +218,8 @@ describe('Store, reading its own writes', () => {
 
 const byName = (a: { name: string }, b: { name: string }) => a.name.localeCompare(b.name);
 
-describe('Store, where etcd was put back to an earlier copy', () => {
-  it('goes back with a list, and reads its own writes from there on', () => {
+describe('Store, after an etcd restore', () => {
+  it('accepts an older list and then reads its own writes again', () => {
     const store = storeWith(secret('a', 9));
     relist(store, 4, secret('a', 3));
     expect(versionIn(store, 'a')).toBe('3');
@@ -227,7 +227,7 @@ describe('Store, where etcd was put back to an earlier copy', () => {
     expect(versionIn(store, 'a')).toBe('5');
   });
 
-  it('tells what was known, and forgets the writes that are undone', () => {
+  it('returns the previously known version and drops rolled-back writes', () => {
     const store = storeWith(secret('a', 5), secret('kept', 6));
     store.upsert(secret('a', 20));
     store.upsert(secret('made', 21));
@@ -243,14 +243,14 @@ describe('Store, where etcd was put back to an earlier copy', () => {
     expect(versionIn(store, 'a')).toBe('9');
   });
 
-  it('does not take an object for the one that had its version before', () => {
+  it('does not mistake a reused resourceVersion for the cached object', () => {
     const store = storeWith();
     store.observe(secret('a', 14, { labels: { is: 'undone' } }));
     relist(store, 12, secret('a', 14, { labels: { is: 'there' } }));
     expect(store.get(ref('a'))?.metadata.labels).toEqual({ is: 'there' });
   });
 
-  it('takes the word of a list that has overtaken what is undone, and keeps what it lists', () => {
+  it('accepts a list whose version has already passed a rolled-back write', () => {
     const store = storeWith(secret('a', 5));
     store.upsert(secret('a', 20));
     relist(store, 30, secret('a', 5));
@@ -258,7 +258,7 @@ describe('Store, where etcd was put back to an earlier copy', () => {
     expect(versionIn(store, 'a')).toBe('5');
   });
 
-  it('takes any answer once it is in doubt, until the next list', () => {
+  it('accepts a write response of any version after it is invalidated', () => {
     const store = storeWith(secret('a', 9));
     store.advanceWatchVersion('50');
     store.upsert(secret('a', 12));
@@ -272,10 +272,10 @@ describe('Store, where etcd was put back to an earlier copy', () => {
   });
 
   it.each([
-    { version: 9, isMissed: false, why: 'it is the one that is known' },
-    { version: 12, isMissed: true, why: 'the watch is past it' },
-    { version: 51, isMissed: false, why: 'the watch may tell of it yet' },
-  ])('says $isMissed to version $version: $why', ({ version, isMissed }) => {
+    { version: 9, isMissed: false, why: 'it is the cached version' },
+    { version: 12, isMissed: true, why: 'the watch has passed it' },
+    { version: 51, isMissed: false, why: 'the watch may still deliver it' },
+  ])('wasMissedByWatch returns $isMissed for version $version: $why', ({ version, isMissed }) => {
     const store = storeWith(secret('a', 9));
     store.advanceWatchVersion('50');
     expect(store.wasMissedByWatch(secret('a', version))).toBe(isMissed);
@@ -283,7 +283,7 @@ describe('Store, where etcd was put back to an earlier copy', () => {
   });
 });
 
-it('makes what a list tells of the parts that it has, before the page is complete', () => {
+it('shares structure between listed objects before the page is complete', () => {
   const store = new Store();
   const [a, b] = ['a', 'b'].map((name) => store.transform(secret(name, 1, { labels: { tier: 'x' } })));
   expect(b?.metadata.labels).toBe(a?.metadata.labels);
@@ -307,13 +307,13 @@ describe('Store, indexes', () => {
     expect([names(store, 'x'), names(store, 'y'), names(store, 'z')]).toEqual([[], [], ['a']]);
   });
 
-  it('refuses an index that nobody declared', () => {
+  it('throws for an unknown index', () => {
     expect(() => indexed().byIndex('teir', 'x')).toThrow('teir');
   });
 });
 
 describe('Store, handlers', () => {
-  it('goes on with the other handlers when one throws, and reports it', () => {
+  it('reports an exception from one handler and still calls the others', () => {
     const onHandlerError = vi.fn();
     const store = new Store({ onHandlerError });
     const second = vi.fn();
@@ -336,13 +336,13 @@ describe('Store, handlers', () => {
   });
 });
 
-describe('isNewer', () => {
+describe('isNewerResourceVersion', () => {
   it.each([
     { version: '10', than: '9', newer: true },
     { version: '9', than: '10', newer: false },
     { version: '7', than: '7', newer: false },
     { version: '18446744073709551616', than: '18446744073709551615', newer: true },
-  ])('says $newer to $version after $than', ({ version, than, newer }) => {
+  ])('returns $newer for $version compared with $than', ({ version, than, newer }) => {
     expect(isNewerResourceVersion(version, than)).toBe(newer);
   });
 });

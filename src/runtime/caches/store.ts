@@ -3,15 +3,16 @@ import { StoreIndex } from './store-index.ts';
 import { shareStructure } from './sharing.ts';
 
 /**
- * What we know of the objects of one (type, selector): fed by one reflector, read by everybody.
+ * The cached objects of one type and selector. One reflector writes to the store.
  *
- * Reads our own writes: `remember` shows the result of a write at once. What the watch or a relist says about a time
- * before that write neither overwrites nor removes it; the first word from a later time does. Relies on the server
- * numbering the changes of a type in one ascending sequence (`resourceVersion`) and on a watch keeping that order.
- * Where that sequence goes back, because etcd was restored from a copy, a list tells, or `doubt` is called: what was
- * undone is forgotten then, and numbers that are given for the second time are not taken for what had them before.
+ * The store provides read-your-writes consistency. `upsert` makes a write response visible immediately, and watch
+ * events or lists from before that write neither overwrite nor remove it. This relies on the API server giving the
+ * changes of a type ascending resourceVersions, and on watches preserving that order.
  *
- * Objects handed out are shared and may be stale: never change one.
+ * After an etcd restore the versions regress. A list detects that, or the caller invokes `invalidate`. The store then
+ * drops the rolled-back state and does not mistake a reused resourceVersion for the object that had it before.
+ *
+ * Returned objects are shared and may be stale. Never modify them.
  */
 export class Store<T extends KubeObject = KubeObject> {
   readonly #transform: (object: T) => T | undefined;
@@ -20,13 +21,13 @@ export class Store<T extends KubeObject = KubeObject> {
   readonly #objects = new Map<string, T>();
   readonly #indexes: ReadonlyMap<string, StoreIndex<T>>;
   readonly #handlers = new Set<ChangeHandler<T>>();
-  /** Versions of our writes that the watch has not reached yet, by key. */
+  /** The resourceVersions of the operator's own writes that the watch has not reached yet, by object key. */
   readonly #pendingWrites = new Map<string, string>();
-  /** How far the watch has come. */
+  /** The resourceVersion up to which the watch has delivered all events. */
   #watchVersion = '0';
-  /** The sequence went back, and no list is complete since. */
+  /** True from a resourceVersion regression until the next list is complete. */
   #isInvalidated = false;
-  /** What was taken in last, with which the next has most in common. */
+  /** The most recently transformed object. The next object is likely to share most of its structure. */
   #lastTransformed: T | undefined;
 
   constructor(options: StoreOptions<T> = {}) {
@@ -42,7 +43,7 @@ export class Store<T extends KubeObject = KubeObject> {
     return this.#objects.size;
   }
 
-  /** The highest version that it was told of, by whatever way. */
+  /** The highest resourceVersion observed in a list, a watch event or a write response. */
   get latestVersion(): string {
     let latestVersion = this.#watchVersion;
     for (const writtenVersion of this.#pendingWrites.values())
@@ -59,8 +60,9 @@ export class Store<T extends KubeObject = KubeObject> {
   }
 
   /**
-   * What would be kept of an object; undefined: nothing, as if it were not there. It is made of the parts of its last version
-   * and of the object before it, here and not as it is stored: a page of a list holds next to nothing while it is read.
+   * Returns the form in which an object is cached, or undefined if it is not cached. The result shares structure with
+   * its previous version and with the previously transformed object. Sharing happens here rather than on insertion, so
+   * that a list page uses little memory while it is being read.
    */
   transform(object: T): T | undefined {
     const transformed = this.#transform(object);
@@ -69,7 +71,7 @@ export class Store<T extends KubeObject = KubeObject> {
     return this.#lastTransformed;
   }
 
-  /** Objects for which the indexer `name` gives `value`, in no particular order. */
+  /** Returns the objects for which the indexer `name` returns `value`, in no particular order. */
   byIndex(name: string, value: string): T[] {
     const index = this.#indexes.get(name);
     if (index === undefined) throw new Error(`The store has no index named ${name}`);
@@ -77,18 +79,18 @@ export class Store<T extends KubeObject = KubeObject> {
   }
 
   /**
-   * Calls `handler` for every change from now on, after the store has it, in order. An exception of one handler goes
-   * to `onHandlerError` and stops nothing. The returned function ends the subscription.
+   * Calls `handler` for every later change, in order, after the store is updated. An exception from a handler goes to
+   * `onHandlerError` and does not affect other handlers. Returns a function that unsubscribes.
    */
   onChange(handler: ChangeHandler<T>): () => void {
     this.#handlers.add(handler);
     return () => this.#handlers.delete(handler);
   }
 
-  /** Takes in the answer of our own write. Only for an object that belongs to this store's selection. */
+  /** Stores the response to one of the operator's own writes. The object must match the store's selector. */
   upsert(object: T): void {
     const version = versionOf(object);
-    // The watch is there already: it has told us this version, or a later one, or that the object is gone.
+    // The watch has already delivered this version, a later version or the deletion.
     if (!isNewerResourceVersion(version, this.#watchVersion)) return;
     const key = keyOf(object.metadata);
     const known = this.#pendingWrites.get(key);
@@ -97,7 +99,10 @@ export class Store<T extends KubeObject = KubeObject> {
     this.#transformAndPut(key, object, 'write');
   }
 
-  /** The watch is past this version of an object and has told of an older one only: that cannot be, unless the sequence went back. */
+  /**
+   * Returns true if the watch has passed this object's version but delivered only an older one. That is possible only
+   * after an etcd restore.
+   */
   wasMissedByWatch(object: T): boolean {
     const known = this.#objects.get(keyOf(object.metadata));
     const version = versionOf(object);
@@ -108,14 +113,17 @@ export class Store<T extends KubeObject = KubeObject> {
     );
   }
 
-  /** What it has may be undone: any answer is taken, whatever its version, until the next list is complete. */
+  /**
+   * Discards the known resourceVersions after a possible etcd restore. The store accepts any version until the next
+   * list is complete.
+   */
   invalidate(): void {
     this.#isInvalidated = true;
     this.#pendingWrites.clear();
     this.#watchVersion = '0';
   }
 
-  /** ADDED or MODIFIED of the watch. */
+  /** Applies an ADDED or MODIFIED watch event. */
   observe(object: T): void {
     const version = versionOf(object);
     const key = keyOf(object.metadata);
@@ -126,7 +134,7 @@ export class Store<T extends KubeObject = KubeObject> {
     this.advanceWatchVersion(version);
   }
 
-  /** DELETED of the watch; the version of `object` is that of the deletion. */
+  /** Applies a DELETED watch event. `object` has the resourceVersion of the deletion. */
   observeDeleted(object: T): void {
     const version = versionOf(object);
     const key = keyOf(object.metadata);
@@ -137,11 +145,11 @@ export class Store<T extends KubeObject = KubeObject> {
     this.advanceWatchVersion(version);
   }
 
-  /** The watch has told us everything up to `version`. */
+  /** Records that the watch has delivered all events up to `version`. */
   advanceWatchVersion(version: string): void {
     if (isNewerResourceVersion(version, this.#watchVersion)) this.#watchVersion = version;
     for (const [key, writtenVersion] of this.#pendingWrites) {
-      // Our write should have been among the events by now; so the selector does not match it any more.
+      // The watch passed this write without delivering it, so the object no longer matches the selector.
       if (isNewerResourceVersion(version, writtenVersion)) {
         this.#pendingWrites.delete(key);
         this.#remove(key, 'watch');
@@ -150,9 +158,9 @@ export class Store<T extends KubeObject = KubeObject> {
   }
 
   /**
-   * A complete list, page by page: objects show up as they are added; `end` removes those that were not among them.
-   * Begin it before it is asked for: a list of an earlier version than was known by then is of an earlier state.
-   * A listing that is given up needs no call.
+   * Starts a paginated list. Objects become visible as they are added, and `end` removes those that were not listed.
+   * Call this before sending the request, because a list older than the version known at that time indicates an etcd
+   * restore. An abandoned listing needs no cleanup.
    */
   beginListing(): StoreListing<T> {
     const { latestVersion } = this;
@@ -192,7 +200,8 @@ export class Store<T extends KubeObject = KubeObject> {
   }
 
   #transformAndPut(key: string, object: T, origin: ChangeOrigin): void {
-    // Told twice, as the answer to a write and by the watch: what is kept of it costs more than to see that.
+    // Each write arrives twice, as a response and as a watch event. Comparing versions is cheaper than transforming
+    // again.
     if (this.#hasSameVersion(key, object)) return;
     const transformed = this.transform(object);
     if (transformed === undefined) this.#remove(key, origin);
@@ -234,45 +243,58 @@ export class Store<T extends KubeObject = KubeObject> {
 
 export interface StoreOptions<T extends KubeObject> {
   /**
-   * What is kept of an object, if anything; by default all but managedFields and kubectl's last-applied annotation. Must
-   * be pure.
+   * A pure function that returns the form in which an object is cached, or undefined to skip it. The default drops
+   * `managedFields` and kubectl's last-applied annotation.
    */
   transform?: (object: T) => T | undefined;
-  /** Whether another object is kept beside those that are; by default each is. */
+  /** Returns false to reject a new object because the store is full. By default there is no limit. */
   hasCapacity?: (object: T) => boolean;
-  /** Index name → the values an object is found by. Must be pure, must not throw. */
+  /**
+   * Maps an index name to a function that returns an object's index values. The functions must be pure and must not
+   * throw.
+   */
   indexers?: Record<string, (object: T) => readonly string[]>;
-  /** Where the exceptions of change handlers go; by default they end the process as uncaught. */
+  /**
+   * Receives exceptions from change handlers. By default they are rethrown as uncaught exceptions, which exits the
+   * process.
+   */
   onHandlerError?: (error: unknown) => void;
 }
 
-/** `old` alone: removed; `new` alone: added; both: changed, or replaced by another object of the same name. */
+/**
+ * A change to a store. A removal has only `old` and an addition has only `new`. An update, or a replacement by another
+ * object of the same name, has both.
+ */
 export interface StoreChange<T extends KubeObject = KubeObject> {
   readonly old?: T;
   readonly new?: T;
   readonly origin: ChangeOrigin;
 }
 
-/** Who told us: a (re)list, the watch, or our own write. */
+/** The source of a change: a list, the watch or one of the operator's own writes. */
 export type ChangeOrigin = 'list' | 'watch' | 'write';
 
 export type ChangeHandler<T extends KubeObject = KubeObject> = (change: StoreChange<T>) => void;
 
+/** A paginated list that is being applied to a store. */
 export interface StoreListing<T extends KubeObject> {
-  /** An object as `slim` left it. `version` is that of the list, here and below. */
+  /** Adds an object that has already passed through `Store.transform`. `version` is the resourceVersion of the list. */
   add(object: T, version: string): void;
-  /** Returns what was known when the list was asked for, where the list is of an earlier state. */
+  /** Completes the list. If the list is older than the version known when it started, returns that known version. */
   end(version: string): string | undefined;
 }
 
-/** Compares two resource versions as decimal integers of any size. */
+/** Returns true if `version` is greater than `than`. Both are compared as decimal integers of any length. */
 export function isNewerResourceVersion(version: string, than: string): boolean {
   return version.length === than.length ? version > than : version.length > than.length;
 }
 
 const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration';
 
-/** Leaves out what no reader needs and what is often half of an object. */
+/**
+ * Drops `managedFields` and kubectl's last-applied annotation. The operator does not read them, and they are often half
+ * of an object's size.
+ */
 export function stripUnusedMetadata<T extends KubeObject>(object: T): T {
   const { managedFields, ...metadata } = object.metadata;
   if (metadata.annotations?.[LAST_APPLIED] !== undefined) {

@@ -1,14 +1,14 @@
 import { ApiError, type ApiErrorReason } from '../../kube/errors.ts';
 
-/** What an error is about. */
+/** Describes the request that an API error refers to. */
 export interface RequestSubject {
-  /** `get deployments.apps openstack/keystone-api`. */
+  /** The verb, resource and object, for example `get deployments.apps openstack/keystone-api`. */
   readonly description: string;
-  /** Of a Secret: nothing that the server says about the contents may be repeated. */
+  /** True if the request is for a Secret. The server's message may quote its data and must not be repeated. */
   readonly isSecret: boolean;
 }
 
-/** metav1.Status, as far as we read it. */
+/** The fields of metav1.Status that the client reads. */
 export interface KubeStatus {
   readonly message?: string;
   readonly reason?: string;
@@ -19,7 +19,7 @@ export interface KubeStatus {
   };
 }
 
-/** Turns the body of a failed request, or the object of an ERROR event, into the error that it means. */
+/** Converts the body of a failed request, or the object of an ERROR watch event, to an `ApiError`. */
 export function apiErrorFromStatus(
   subject: RequestSubject,
   code: number,
@@ -31,7 +31,7 @@ export function apiErrorFromStatus(
   const causes = (status.details?.causes ?? []).map(({ field, message, reason }) => ({
     field: field ?? '',
     message: subject.isSecret ? 'details are omitted because the object is a Secret' : (message ?? ''),
-    // A word of a fixed set: it tells nothing of the contents.
+    // The reason is an enum value, so it cannot reveal Secret data.
     ...(reason === undefined ? {} : { reason }),
   }));
   return new ApiError(reasonOf(code, status.reason), messageOf(subject, code, status, causes), {
@@ -45,11 +45,14 @@ export function isKubeStatus(body: unknown): body is KubeStatus {
   return typeof body === 'object' && body !== null && 'kind' in body && body.kind === 'Status';
 }
 
-/** Who did not let it in: this much of a sentence is the server's own, and tells nothing of the object's contents. */
+/**
+ * Matches the part of a message that names the quota, webhook or policy that rejected a request. The API server
+ * generates this part, so it contains no object data.
+ */
 const safeMessagePattern =
   /exceeded quota: [-\w., :=/]+|failed calling webhook "[-\w.]+"|admission webhook "[-\w.]+" denied the request|ValidatingAdmissionPolicy '[-\w.]+' with binding '[-\w.]+' denied request/;
 
-/** Some servers answer with the whole object in words. */
+/** Limits the message length, because some errors quote the entire object. */
 const MAX_MESSAGE_LENGTH = 1_000;
 
 function messageOf(

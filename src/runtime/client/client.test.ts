@@ -20,7 +20,7 @@ beforeEach(async () => {
 afterEach(() => api.stop());
 
 describe('HttpKubeClient, requests', () => {
-  it('asks for somebody else with their token, and with nothing by which it is let in itself', async () => {
+  it('sends only the given token, and none of its own credentials, for another user', async () => {
     const userClient = api.clientFor({}, { token: 'mine', as: 'admin' }).withToken('theirs');
     api.clients.push(userClient);
     await userClient.get(Builtin.Deployment, stubObjectRef);
@@ -87,7 +87,7 @@ describe('HttpKubeClient, requests', () => {
     expect(api.received).toMatchObject([{ method: 'DELETE', url: '/api/v1/namespaces/x', body: options }]);
   });
 
-  it('lists with selectors and pages, and gives items the kind that the server leaves out', async () => {
+  it('lists with selectors and pagination, and adds the kind that the server omits from items', async () => {
     const item = { metadata: { name: 'a' }, data: {} };
     api.handler = (_request, response) =>
       sendJson(response, 200, { metadata: { resourceVersion: '7', continue: 'c' }, items: [item] });
@@ -100,7 +100,7 @@ describe('HttpKubeClient, requests', () => {
     });
   });
 
-  it('keeps the path of the server URL, says who it is and shows its token', async () => {
+  it('keeps the path of the server URL, and sends its user agent and token', async () => {
     await api
       .clientFor({ userAgent: 'test/1' }, { token: 'abc' }, '/k8s/clusters/c1')
       .get(Builtin.Deployment, stubObjectRef);
@@ -108,15 +108,15 @@ describe('HttpKubeClient, requests', () => {
     expect(api.received[0]?.headers).toMatchObject({ 'user-agent': 'test/1', authorization: 'Bearer abc' });
   });
 
-  it('keeps its connections: 200 requests in a row need no new one after the second', async () => {
+  it('reuses connections, so that 200 sequential requests open at most two', async () => {
     const client = api.clientFor();
     for (let i = 0; i < 200; i++) await client.get(Builtin.Deployment, stubObjectRef);
     expect(api.received).toHaveLength(200);
-    // undici's pool opens a second one when the first has not been noted as free yet, and no more.
+    // undici's pool opens a second connection if the first is not yet marked as free.
     expect(api.connections).toBeLessThanOrEqual(2);
   });
 
-  it('opens no more connections than allowed for many requests at once', async () => {
+  it('respects the connection limit for concurrent requests', async () => {
     const client = api.clientFor({ connections: 4 });
     await Promise.all(Array.from({ length: 60 }, () => client.get(Builtin.Deployment, stubObjectRef)));
     expect([api.received.length, api.connections]).toEqual([60, 4]);
@@ -137,7 +137,7 @@ describe('HttpKubeClient, failures', () => {
     { code: 429, status: 'TooManyRequests', reason: 'TooManyRequests' },
     { code: 500, status: 'InternalError', reason: 'ServerError' },
     { code: 504, status: 'Timeout', reason: 'Timeout' },
-  ])('maps $code $status to $reason, with the words of the Status', async ({ code, status, reason }) => {
+  ])('maps $code $status to $reason, with the message of the Status', async ({ code, status, reason }) => {
     api.handler = (_request, response) =>
       sendJson(response, code, { kind: 'Status', code, reason: status, message: 'as you see' });
     expect(await captureApiError(api.clientFor().get(Builtin.Deployment, stubObjectRef))).toMatchObject({
@@ -149,7 +149,7 @@ describe('HttpKubeClient, failures', () => {
     expect(api.requests).toMatchObject([{ code }]);
   });
 
-  it('reads its credentials again when the server has refused them', async () => {
+  it('reloads its credentials after a 401 response', async () => {
     const dir = await mkdtemp(join(tmpdir(), 'token-'));
     await writeFile(join(dir, 'token'), 'old');
     api.handler = (request, response) =>
@@ -163,14 +163,14 @@ describe('HttpKubeClient, failures', () => {
     await rm(dir, { recursive: true });
   });
 
-  it('says which fields are wrong and why', async () => {
+  it('reports the invalid fields and their causes', async () => {
     const causes = [{ reason: 'FieldValueInvalid', field: 'spec.replicas', message: 'must be positive' }];
     api.handler = (_request, response) =>
       sendJson(response, 422, { kind: 'Status', message: 'no', details: { causes } });
     expect((await captureApiError(api.clientFor().apply(Builtin.Deployment, stubDeployment))).causes).toEqual(causes);
   });
 
-  it('says of a Secret too that its namespace is being deleted', async () => {
+  it('reports a terminating namespace for a Secret too', async () => {
     const message = 'namespace cloud is being terminated';
     const causes = [{ reason: 'NamespaceTerminating', message, field: 'metadata.namespace' }];
     api.handler = (_request, response) =>
@@ -187,14 +187,14 @@ describe('HttpKubeClient, failures', () => {
   it.each([
     { where: 'the header', headers: { 'Retry-After': '3' }, body: { kind: 'Status' } },
     { where: 'the Status', headers: {}, body: { kind: 'Status', details: { retryAfterSeconds: 3 } } },
-  ])('passes on how long to wait from $where', async ({ headers, body }) => {
+  ])('reads the retry delay from $where', async ({ headers, body }) => {
     api.handler = (_request, response) => sendJson(response, 429, body, headers);
     expect(await captureApiError(api.clientFor().get(Builtin.Deployment, stubObjectRef))).toMatchObject({
       retryAfterMs: 3_000,
     });
   });
 
-  it('repeats nothing that the server says about the contents of a Secret', async () => {
+  it('omits server messages that may quote the data of a Secret', async () => {
     const causes = [{ field: 'data[password]', message: 'Invalid value: "hunter2"' }];
     api.handler = (_request, response) =>
       sendJson(response, 422, {
@@ -223,7 +223,7 @@ describe('HttpKubeClient, failures', () => {
       message: 'admission webhook "w.example.com" denied the request: password hunter2 is weak',
       says: 'admission webhook "w.example.com" denied the request',
     },
-  ])('says who did not let a Secret in: $says', async ({ message, says }) => {
+  ])('reports the quota or webhook that rejected a Secret: $says', async ({ message, says }) => {
     api.handler = (_request, response) => sendJson(response, 403, { kind: 'Status', reason: 'Forbidden', message });
     const object = { apiVersion: 'v1', kind: 'Secret', metadata: stubObjectRef };
     const error = await captureApiError(api.clientFor().apply(Builtin.Secret, object));
@@ -240,7 +240,7 @@ describe('HttpKubeClient, failures', () => {
     },
   );
 
-  it('gives up with Timeout when the head of the answer does not come', async () => {
+  it('fails with Timeout when the response headers do not arrive', async () => {
     api.handler = () => {};
     expect(
       await captureApiError(api.clientFor({ timeoutMs: 30 }).get(Builtin.Deployment, stubObjectRef)),
@@ -250,7 +250,7 @@ describe('HttpKubeClient, failures', () => {
     expect(api.requests).toMatchObject([{ code: 0 }]);
   });
 
-  it('gives up with Timeout when the body does not end', async () => {
+  it('fails with Timeout when the response body stalls', async () => {
     api.handler = (_request, response) => response.writeHead(200).write('{');
     expect(
       await captureApiError(api.clientFor({ timeoutMs: 30 }).get(Builtin.Deployment, stubObjectRef)),
@@ -259,7 +259,7 @@ describe('HttpKubeClient, failures', () => {
     });
   });
 
-  it('fails with Network when nobody listens, when the server hangs up, and when the caller gives up', async () => {
+  it('fails with Network when the connection is refused or closed, and when the caller aborts', async () => {
     const client = api.clientFor();
     api.handler = (request) => request.socket.destroy();
     expect(await captureApiError(client.get(Builtin.Deployment, stubObjectRef))).toMatchObject({

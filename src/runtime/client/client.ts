@@ -30,8 +30,8 @@ import { parseJsonLines } from './json-lines.ts';
 import { readJsonList } from './json-list.ts';
 
 /**
- * Kubernetes over HTTP/1.1: a bounded number of kept connections for requests, and one more for each watch.
- * Nothing is tried twice here. A request that an abort or a timeout ends may still have been carried out.
+ * A Kubernetes client over HTTP/1.1. It uses a bounded pool of keep-alive connections for requests and one extra
+ * connection per watch. It never retries. The server may still have executed a request that was aborted or timed out.
  */
 export class HttpKubeClient implements KubeClient {
   readonly #access: KubeConnectionConfig;
@@ -54,7 +54,7 @@ export class HttpKubeClient implements KubeClient {
     const { namespace, labelSelector, fieldSelector, limit, continue: continueToken, transformItem } = options;
     const query = { labelSelector, fieldSelector, limit, continue: continueToken };
     const call: ApiCall = { verb: 'list', type, namespace, query };
-    // The server leaves these out of the items of built-in types.
+    // The API server omits `apiVersion` and `kind` from the list items of built-in types.
     const kind = { apiVersion: apiVersionOf(type), kind: type.kind };
     const items: T[] = [];
     const onItem = (item: unknown): void => {
@@ -120,7 +120,10 @@ export class HttpKubeClient implements KubeClient {
     await this.#requestJson({ verb: 'delete', type, ref, body }, options);
   }
 
-  /** The same server, asked by who has this token: nothing goes along by which this client is let in. Close it. */
+  /**
+   * Returns a client for the same server that authenticates only with `token`, and sends none of this client's
+   * credentials. The caller must close it.
+   */
   withToken(token: string): HttpKubeClient {
     return new HttpKubeClient(
       { ...this.#access, credentials: this.#access.credentials.forUser({ token }) },
@@ -128,7 +131,7 @@ export class HttpKubeClient implements KubeClient {
     );
   }
 
-  /** Ends the watches and lets the requests under way finish. */
+  /** Terminates the watches and waits for in-flight requests to finish. */
   async close(): Promise<void> {
     await Promise.all([this.#connections?.forRequests.close(), this.#connections?.forWatches.destroy()]);
   }
@@ -155,7 +158,7 @@ export class HttpKubeClient implements KubeClient {
     try {
       const { body } = await this.#send(call, deadline.signal);
       return await read(body, deadline).catch((error: unknown) => {
-        // The SyntaxError is dropped: it quotes the text.
+        // Discard the SyntaxError, because it quotes the response body, which may contain Secret data.
         throw error instanceof SyntaxError
           ? new ApiError('ServerError', `${subjectOf(call).description}: the response is not valid JSON`)
           : error;
@@ -167,7 +170,10 @@ export class HttpKubeClient implements KubeClient {
     }
   }
 
-  /** Resolves when the head of a good answer is there; what it throws may be anything. */
+  /**
+   * Sends a request and resolves when the headers of a successful response arrive. It can throw errors other than
+   * `ApiError`.
+   */
   async #send(call: ApiCall, signal: AbortSignal): Promise<Dispatcher.ResponseData> {
     const { clock, onRequest, userAgent } = this.#options;
     const { method, contentType } = VERBS[call.verb];
@@ -208,7 +214,10 @@ export class HttpKubeClient implements KubeClient {
     }
   }
 
-  /** New connections when the certificates have changed; what is under way ends on the old ones. */
+  /**
+   * Returns the connection pools, and replaces them if the certificates have changed. In-flight requests finish on the
+   * old connections.
+   */
   #getConnections(tls: ClientTlsOptions): ConnectionPools {
     if (this.#connections?.tls === tls) return this.#connections;
     if (this.#connections !== undefined) drainConnectionPools(this.#connections);
@@ -219,33 +228,34 @@ export class HttpKubeClient implements KubeClient {
 
 export interface HttpKubeClientOptions {
   readonly clock: Clock;
-  /** Connections for requests; watches are apart. 32 unless said otherwise. */
+  /** The maximum number of connections for requests, not counting watches. Defaults to 32. */
   readonly connections?: number;
-  /** For a whole request, and for a watch until it has begun. 30 s unless said otherwise. */
+  /** The timeout for a complete request, or for establishing a watch. Defaults to 30 s. */
   readonly timeoutMs?: number;
   readonly userAgent?: string;
-  /** Told once of each request, when the head of the answer is there or nothing will come. */
+  /** Called once per request, when the response headers arrive or the request fails. */
   readonly onRequest?: (request: ApiRequestInfo) => void;
 }
 
+/** Describes a finished request to the API server, for metrics. */
 export interface ApiRequestInfo {
   readonly verb: ApiVerb;
   readonly method: string;
   readonly host: string;
-  /** `deployments.apps` */
+  /** The resource name, for example `deployments.apps`. */
   readonly resource: string;
-  /** HTTP status; 0 when no answer came. */
+  /** The HTTP status code, or 0 if no response arrived. */
   readonly code: number;
   readonly durationMs: number;
 }
 
 export type ApiVerb = keyof typeof VERBS;
 
-/** What is sent; the caller's part of it. */
+/** The parameters of one API request. */
 interface ApiCall {
   readonly verb: ApiVerb;
   readonly type: ResourceType;
-  /** Absent: all of them, in `namespace` or everywhere. */
+  /** If omitted, the request addresses the collection, in `namespace` or in all namespaces. */
   readonly ref?: ObjectRef;
   readonly namespace?: string | undefined;
   readonly subresource?: string | undefined;
@@ -260,7 +270,7 @@ const VERBS = {
   list: { method: 'GET', contentType: undefined },
   watch: { method: 'GET', contentType: undefined },
   create: { method: 'POST', contentType: 'application/json' },
-  // JSON is YAML.
+  // The body is sent as JSON, which is valid YAML.
   apply: { method: 'PATCH', contentType: 'application/apply-patch+yaml' },
   replace: { method: 'PUT', contentType: 'application/json' },
   mergePatch: { method: 'PATCH', contentType: 'application/merge-patch+json' },
@@ -314,7 +324,7 @@ function toWatchEvent<T extends KubeObject>(call: ApiCall, { type, object }: Raw
   }
 }
 
-/** Drops the SyntaxError: it quotes the text. */
+/** Parses JSON and discards any SyntaxError, because its message quotes the text. */
 function parseOrUndefined(text: string): unknown {
   try {
     return JSON.parse(text);
@@ -326,15 +336,15 @@ function parseOrUndefined(text: string): unknown {
 interface Deadline {
   readonly signal: AbortSignal;
   hasPassed(): boolean;
-  /** Something came: the time begins anew. */
+  /** Restarts the timeout. Call it when data arrives. */
   extend(): void;
-  /** Time does not matter any more; the outer signal still does. */
+  /** Cancels the timeout. The outer signal can still abort the request. */
   cancelTimeout(): void;
-  /** Lets go of the outer signal too. */
+  /** Cancels the timeout and stops listening to the outer signal. */
   dispose(): void;
 }
 
-/** A signal that aborts with the outer one, or when `ms` have passed. */
+/** Returns a deadline whose signal aborts when `outer` aborts or after `ms`. */
 function startDeadline(clock: Clock, ms: number, outer: AbortSignal | undefined): Deadline {
   const controller = new AbortController();
   const abort = (): void => controller.abort();
@@ -362,12 +372,14 @@ function startDeadline(clock: Clock, ms: number, outer: AbortSignal | undefined)
   };
 }
 
-/** Of a list, so much is read before others have a turn: some milliseconds' worth. */
+/** The number of bytes of a list to read before yielding to the event loop. Parsing them takes a few milliseconds. */
 const yieldAfterBytes = 32_768;
 
 /**
- * A list may be long: what counts is that more of it comes. Where it comes faster than it is read, a megabyte of it would be
- * read in one turn of the event loop, while the Lease and the probes wait.
+ * Passes on the chunks of a list response. Each chunk extends the deadline, so a long list times out only if it stalls.
+ *
+ * It also yields to the event loop regularly. If data arrives faster than it is parsed, one turn would otherwise
+ * process a megabyte and delay Lease renewals and health probes.
  */
 async function* readCooperatively(
   chunks: AsyncIterable<Uint8Array>,
@@ -385,7 +397,7 @@ async function* readCooperatively(
   }
 }
 
-/** Everything that is not an answer of the server becomes Timeout or Network. */
+/** Converts any failure that is not a server response to an `ApiError` with the reason Timeout or Network. */
 function toApiError(call: ApiCall, error: unknown, deadline: Deadline): ApiError {
   if (error instanceof ApiError) return error;
   const { description } = subjectOf(call);

@@ -39,7 +39,7 @@ describe('loadKubeConfig', () => {
     expect(await access.credentials.get()).toEqual({ headers: { Authorization: 'Bearer t1' }, tls: { ca: 'CA' } });
   });
 
-  it('takes another context when told so', async () => {
+  it('uses the context from the options', async () => {
     const access = await loadKubeConfig({
       clock,
       kubeconfig: await write('config', kubeconfig),
@@ -49,7 +49,7 @@ describe('loadKubeConfig', () => {
     expect([access.server, access.namespace, access.proxy]).toEqual(['http://other', undefined, undefined]);
   });
 
-  it('joins the files of KUBECONFIG; the first to define a name wins', async () => {
+  it('merges the files of KUBECONFIG, with precedence for the first definition of a name', async () => {
     const first = await write('first', `current-context: other\nusers: [{name: u, user: {token: mine}}]`);
     const files = [first, await write('second', kubeconfig)].join(delimiter);
     const access = await loadKubeConfig({ clock, env: { KUBECONFIG: files } });
@@ -57,7 +57,7 @@ describe('loadKubeConfig', () => {
     expect((await access.credentials.get()).headers).toEqual({ Authorization: 'Bearer mine' });
   });
 
-  it('prefers a given file to KUBECONFIG, that to the Pod, and the Pod to the home directory', async () => {
+  it('prefers the kubeconfig option, then KUBECONFIG, then the ServiceAccount, then the home directory', async () => {
     await write('config', kubeconfig.replaceAll('https://one:6443/', 'http://given'));
     await write('env', kubeconfig.replaceAll('https://one:6443/', 'http://env'));
     for (const [name, text] of Object.entries({ 'ca.crt': 'CA', token: 'T', namespace: 'ns\n' }))
@@ -86,7 +86,7 @@ describe('loadKubeConfig', () => {
     { what: 'the cluster', from: 'cluster: c,', to: 'cluster: gone,', facts: ['cluster', 'gone'] },
     { what: 'the user', from: 'user: u', to: 'user: unlisted', facts: ['user', 'unlisted'] },
     { what: 'any context', from: 'current-context: one', to: '', facts: ['current-context'] },
-  ])('names the file and what is missing: $what', async ({ from, to, facts }) => {
+  ])('names the file and the missing entry: $what', async ({ from, to, facts }) => {
     const file = await write('config', kubeconfig.replace(from, to));
     await expect(loadKubeConfig({ clock, kubeconfig: file, env: {} })).rejects.toThrow(mentions(file, ...facts));
   });

@@ -7,8 +7,9 @@ import type { Clock } from '../../kube/ports.ts';
 import { KubeCredentials, type KubeconfigCluster, type KubeconfigUser } from './credentials.ts';
 
 /**
- * Where the API server is and how to be let in. Looked for in this order: `kubeconfig`, KUBECONFIG, the ServiceAccount
- * of the Pod we run in, ~/.kube/config. Throws, naming the file, when there is none or it makes no sense.
+ * Loads the API server's address and credentials. The sources are tried in this order: the `kubeconfig` option,
+ * KUBECONFIG, the Pod's ServiceAccount, ~/.kube/config.
+ * @throws An error that names the file if it is missing or invalid.
  */
 export async function loadKubeConfig(options: KubeConfigOptions): Promise<KubeConnectionConfig> {
   const env = options.env ?? process.env;
@@ -20,18 +21,19 @@ export async function loadKubeConfig(options: KubeConfigOptions): Promise<KubeCo
 
 export interface KubeConfigOptions {
   readonly clock: Clock;
-  /** One file, or several joined as in PATH; the first to define a name wins. */
+  /** One file, or several separated as in PATH. The first file that defines a name takes precedence. */
   readonly kubeconfig?: string;
-  /** Instead of the kubeconfig's current context. */
+  /** Overrides the kubeconfig's current context. */
   readonly context?: string;
   readonly env?: Readonly<Record<string, string | undefined>>;
   readonly serviceAccountDir?: string;
 }
 
+/** The address and credentials for connecting to an API server. */
 export interface KubeConnectionConfig {
-  /** URL without a slash at its end. */
+  /** The URL of the API server, without a trailing slash. */
   readonly server: string;
-  /** The namespace of the context, or of the Pod we run in. */
+  /** The namespace of the kubeconfig context or of the operator's Pod. */
   readonly namespace: string | undefined;
   /** URL of an HTTP proxy. */
   readonly proxy: string | undefined;
@@ -95,7 +97,7 @@ interface ConfigFile {
   contexts?: { name: string; context: Entry['context'] }[];
 }
 
-/** The file, with all paths in it made absolute. */
+/** Reads a kubeconfig file and makes the paths in it absolute. */
 async function readConfig(file: string): Promise<ConfigFile> {
   let config: ConfigFile;
   try {

@@ -3,15 +3,16 @@ import Agent from 'undici/lib/dispatcher/agent.js';
 import ProxyAgent from 'undici/lib/dispatcher/proxy-agent.js';
 import type { ClientTlsOptions } from './credentials.ts';
 
-/** Kept connections to one server with one set of certificates. */
+/** Keep-alive connections to one server with one set of certificates. */
 export interface ConnectionPools {
   readonly tls: ClientTlsOptions;
-  /** Bounded; those who come later wait. */
+  /** A bounded pool. Requests beyond the limit are queued. */
   readonly forRequests: Dispatcher;
-  /** One each, for as long as the watch lasts. */
+  /** An unbounded pool, because each watch occupies a connection for its whole duration. */
   readonly forWatches: Dispatcher;
 }
 
+/** Creates the pools for requests and watches. `limit` is the maximum number of connections for requests. */
 export function createConnectionPools(
   tls: ClientTlsOptions,
   proxy: string | undefined,
@@ -20,13 +21,13 @@ export function createConnectionPools(
   return { tls, forRequests: createAgent(limit), forWatches: createAgent(undefined) };
 
   function createAgent(connections: number | undefined): Dispatcher {
-    // HTTP/2, which undici 8 would take unasked, costs more than it saves here.
+    // undici 8 negotiates HTTP/2 by default, but for this workload it costs more than it saves.
     const connect = { ...tls, allowH2: false, timeout: 10_000, keepAlive: true, keepAliveInitialDelay: 30_000 };
     const options = {
       ...(connections !== undefined && { connections }),
       allowH2: false,
       keepAliveTimeout: 60_000,
-      // The client has timeouts of its own, and a watch may be silent for long.
+      // The client enforces its own timeouts, and a watch can be idle for a long time.
       headersTimeout: 0,
       bodyTimeout: 0,
     };
@@ -35,11 +36,11 @@ export function createConnectionPools(
   }
 }
 
-/** What is under way ends in its own time. */
+/** Closes the pools in the background after their in-flight requests finish. */
 export function drainConnectionPools(connections: ConnectionPools): void {
   for (const agent of [connections.forRequests, connections.forWatches]) {
     agent.close().catch(() => {
-      // It was closed already.
+      // The agent was already closed.
     });
   }
 }

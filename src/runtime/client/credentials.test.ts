@@ -19,17 +19,17 @@ const file = (name: string) => join(dir, name);
 const authorization = async (credentials: KubeCredentials) => (await credentials.get()).headers['Authorization'];
 const base64 = (text: string) => Buffer.from(text).toString('base64');
 
-describe('Credentials', () => {
+describe('KubeCredentials', () => {
   it.each<{ what: string; user: KubeconfigUser; headers: Record<string, string> }>([
     { what: 'a token', user: { token: 't' }, headers: { Authorization: 'Bearer t' } },
     { what: 'a password', user: { username: 'a', password: 'b' }, headers: { Authorization: 'Basic YTpi' } },
     {
-      what: 'another name',
+      what: 'impersonation',
       user: { token: 't', as: 'x' },
       headers: { Authorization: 'Bearer t', 'Impersonate-User': 'x' },
     },
-    { what: 'nothing', user: {}, headers: {} },
-  ])('shows $what', async ({ user, headers }) => {
+    { what: 'an anonymous user', user: {}, headers: {} },
+  ])('returns the headers for $what', async ({ user, headers }) => {
     expect(await new KubeCredentials({ server }, user, clock).get()).toEqual({ headers, tls: {} });
   });
 
@@ -57,7 +57,7 @@ describe('Credentials', () => {
     expect(await authorization(credentials)).toBe('Bearer two');
   });
 
-  it('reads again at once when the server has refused', async () => {
+  it('rereads the token immediately after it is expired', async () => {
     await writeFile(file('token'), 'one');
     const credentials = new KubeCredentials({ server }, { tokenFile: file('token') }, clock);
     await credentials.get();
@@ -66,7 +66,7 @@ describe('Credentials', () => {
     expect(await authorization(credentials)).toBe('Bearer two');
   });
 
-  it('uses the last token on while the file cannot be read, but fails when there never was one', async () => {
+  it('keeps the last token while the file is unreadable, but fails if it never read one', async () => {
     await writeFile(file('token'), 'one');
     const credentials = new KubeCredentials({ server }, { tokenFile: file('token') }, clock);
     await credentials.get();
@@ -78,7 +78,7 @@ describe('Credentials', () => {
     await expect(new KubeCredentials({ server }, { tokenFile: file('absent') }, clock).get()).rejects.toThrow('ENOENT');
   });
 
-  it('gives the same tls object until a certificate changes', async () => {
+  it('returns the same tls object until a certificate changes', async () => {
     await writeFile(file('ca'), 'one');
     const credentials = new KubeCredentials({ server, 'certificate-authority': file('ca') }, {}, clock);
     const { tls } = await credentials.get();
@@ -89,7 +89,7 @@ describe('Credentials', () => {
     expect((await credentials.get()).tls).toEqual({ ca: 'two' });
   });
 
-  it('asks a program, as client-node does', async () => {
+  it('runs an exec credential plugin through client-node', async () => {
     const status = { token: 'from-exec', clientCertificateData: 'CERT', clientKeyData: 'KEY' };
     const exec = {
       apiVersion: 'client.authentication.k8s.io/v1',
@@ -102,7 +102,7 @@ describe('Credentials', () => {
     });
   });
 
-  it('leaves legacy auth providers to client-node', async () => {
+  it('delegates legacy auth providers to client-node', async () => {
     const user = { 'auth-provider': { name: 'gcp', config: { 'access-token': 'from-provider' } } };
     expect(await authorization(new KubeCredentials({ server }, user, clock))).toBe('Bearer from-provider');
   });

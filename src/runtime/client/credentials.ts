@@ -3,8 +3,8 @@ import type { RequestOptions } from 'node:https';
 import type { Clock } from '../../kube/ports.ts';
 
 /**
- * What to show the API server, and how to know it, as a kubeconfig says it. Files are read again every minute, for
- * tokens and certificates rotate; when that fails the last ones are used on, and the next call tries again.
+ * Provides the client credentials and the server's CA from a kubeconfig. Files are reread every minute, because tokens
+ * and certificates rotate. If a read fails, the previous values are used and the next call retries.
  */
 export class KubeCredentials {
   readonly #cluster: KubeconfigCluster;
@@ -21,7 +21,7 @@ export class KubeCredentials {
     this.#authenticate = authenticatorFor(user);
   }
 
-  /** `tls` is the same object as before unless something in it has changed. */
+  /** Returns the current credentials. The `tls` object keeps its identity until its content changes. */
   async get(): Promise<RequestCredentials> {
     const cached = this.#cached;
     if (cached !== undefined && this.#clock.monotonic() - cached.readAt < MAX_AGE_MS) return cached.identity;
@@ -34,12 +34,12 @@ export class KubeCredentials {
     }
   }
 
-  /** Somebody else's, for the same server. */
+  /** Returns the credentials of another user for the same server. */
   forUser(user: KubeconfigUser): KubeCredentials {
     return new KubeCredentials(this.#cluster, user, this.#clock);
   }
 
-  /** The server refused them: the next `get` reads again. */
+  /** Makes the next `get` reload the credentials. Call it when the server rejects them. */
   expire(): void {
     if (this.#cached !== undefined) this.#cached.readAt = -Infinity;
   }
@@ -73,13 +73,13 @@ export class KubeCredentials {
   }
 }
 
-/** What goes with a request. */
+/** The authentication headers and TLS options for a request. */
 export interface RequestCredentials {
   readonly headers: Readonly<Record<string, string>>;
   readonly tls: ClientTlsOptions;
 }
 
-/** PEM texts and the rest, as node:tls names them. */
+/** TLS options with the names that node:tls uses. Certificates and keys are in PEM format. */
 export interface ClientTlsOptions {
   readonly ca?: string;
   readonly cert?: string;
@@ -88,7 +88,7 @@ export interface ClientTlsOptions {
   readonly rejectUnauthorized?: boolean;
 }
 
-/** `cluster` of a kubeconfig; paths are absolute. */
+/** A `cluster` entry of a kubeconfig, with absolute paths. */
 export interface KubeconfigCluster {
   server: string;
   'certificate-authority'?: string;
@@ -98,7 +98,7 @@ export interface KubeconfigCluster {
   'proxy-url'?: string;
 }
 
-/** `user` of a kubeconfig; paths are absolute. */
+/** A `user` entry of a kubeconfig, with absolute paths. */
 export interface KubeconfigUser {
   token?: string;
   tokenFile?: string;
@@ -113,12 +113,12 @@ export interface KubeconfigUser {
   'auth-provider'?: object;
 }
 
-/** As long as the kubelet and client-go allow an old token to be used. */
+/** How long credentials are cached. This matches how long the kubelet and client-go allow an old token to be used. */
 const MAX_AGE_MS = 60_000;
 
 /**
- * The kinds of user that need a program or a token exchange: client-node does these, and is loaded only for them.
- * Its exec_auth module costs 9 MB of memory; the whole, with the legacy `auth-provider`s, 84 MB.
+ * Delegates `exec` plugins and legacy `auth-provider` users to @kubernetes/client-node. The library is loaded on
+ * demand, because its exec_auth module uses 9 MB of memory, and 84 MB with the legacy providers.
  */
 function authenticatorFor(user: KubeconfigUser): (requestOptions: RequestOptions) => Promise<void> {
   if (user.exec !== undefined) {
@@ -152,7 +152,6 @@ async function readFileOrBase64(file: string | undefined, data: string | undefin
   return file ? readFile(file, 'utf8') : undefined;
 }
 
-/** Leaves out what is undefined. */
 function omitUndefined<V extends object>(object: V): { [K in keyof V]?: NonNullable<V[K]> } {
   return Object.fromEntries(Object.entries(object).filter(([, value]) => value !== undefined)) as never;
 }

@@ -25,14 +25,14 @@ const writes: [verb: string, (client: KubeClient) => Promise<unknown>][] = [
   ['delete', (target) => target.delete(Builtin.ConfigMap, ref)],
 ];
 
-describe('fenced', () => {
-  it.each(writes)('lets %s pass for the leader', async (verb, write) => {
+describe('withWriteFence', () => {
+  it.each(writes)('allows %s for the leader', async (verb, write) => {
     isLeader = true;
     await write(client);
     expect(sentVerbs).toEqual([verb]);
   });
 
-  it.each(writes)('refuses %s, without sending it, from the moment the lead is lost', async (_verb, write) => {
+  it.each(writes)('rejects %s without sending it as soon as leadership is lost', async (_verb, write) => {
     isLeader = true;
     await write(client);
     isLeader = false;
@@ -40,7 +40,7 @@ describe('fenced', () => {
     expect(sentVerbs).toHaveLength(1);
   });
 
-  it('lets everybody read', async () => {
+  it('allows reads without leadership', async () => {
     isLeader = false;
     await client.get(Builtin.ConfigMap, ref);
     await client.list(Builtin.ConfigMap);

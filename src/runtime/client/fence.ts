@@ -2,8 +2,9 @@ import type { KubeClient } from '../../kube/client.ts';
 import { ApiError } from '../../kube/errors.ts';
 
 /**
- * The same client, but no write leaves it unless `mayWrite` says yes at that moment. Reads always pass.
- * A write that was sent in time may still arrive after the lead is lost; what others do by then must allow for it.
+ * Wraps a client so that it sends a write only if `canWrite` returns true at that moment. Reads are not affected.
+ *
+ * A write that was sent in time can still arrive after leadership is lost, so the next leader must tolerate it.
  */
 export function withWriteFence(client: KubeClient, canWrite: () => boolean): KubeClient {
   return {

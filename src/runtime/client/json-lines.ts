@@ -1,11 +1,11 @@
 import { Buffer } from 'node:buffer';
 
 /**
- * The JSON documents of a stream that has one to a line, however the lines and their characters are cut into chunks.
- * Throws a SyntaxError when a line, or what is left at the end, is not JSON.
+ * Yields the documents of a newline-delimited JSON stream. Chunk boundaries may split lines and multi-byte characters.
+ * @throws SyntaxError if a line, or the remainder at the end of the stream, is not valid JSON.
  */
 export async function* parseJsonLines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<unknown, void, undefined> {
-  // Joined once for each line: a text that grows with each chunk would be copied with each.
+  // Collect the chunks and join them once per line. Appending to a growing buffer would copy it for every chunk.
   let line: Uint8Array[] = [];
   for await (const chunk of chunks) {
     let start = 0;

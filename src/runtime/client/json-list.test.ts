@@ -14,7 +14,7 @@ async function read(text: string, size: number): Promise<{ items: unknown[]; env
 }
 
 describe('readJsonList', () => {
-  it('reads what JSON.parse reads, wherever it is cut and whatever stands before or after the items', async () => {
+  it('matches JSON.parse for any chunk size and any fields before or after the items', async () => {
     const item = fc.dictionary(fc.string(), fc.jsonValue());
     const list = fc.record({
       metadata: item,

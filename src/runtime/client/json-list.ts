@@ -1,14 +1,15 @@
 import { Buffer } from 'node:buffer';
 
-/** What was read of a list: all of it but the items, and how many bytes it was in all. */
+/** The list object without its items, and the total size of the response in bytes. */
 export interface JsonListResult {
   readonly envelope: unknown;
   readonly bytes: number;
 }
 
 /**
- * Reads a JSON object with one array in it, as every list of Kubernetes is, and gives each element to `take` as soon as
- * it is there: never more than one of them is held as text. Throws a SyntaxError where it is not JSON.
+ * Streams a JSON object that contains one array, such as a Kubernetes list, and calls `onElement` as soon as each
+ * element is complete. At most one element is buffered as text.
+ * @throws SyntaxError if the input is not valid JSON.
  */
 export async function readJsonList(
   chunks: AsyncIterable<Uint8Array>,
@@ -23,7 +24,7 @@ export async function readJsonList(
   let isEscaped = false;
   for await (const chunk of chunks) {
     bytes += chunk.length;
-    /** Where what is not kept yet begins. */
+    /** The offset of the first byte of this chunk that is not buffered yet. */
     let start = 0;
     for (let index = 0; index < chunk.length; index++) {
       const byte = chunk[index];
@@ -53,7 +54,7 @@ export async function readJsonList(
         }
       }
     }
-    // Between two elements there is a comma, which nobody needs.
+    // Buffer the rest of the chunk, unless it is only the separator between two elements.
     if (!isInList) envelope.push(chunk.subarray(start));
     else if (depth > 2) element.push(chunk.subarray(start));
   }

@@ -10,7 +10,7 @@ import { systemClock } from '../system.ts';
 import { HttpKubeClient } from './client.ts';
 import { KubeCredentials } from './credentials.ts';
 
-it('the client trusts the server by its CA, keeps its connection, and opens a new one when the CA has changed', async () => {
+it('the client verifies the server with its CA, reuses its connection, and reconnects when the CA changes', async () => {
   const dir = await mkdtemp(join(tmpdir(), 'tls-'));
   const tls = createServer({ cert: certificate, key: certificateKey }, (_request, response) =>
     sendJson(response, 200, stubDeployment),
@@ -52,7 +52,7 @@ it('the client trusts the server by its CA, keeps its connection, and opens a ne
   }
 });
 
-it('the client lets others have a turn while a long list comes faster than it is read', async () => {
+it('the client yields to the event loop while it reads a long list', async () => {
   const items = Array.from({ length: 4000 }, (_, index) => ({
     metadata: { name: `n${index}` },
     data: 'x'.repeat(1000),
@@ -82,7 +82,7 @@ it('the client lets others have a turn while a long list comes faster than it is
   }
 });
 
-/** Of 127.0.0.1, signed by itself, valid until 2120; used nowhere else. */
+/** A self-signed test certificate for 127.0.0.1, valid until 2120. It is used nowhere else. */
 const certificate = `-----BEGIN CERTIFICATE-----
 MIIBTzCB9qADAgECAgEBMAoGCCqGSM49BAMCMA4xDDAKBgNVBAMMA29uZTAgFw0y
 MDAxMDEwMDAwMDBaGA8yMTIwMDEwMTAwMDAwMFowDjEMMAoGA1UEAwwDb25lMFkw
@@ -95,7 +95,7 @@ yd3M
 -----END CERTIFICATE-----
 `;
 
-/** Made for this test; opens nothing. */
+/** This key was generated for the test and protects nothing. */
 const certificateKey = `-----BEGIN PRIVATE KEY-----
 MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQg6gtflHECQSK4XCRL
 pJ28C7/M4I5ZSL8gOKTRE0Pfu/WhRANCAAQ1g+b0ll1QwzUP3Ioe+CEX2L22Cmla
@@ -103,7 +103,7 @@ pJ28C7/M4I5ZSL8gOKTRE0Pfu/WhRANCAAQ1g+b0ll1QwzUP3Ioe+CEX2L22Cmla
 -----END PRIVATE KEY-----
 `;
 
-/** Of the same address, signed by itself. */
+/** A different self-signed certificate for the same address. */
 const otherCertificate = `-----BEGIN CERTIFICATE-----
 MIIBTjCB9qADAgECAgEBMAoGCCqGSM49BAMCMA4xDDAKBgNVBAMMA3R3bzAgFw0y
 MDAxMDEwMDAwMDBaGA8yMTIwMDEwMTAwMDAwMFowDjEMMAoGA1UEAwwDdHdvMFkw

@@ -33,7 +33,7 @@ describe('HttpKubeClient, watch', () => {
     return received;
   }
 
-  it('asks for bookmarks, and ends when the server closes', async () => {
+  it('requests bookmarks, and ends when the server closes the stream', async () => {
     api.handler = (_request, response) =>
       response.end(event('ADDED', '6') + event('BOOKMARK', '9') + event('DELETED', '10'));
     expect(await collect(api.clientFor())).toEqual(['ADDED 6', 'BOOKMARK 9', 'DELETED 10']);
@@ -43,7 +43,7 @@ describe('HttpKubeClient, watch', () => {
     expect(api.requests).toMatchObject([{ verb: 'watch', code: 200 }]);
   });
 
-  it('puts together lines and characters that arrive byte by byte', async () => {
+  it('reassembles lines and characters that arrive byte by byte', async () => {
     const bytes = Buffer.from(event('MODIFIED', '6', { note: 'käsé 🧀' }) + event('ADDED', '7').trimEnd());
     api.handler = (_request, response) => {
       response.writeHead(200);
@@ -88,7 +88,7 @@ describe('HttpKubeClient, watch', () => {
     expect(await captureApiError(collect(api.clientFor()))).toMatchObject({ reason: 'Expired' });
   });
 
-  it('throws Network when the stream breaks off, and quotes no event', async () => {
+  it('throws Network when the stream is interrupted, without quoting an event', async () => {
     api.handler = (_request, response) =>
       response.end(`${event('ADDED', '6')}{"type":"ADDED","object":{"data":"hunter2`);
     const error = await captureApiError(collect(api.clientFor()));
@@ -99,7 +99,7 @@ describe('HttpKubeClient, watch', () => {
     expect(await captureApiError(collect(api.clientFor()))).toMatchObject({ reason: 'Network' });
   });
 
-  it('ends without an error when its signal aborts, and hangs up', async () => {
+  it('ends without an error and closes the connection when its signal aborts', async () => {
     const abort = new AbortController();
     const socketClosed = new Promise((resolve) => {
       api.handler = (request, response) => {
@@ -111,7 +111,7 @@ describe('HttpKubeClient, watch', () => {
     const { signal } = abort;
     for await (const { type } of api.clientFor().watch(Builtin.Deployment, { resourceVersion: '5', signal })) {
       received.push(type);
-      // While it waits for the next one.
+      // Abort while the watch waits for the next event.
       setImmediate(() => abort.abort());
     }
     expect(received).toEqual(['ADDED']);
@@ -119,7 +119,7 @@ describe('HttpKubeClient, watch', () => {
     expect(await collect(api.clientFor(), signal)).toEqual([]);
   });
 
-  it('hangs up when its reader stops reading', async () => {
+  it('closes the connection when the consumer stops iterating', async () => {
     const socketClosed = new Promise((resolve) => {
       api.handler = (request, response) => {
         request.socket.on('close', resolve);
@@ -133,7 +133,7 @@ describe('HttpKubeClient, watch', () => {
     await socketClosed;
   });
 
-  it('may be silent for longer than a request may take, but must begin in that time', async () => {
+  it('applies the request timeout to establishing the watch, but not to idle periods', async () => {
     const clock = new VirtualClock();
     const client = api.clientFor({ clock, timeoutMs: 800 });
     let finish = (): void => {};
@@ -152,7 +152,7 @@ describe('HttpKubeClient, watch', () => {
     expect(await captureApiError(collect(client))).toMatchObject({ reason: 'Timeout' });
   });
 
-  it('leaves all connections for requests free, however many watches there are', async () => {
+  it('does not use the connection pool for requests', async () => {
     const client = api.clientFor({ connections: 1 });
     const abort = new AbortController();
     api.handler = (request, response) =>

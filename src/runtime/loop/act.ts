@@ -7,7 +7,10 @@ import type { ReconcileEvaluation } from './look.ts';
 import type { ReconcileResult, ReconcileState } from './run.ts';
 import type { PlannedAction } from './work.ts';
 
-/** Does what is due, all at once, and notes on the run what came of it; an `Outcome` where that is the end of it. */
+/**
+ * Executes the actions concurrently and records their results and errors on `state`. Returns a result only if the
+ * reconcile must stop here.
+ */
 export async function executeActions(
   state: ReconcileState,
   { cr, parsed, snapshot, decision }: ReconcileEvaluation,
@@ -34,7 +37,7 @@ export async function executeActions(
   signal.throwIfAborted();
   const isRejected = (index: number): boolean => results[index]?.status === 'rejected';
   state.hasTrustedCheckpoint ||= actions.some(({ effect }) => effect.verb === 'remember');
-  // The finalizer is set by an answer of the server, which has just told what is asked of the resource.
+  // The successful finalizer write returned the current custom resource, so it counts as a live read.
   state.liveReadDone ||= actions.every(({ effect }, index) => effect.verb === 'hold' && !isRejected(index));
   if (actions.some(({ effect }, index) => effect.verb === 'remember' && isRejected(index)))
     state.fallbackCheckpoint = state.initialCheckpoint;
@@ -48,7 +51,8 @@ export async function executeActions(
       !isNamespaceTerminatingError(error) &&
       !(error instanceof NameConflictError && markConflictIfNew(state.executedKeys, error)),
   );
-  // What has a name of ours is looked at from now on, so that the next look says so, and sees it go.
+  // Watch objects that occupy a needed name, so that the next pass reports the conflict and their deletion triggers a
+  // reconcile.
   for (const error of errors)
     if (error instanceof NameConflictError) context.caches.trackNameConflict(key, error.object);
   actions.forEach(({ event, dedupeKey }, index) => {
@@ -57,7 +61,7 @@ export async function executeActions(
     const isDone = result?.status === 'fulfilled' && result.value !== 'skipped';
     if (event !== undefined && isDone) context.recorder.record(cr, event, 'Reconcile');
   });
-  // It was let go, and is gone: no status follows that would tell.
+  // The finalizer was removed, so no status update follows. Report transitions and Events now.
   if (decision.effects.some((effect) => effect.verb === 'release') && state.lastError === undefined) {
     state.transitions.forEach((transition) => context.onTransition(kind, cr, transition));
     for (const event of state.events.values()) context.recorder.record(cr, event, 'Observe');
@@ -67,7 +71,7 @@ export async function executeActions(
   return undefined;
 }
 
-/** Met for the first time in this reconcile. */
+/** Records a name conflict. Returns true if this is its first occurrence in the current reconcile. */
 function markConflictIfNew(executedKeys: Set<string>, { object }: NameConflictError): boolean {
   const conflictKey = `conflict with ${object.metadata.uid}`;
   return !executedKeys.has(conflictKey) && executedKeys.add(conflictKey).has(conflictKey);

@@ -10,15 +10,18 @@ import { eventsForStatusChange } from './news.ts';
 import { isMessageOnlyChange } from './pace.ts';
 import type { ReconcileResult, ReconcileState } from './run.ts';
 
-/** So many times in a row something is tried again without a word in the status: a fifth of a second of an old view, one lost answer. */
+/**
+ * Returns the number of consecutive retries before an error appears in the status: 4 for conflicts, which covers about
+ * 0.2 s of cache lag, and 1 for network errors.
+ */
 function maxSilentRetries(error: unknown): number {
   if (classifyError(error) === 'conflict') return 4;
   return isApiError(error, 'Network') ? 1 : 0;
 }
 
 /**
- * Tells what was reached: the status, where it is another, then Events. Nothing is told of a hitch: what was well is not
- * called less for a moment.
+ * Writes the status if it changed, emits Events and returns when to requeue. A transient error is retried without a
+ * status update, so that a healthy resource does not briefly appear unhealthy.
  */
 export async function updateStatus(
   state: ReconcileState,
@@ -35,7 +38,7 @@ export async function updateStatus(
   const outageRecordTime = nextOutageCheckTime(kind, cr, observed, decision, status, clock.now(), failure);
   const isMessageOnly =
     hasChanged && isMessageOnlyChange(cr['status'], status, kind.declaration.aggregatedStatusFields);
-  // As an outage begins, each moment has other words: those are told that are true when it is noted.
+  // Messages change rapidly at the start of an outage. Delay message-only updates until the outage is recorded.
   const delayMs = !isMessageOnly
     ? 0
     : outageRecordTime === undefined
@@ -56,7 +59,7 @@ export async function updateStatus(
     if (isApiError(error, 'Conflict', 'NotFound')) return { result: 'again' };
     return { result: 'failed', error, terminal: false };
   }
-  // What is not written yet is told with the next look.
+  // If the write was delayed, a later reconcile emits these Events.
   if (delayMs === 0) {
     const statusEvents = eventsForStatusChange(kind, readStoredStatus(cr), status, transitions);
     statusEvents.transitions.forEach((transition) => context.onTransition(kind, cr, transition));
@@ -84,6 +87,7 @@ export async function updateStatus(
     : { result: 'settled', requeueAfterMs: Math.min(...requeueDelaysMs) };
 }
 
+/** Counts consecutive transient errors. Returns true while the count is within `maxSilentRetries`. */
 function shouldRetrySilently({ context: { transientErrorCounts }, key, lastError }: ReconcileState): boolean {
   const maxRetries = lastError === undefined ? 0 : maxSilentRetries(lastError);
   const count = maxRetries === 0 ? 0 : (transientErrorCounts.get(key) ?? 0) + 1;

@@ -12,7 +12,7 @@ import type { EventRecorder } from './recorder.ts';
 import type { PodLogRedactor } from './redact.ts';
 import type { PodEventDiagnoser } from './refusals.ts';
 
-/** What every look at a resource needs of the program around it. */
+/** The dependencies that all reconciles share. */
 export interface ReconcileContext {
   readonly caches: Caches;
   readonly effectContext: Omit<EffectContext, 'signal'>;
@@ -22,18 +22,21 @@ export interface ReconcileContext {
   readonly redactor: PodLogRedactor;
   readonly podEventDiagnoser: PodEventDiagnoser;
   readonly statusRateLimiter: StatusRateLimiter;
-  /** Key → how often in a row something was tried again without a word. */
+  /** The number of consecutive transient errors, by custom resource key. */
   readonly transientErrorCounts: Map<string, number>;
   readonly terminatingNamespaces: TerminatingNamespaces;
   readonly kinds: readonly KindDefinition[];
-  /** By which resources are marked as managed by this operator: the namespace it runs in. */
+  /**
+   * The namespace that the operator runs in. It is written to an annotation to mark the custom resources that this
+   * operator manages.
+   */
   readonly operatorNamespace: string;
-  /** Told of every arrow that was followed, but of none that was taken back at once. */
+  /** Called for every state transition, except a Ready/Degraded pair that is reverted immediately. */
   readonly onTransition: (kind: KindDefinition, cr: KubeObject, transition: TransitionRecord) => void;
-  /** Told of what somebody should look at. */
+  /** Called for each Warning Event that a status change produces. */
   readonly onWarning: (cr: KubeObject, event: EventSpec) => void;
-  /** Told of a resource that another operator manages. */
+  /** Called for a custom resource that another operator manages. */
   readonly onOwnershipConflict: (cr: KubeObject, message: string) => void;
-  /** Enqueues a key, for watches of foreign objects. */
+  /** Enqueues a custom resource key. Watches of external objects call this. */
   readonly enqueue: (key: string) => void;
 }

@@ -14,7 +14,6 @@ const namespace = 'cloud';
 
 interface KeystoneState {
   readonly generation?: number;
-  /** The generation that was looked at. */
   readonly observedGeneration?: number;
   readonly ready?: boolean;
   readonly stalled?: boolean;
@@ -22,7 +21,7 @@ interface KeystoneState {
   readonly state?: string;
 }
 
-/** The Keystone of a control plane. */
+/** Returns a Keystone that belongs to a control plane. */
 function keystone({
   generation = 1,
   observedGeneration = 1,
@@ -63,12 +62,12 @@ const glance: KubeObject = {
   spec: { keystoneRef: 'cloud-keystone' },
 };
 
-/** Keys that wait at once after the change, and those that do two seconds later. */
+/** Returns the keys that are enqueued immediately after the change, and those that are enqueued two seconds later. */
 function enqueuedByKeystoneChange(before: KeystoneState, after: KeystoneState): Promise<[string[], string[]]> {
   return enqueuedBy(type('Keystone'), { old: keystone(before), new: keystone(after), origin: 'watch' });
 }
 
-/** `there`: what the caches have besides a Glance that uses this Keystone. */
+/** `cached` lists the objects in the cache, in addition to a Glance that depends on the Keystone. */
 async function enqueuedBy(
   changedType: ResourceType,
   change: StoreChange,
@@ -113,17 +112,17 @@ const mariadb = (name: string, metadata: object = {}): KubeObject => ({
   metadata: { namespace, name, ...metadata },
 });
 
-describe('A changed resource', () => {
+describe('A change to a custom resource', () => {
   it.each<[string, KeystoneState, KeystoneState]>([
-    ['is Ready', {}, { ready: true }],
-    ['is Ready no more', { ready: true }, {}],
-    ['needs a person', {}, { stalled: true }],
-    ['was looked at after a change', { generation: 2 }, { generation: 2, observedGeneration: 2 }],
-  ])('wakes those that build on it at once when it %s', async (_, before, after) => {
+    ['becomes Ready', {}, { ready: true }],
+    ['is no longer Ready', { ready: true }, {}],
+    ['becomes Stalled', {}, { stalled: true }],
+    ['has observed a new generation', { generation: 2 }, { generation: 2, observedGeneration: 2 }],
+  ])('enqueues its owner and dependents immediately when it %s', async (_, before, after) => {
     expect(await enqueuedByKeystoneChange(before, after)).toEqual([[...dependentKeys, keystoneKey].toSorted(), []]);
   });
 
-  it('wakes what it uses or used before where that is being deleted, and so may be waiting to be used no more', async () => {
+  it('enqueues its current and previous dependencies only if they are terminating', async () => {
     const updated = { ...keystone({ generation: 2 }), spec: { mariadbRef: 'other', memcachedRef: 'cloud-memcached' } };
     const change = { old: keystone({}), new: updated, origin: 'watch' } as const;
     const enqueuedDatabases = async (metadata: object): Promise<string[]> => {
@@ -139,13 +138,13 @@ describe('A changed resource', () => {
   });
 
   it.each<[string, KeystoneState, KeystoneState]>([
-    ['a sentence', { message: 'a Pod is missing' }, { message: 'two Pods are missing' }],
-    ['a state', { state: 'DBCreated' }, { state: 'DBSynced' }],
-  ])('has %s of its status repeated by others two seconds later', async (_, before, after) => {
+    ['message', { message: 'a Pod is missing' }, { message: 'two Pods are missing' }],
+    ['state', { state: 'DBCreated' }, { state: 'DBSynced' }],
+  ])('enqueues its owner and dependents after two seconds when only the %s changes', async (_, before, after) => {
     expect(await enqueuedByKeystoneChange(before, after)).toEqual([[keystoneKey], dependentKeys]);
   });
 
-  it('wakes its control plane when somebody makes it an orphan', async () => {
+  it('enqueues its control plane when its owner reference is removed', async () => {
     const orphan = keystone({});
     const ownerReferences = [{ apiVersion: 'v1', kind: 'OpenStackControlPlane', name: 'cloud', uid: 'c' }];
     const old = { ...orphan, metadata: { ...orphan.metadata, ownerReferences } };
@@ -153,7 +152,7 @@ describe('A changed resource', () => {
     expect(now).toContain(`OpenStackControlPlane/${namespace}/cloud`);
   });
 
-  it('is news to itself alone when it is held, or its finalizer is taken away', async () => {
+  it('enqueues only the resource itself when its finalizer is added or removed', async () => {
     const withoutFinalizer = keystone({ ready: true });
     const finalizerMetadata = { finalizers: ['a'], annotations: { 'openstack.k8s.io/operator': 'b' } };
     const withFinalizer = { ...withoutFinalizer, metadata: { ...withoutFinalizer.metadata, ...finalizerMetadata } };
@@ -168,7 +167,7 @@ describe('A changed resource', () => {
   });
 });
 
-describe('A changed child', () => {
+describe('A change to a managed resource', () => {
   const labels = {
     'app.kubernetes.io/name': 'keystone',
     'app.kubernetes.io/instance': 'cloud-keystone',
@@ -191,74 +190,74 @@ describe('A changed child', () => {
   const job = (status: object, metadata: object = {}) => managedObject('Job', status, metadata);
 
   it.each<[string, ResourceType, KubeObject, KubeObject]>([
-    ['a Pod that has trouble', Builtin.Pod, pod({}), pod({ waiting: { reason: 'ImagePullBackOff' } })],
-    ['a Pod that has other trouble', Builtin.Pod, pod({ waiting: { reason: 'A' } }), pod({ waiting: { reason: 'B' } })],
-    ['a Pod that has ended', Builtin.Pod, pod({ running: {} }), managedObject('Pod', { phase: 'Succeeded' })],
+    ['a Pod starts failing', Builtin.Pod, pod({}), pod({ waiting: { reason: 'ImagePullBackOff' } })],
     [
-      'a Pod that has said something',
+      'a Pod fails for a different reason',
+      Builtin.Pod,
+      pod({ waiting: { reason: 'A' } }),
+      pod({ waiting: { reason: 'B' } }),
+    ],
+    ['a Pod succeeds', Builtin.Pod, pod({ running: {} }), managedObject('Pod', { phase: 'Succeeded' })],
+    [
+      'a Pod reports a termination message',
       Builtin.Pod,
       pod({ terminated: { exitCode: 0 } }),
       pod({ terminated: { exitCode: 0, message: 'a' } }),
     ],
     [
-      'a Pod that is going',
+      'a Pod starts terminating',
       Builtin.Pod,
       managedObject('Pod', {}),
       managedObject('Pod', {}, { deletionTimestamp: 't' }),
     ],
-    ['a Pod of another name', Builtin.Pod, managedObject('Pod', {}), managedObject('Pod', {}, { uid: 'd' })],
-    ['a Job that is complete', Builtin.Job, job({}), job({ conditions: [{ type: 'Complete', status: 'True' }] })],
-    ['a Job whose annotation was taken away', Builtin.Job, job({}, { annotations: { a: 'b' } }), job({})],
+    ['a Pod is replaced', Builtin.Pod, managedObject('Pod', {}), managedObject('Pod', {}, { uid: 'd' })],
+    ['a Job completes', Builtin.Job, job({}), job({ conditions: [{ type: 'Complete', status: 'True' }] })],
+    ['a Job loses an annotation', Builtin.Job, job({}, { annotations: { a: 'b' } }), job({})],
     [
-      'a Deployment that is complete',
+      'a Deployment completes its rollout',
       Builtin.Deployment,
       managedObject('Deployment', { replicas: 1, updatedReplicas: 1 }),
       managedObject('Deployment', { replicas: 1, updatedReplicas: 1, availableReplicas: 1 }),
     ],
     [
-      'a Deployment that somebody scaled',
+      'a Deployment is scaled',
       Builtin.Deployment,
       managedObject('Deployment', {}),
       managedObject('Deployment', {}, {}, { spec: { replicas: 2 } }),
     ],
-  ])('wakes its owner: %s', async (_, changedType, before, after) => {
+  ])('enqueues the owner immediately when %s', async (_, changedType, before, after) => {
     expect(await enqueuedBy(changedType, { old: before, new: after, origin: 'watch' })).toEqual([[keystoneKey], []]);
   });
 
   it.each<[string, ResourceType, KubeObject, KubeObject]>([
-    ['a Pod that runs now', Builtin.Pod, pod({ waiting: { reason: 'ContainerCreating' } }), pod({ running: {} })],
-    ['a Pod that is ready now', Builtin.Pod, pod({ running: {} }), pod({ running: {} }, { ready: true })],
+    ['a Pod starts running', Builtin.Pod, pod({ waiting: { reason: 'ContainerCreating' } }), pod({ running: {} })],
+    ['a Pod becomes ready', Builtin.Pod, pod({ running: {} }), pod({ running: {} }, { ready: true })],
     [
-      'a Deployment on its way',
+      'a rollout progresses',
       Builtin.Deployment,
       managedObject('Deployment', {}),
       managedObject('Deployment', { replicas: 1 }),
     ],
-  ])('wakes its owner two seconds later, for the sentence: %s', async (_, changedType, before, after) => {
+  ])('enqueues the owner after two seconds to update its message when %s', async (_, changedType, before, after) => {
     expect(await enqueuedBy(changedType, { old: before, new: after, origin: 'watch' })).toEqual([[], [keystoneKey]]);
   });
 
   it.each<[string, ResourceType, KubeObject, KubeObject]>([
+    ['a Pod is scheduled', Builtin.Pod, managedObject('Pod', {}), managedObject('Pod', {}, {}, { nodeName: 'one' })],
+    ['a container is being created', Builtin.Pod, pod({}), pod({ waiting: { reason: 'ContainerCreating' } })],
     [
-      'a Pod that has found its node',
-      Builtin.Pod,
-      managedObject('Pod', {}),
-      managedObject('Pod', {}, {}, { nodeName: 'one' }),
-    ],
-    ['a Pod whose container is being made', Builtin.Pod, pod({}), pod({ waiting: { reason: 'ContainerCreating' } })],
-    [
-      'a Pod that was written again',
+      'only the resourceVersion of a Pod changes',
       Builtin.Pod,
       managedObject('Pod', {}),
       managedObject('Pod', {}, { resourceVersion: '2' }),
     ],
-    ['a Job that counts its Pods', Builtin.Job, job({ active: 1 }), job({ active: 1, ready: 1 })],
-    ['a Job that will be complete', Builtin.Job, job({}), job({ conditions: [{ type: 'SuccessCriteriaMet' }] })],
-  ])('wakes nobody: %s', async (_, changedType, before, after) => {
+    ['a Job updates its Pod counts', Builtin.Job, job({ active: 1 }), job({ active: 1, ready: 1 })],
+    ['a Job reports SuccessCriteriaMet', Builtin.Job, job({}), job({ conditions: [{ type: 'SuccessCriteriaMet' }] })],
+  ])('enqueues nothing when %s', async (_, changedType, before, after) => {
     expect(await enqueuedBy(changedType, { old: before, new: after, origin: 'watch' })).toEqual([[], []]);
   });
 
-  it('wakes its owner later when it is a Job that says what its Pod has said, and at once when it says more', async () => {
+  it('delays the owner when a Job only confirms the success of its Pod, but not when anything else changes', async () => {
     const succeededPod = managedObject(
       'Pod',
       { phase: 'Succeeded' },
@@ -273,7 +272,7 @@ describe('A changed child', () => {
     expect(await enqueuedByCondition('Failed')).toEqual([[keystoneKey], []]);
   });
 
-  it('wakes its owner when it goes, and later when it comes up as it should', async () => {
+  it('enqueues the owner immediately for a deleted or failed Pod and after a delay for a new healthy Pod', async () => {
     const newPod = managedObject('Pod', {});
     expect(await enqueuedBy(Builtin.Pod, { new: newPod, origin: 'watch' })).toEqual([[], [keystoneKey]]);
     expect(await enqueuedBy(Builtin.Pod, { new: managedObject('Pod', { phase: 'Failed' }), origin: 'watch' })).toEqual([
@@ -285,7 +284,7 @@ describe('A changed child', () => {
 });
 
 describe('a worker', () => {
-  it('lets others have a turn between two keys, though no look waits for anything: the Lease, and who asks for /healthz', async () => {
+  it('yields to the event loop between keys, so that Lease renewal and /healthz are not starved', async () => {
     const queue = new WorkQueue({ clock: systemClock });
     const order: string[] = [];
     for (let i = 0; i < 20; i++) queue.add(`Keystone/${namespace}/k${i}`);

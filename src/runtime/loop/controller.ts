@@ -22,13 +22,16 @@ import {
 } from './weight.ts';
 import { parseCustomResource, declaredSecretNames } from './world.ts';
 
-/** A resource that a person has to mend is looked at again this often even if nothing is seen to change. */
+/** How often a custom resource with a terminal error is retried when no watch event arrives. */
 const terminalErrorRetryMs = 60_000;
 
-/** The key of a resource, if there is one, and what a change is to it. */
+/** The key of an affected custom resource, if there is one, and how significant the change is for it. */
 type AffectedResource = readonly [string | undefined, ChangeSignificance];
 
-/** Turns changes in the cluster into keys, and works on them: never two workers on one key. */
+/**
+ * Maps cache changes to work queue keys and runs the reconcile workers. No two workers process the same key
+ * concurrently.
+ */
 export class Controller {
   readonly #options: ControllerOptions;
   readonly #enqueueFilter: EnqueueFilter;
@@ -38,7 +41,7 @@ export class Controller {
     this.#enqueueFilter = new EnqueueFilter(options.queue);
   }
 
-  /** Enqueues what a change concerns: the resource itself, the owner of a child, and those that use a resource. */
+  /** Enqueues the custom resources that a change affects: the changed resource itself, its owner and its dependents. */
   handleChange(type: ResourceType, change: StoreChange): void {
     const kind = this.#options.kinds.find((candidate) => candidate.type === type);
     const priority = change.origin === 'list' && change.old === undefined ? 'low' : 'normal';
@@ -75,13 +78,13 @@ export class Controller {
       yield [key, significance];
     if (resourceGenerationFingerprint(old) === resourceGenerationFingerprint(updated)) return;
     for (const key of this.#terminatingChildren(object)) yield [key, 'news'];
-    // Who uses a resource matters to it only while it is being deleted: it waits for them.
+    // Dependents matter to a dependency only while it is terminating, because its deletion waits for them.
     for (const version of [old, updated])
       if (version !== undefined)
         for (const key of this.#dependencies(kind, version)) if (this.#isTerminating(key)) yield [key, 'news'];
   }
 
-  /** Looks at every resource at once, however long it would have waited after failures. */
+  /** Enqueues every custom resource immediately and resets its failure backoff. */
   requeueAllNow(): void {
     const { kinds, caches, queue } = this.#options;
     for (const kind of kinds) {
@@ -93,14 +96,14 @@ export class Controller {
     }
   }
 
-  /** Looks at every resource once more, when there is time for it. */
+  /** Enqueues every custom resource at low priority. */
   resyncAll(): void {
     const { kinds, caches, queue } = this.#options;
     for (const { declaration, type } of kinds)
       for (const cr of caches.all(type)) queue.add(reconcileKey(declaration.kind, cr), 'low');
   }
 
-  /** Works until the queue is shut down; resolves when the last reconcile has ended. */
+  /** Runs the workers until the queue is shut down. Resolves when the last reconcile has finished. */
   async run(workers: number, signal: AbortSignal): Promise<void> {
     await Promise.all(Array.from({ length: workers }, () => this.#runWorker(signal)));
   }
@@ -116,7 +119,7 @@ export class Controller {
         onResult(kind, key, result, clock.monotonic() - startedAt);
       }
       queue.done(key);
-      // A look that waits for nothing lets nobody else in: neither the renewal of the Lease nor a probe.
+      // Yield to the event loop. Reconciles that do no I/O would otherwise starve Lease renewal and health probes.
       await sleep(clock, 0);
     }
   }
@@ -173,7 +176,7 @@ export class Controller {
     }
   }
 
-  /** A Secret of one resource may stand in the configuration of those that use it. */
+  /** Yields the dependents of a Secret's owner, because their configuration may contain values from that Secret. */
   *#dependentsOfOwner(secret: KubeObject): Iterable<string> {
     const key = ownerReconcileKey(this.#options.kinds, secret) ?? '';
     const [kind, { namespace, name }] = [this.#kindOf(key), parseReconcileKey(key)];
@@ -202,7 +205,7 @@ export class Controller {
     return this.#options.kinds.find((candidate) => candidate.declaration.kind === name);
   }
 
-  /** Resources that use the one of this name. */
+  /** Yields the keys of the custom resources that depend on the named one. */
   *#dependents(kind: KindDefinition, namespace: string, name: string): Iterable<string> {
     const { kinds, caches } = this.#options;
     for (const dependentKind of kinds) {
@@ -217,7 +220,10 @@ export class Controller {
     }
   }
 
-  /** Resources that this one uses, or a Secret of theirs: they may be waiting to be used no more. */
+  /**
+   * Yields the keys of this resource's dependencies and of the owners of the Secrets that it refers to. Their deletion
+   * may be waiting for this resource.
+   */
   *#dependencies(kind: KindDefinition, object: KubeObject): Iterable<string> {
     const parsed = parseCustomResource(kind, object);
     if (typeof parsed === 'string') return;
@@ -239,9 +245,9 @@ export interface ControllerOptions {
   readonly queue: WorkQueue;
   readonly clock: Clock;
   readonly context: ReconcileContext;
-  /** Waits until what is known may be acted on; false: not any more. */
+  /** Resolves to true when the cache is safe to act on, or to false if the operator is stopping. */
   readonly waitUntilCacheTrusted: () => Promise<boolean>;
-  /** A reconcile that takes longer is stopped and tried again. */
+  /** A reconcile that takes longer is aborted and retried. */
   readonly timeoutMs: number;
   readonly onResult: (kind: KindDefinition, key: string, result: ReconcileResult, durationMs: number) => void;
 }

@@ -7,9 +7,9 @@ import { createLogger } from '../serving/log.ts';
 const namespace = 'cloud';
 const resources = ['MariaDB', 'Memcached', 'Keystone'] as const;
 
-/** A Ready Keystone in a namespace of its own, with the operator's log and all that it was refused. */
+/** Deploys a Ready Keystone in a dedicated namespace. Captures the operator's log and its rejected create requests. */
 async function deployKeystone() {
-  // Slow controllers: time passes between the first thing that goes and the resources themselves.
+  // Slow controllers leave a gap between the start of the namespace deletion and the deletion of the custom resources.
   const cloud = await createTestCluster({ delays: { controller: [30_000, 30_000] } });
   const lines: string[] = [];
   const rejected: string[] = [];
@@ -43,8 +43,8 @@ async function deployKeystone() {
   return { cloud, lines, rejected, createResources, cr, isAllReady };
 }
 
-describe('a namespace that is being deleted', () => {
-  it('has nothing made anew in it: one refusal is enough, and is told in one line', async () => {
+describe('a terminating namespace', () => {
+  it('stops the operator from recreating objects after the first rejection, which is logged once', async () => {
     const { cloud, lines, rejected, cr } = await deployKeystone();
     [lines.length, rejected.length] = [0, 0];
     await cloud.admin.delete(Builtin.Namespace, { name: namespace });
@@ -55,7 +55,7 @@ describe('a namespace that is being deleted', () => {
     expect(cr('Keystone')?.metadata.deletionTimestamp).toBeUndefined();
     const rejectedCreates = rejected.filter((name) => !name.startsWith('Event/'));
     expect(rejectedCreates.length).toBeGreaterThan(0);
-    // Three resources may have been on their way at once; none asks again.
+    // The three resources may have sent requests concurrently, but none of them retries.
     expect(new Set(rejectedCreates).size).toBe(rejectedCreates.length);
     for (const kind of resources)
       expect(conditionOf(cr(kind), 'Ready')).toMatchObject({
@@ -70,7 +70,8 @@ describe('a namespace that is being deleted', () => {
     expect(
       logEntries.filter(({ namespace: name, reason }) => name === namespace && reason === 'NamespaceTerminating'),
     ).toHaveLength(1);
-    // Beside that its password was deleted, of which nobody knew yet that all goes.
+    // SecretLost is expected, because the password is deleted before the operator learns that the namespace is
+    // terminating.
     const unexpected = logEntries.filter(
       ({ level, reason, err }) => (level !== 'info' && reason !== 'SecretLost') || err !== undefined,
     );
@@ -78,7 +79,7 @@ describe('a namespace that is being deleted', () => {
     cloud.world.stop();
   });
 
-  it('and is made anew under its name works at once', async () => {
+  it('is usable immediately after it is recreated with the same name', async () => {
     const { cloud, createResources, isAllReady, rejected } = await deployKeystone();
     await cloud.admin.delete(Builtin.Namespace, { name: namespace });
     await cloud.admin.delete(Builtin.Secret, { namespace, name: 'keystone-config' });

@@ -1,36 +1,39 @@
 import type { Clock } from '../../kube/ports.ts';
 
 /**
- * Namespaces that the API server has said are being deleted. It refuses whatever is new there, so that each resource in
- * it would be refused again and again until the namespace controller comes to it.
+ * Tracks the namespaces that the API server has reported as terminating. The API server rejects new objects there, so
+ * without this tracking each custom resource would keep retrying until the namespace controller deletes it.
  */
 export class TerminatingNamespaces {
   readonly #options: TerminatingNamespacesOptions;
-  /** When it was said last (monotonic milliseconds). */
+  /** When each namespace was last reported as terminating, in monotonic milliseconds. */
   readonly #reportedAt = new Map<string, number>();
 
   constructor(options: TerminatingNamespacesOptions) {
     this.#options = options;
   }
 
-  /** Told once of each; `onEnding` hears of it the first time. */
+  /** Records that a namespace is terminating. Calls `onTerminating` only the first time. */
   add(namespace: string): void {
     const isNew = !this.#reportedAt.has(namespace);
     this.#reportedAt.set(namespace, this.#options.clock.monotonic());
     if (isNew) this.#options.onTerminating(namespace);
   }
 
-  /** Nobody has said yet that it goes on, or is another one. */
+  /** Returns true if the namespace was reported as terminating and has not been seen active since. */
   has(namespace: string): boolean {
     return this.#reportedAt.has(namespace);
   }
 
-  /** Said within the last minute: for those who may not ask the namespace itself. */
+  /**
+   * Returns true if the namespace was reported within the last minute. This is the fallback when the operator lacks
+   * permission to read Namespaces.
+   */
   wasRecentlyReported(namespace: string): boolean {
     return this.#options.clock.monotonic() - (this.#reportedAt.get(namespace) ?? -Infinity) < RECENT_MS;
   }
 
-  /** The namespace that has the name now is not being deleted. */
+  /** Records that the namespace which currently has this name is not terminating. */
   remove(namespace: string): void {
     this.#reportedAt.delete(namespace);
   }

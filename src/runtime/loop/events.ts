@@ -1,7 +1,10 @@
 import type { KubeClient } from '../../kube/client.ts';
 import { Builtin, type KubeObject, type ObjectRef } from '../../kube/object.ts';
 
-/** What is read of an Event of events.k8s.io/v1. Kubelets and older controllers write the fields that are called deprecated. */
+/**
+ * The fields of an events.k8s.io/v1 Event that the operator reads. Kubelets and older controllers still write the
+ * deprecated fields.
+ */
 export interface KubeEvent extends KubeObject {
   readonly eventTime?: string | null;
   readonly series?: { readonly count?: number; readonly lastObservedTime?: string };
@@ -15,12 +18,15 @@ export interface KubeEvent extends KubeObject {
   readonly deprecatedSource?: { readonly component?: string };
 }
 
-/** As Kubernetes bounds a note today; under its older name an Event may say a megabyte. */
+/**
+ * The limit that events.k8s.io puts on `note`. An Event that was created through the core API can have a message of a
+ * megabyte.
+ */
 const maxStringLength = 1024;
 
 /**
- * What was told of one object, asked of the API server, which keeps it for an hour. No more than a hundred Events, and of
- * each what is read, cut: whoever may write one chooses what it says. Nobody has looked for Secrets in it.
+ * Lists up to 100 Events about one object from the API server, which retains them for an hour. Strings are truncated,
+ * because any client that can create Events controls their content. Secret values are not redacted.
  */
 export async function listEventsForObject(
   client: Pick<KubeClient, 'list'>,

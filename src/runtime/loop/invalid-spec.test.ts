@@ -16,8 +16,8 @@ const conditions = () =>
   Object.fromEntries(['Ready', 'Stalled', 'Reconciling'].map((type) => [type, conditionOf(cr(), type)?.status]));
 const invalidSpecConditions = { Ready: 'False', Stalled: 'True', Reconciling: undefined };
 
-describe('a spec that was admitted, and that the operator refuses', () => {
-  it('of a new resource: it is Stalled, looked at, and nothing is made', async () => {
+describe('an admitted spec that fails validation in the operator', () => {
+  it('marks a new resource as Stalled, sets observedGeneration and creates nothing', async () => {
     cloud = await createTestCluster({ kinds: [memcached] });
     await disableSpecValidation(cloud.admin, memcached.type);
     await cloud.apply('Memcached', 'memcached', { fromLater: true });
@@ -28,7 +28,7 @@ describe('a spec that was admitted, and that the operator refuses', () => {
     expect(cloud.get(Builtin.Deployment, 'memcached')).toBeUndefined();
   });
 
-  it('of one that is on its way: it is not any more', async () => {
+  it('replaces the Reconciling condition with Stalled during a rollout', async () => {
     cloud = await createTestCluster({ kinds: [memcached] });
     await disableSpecValidation(cloud.admin, memcached.type);
     cloud.world.overridePodBehavior(() => true, { neverReady: true });

@@ -5,7 +5,10 @@ import type { NotReadyCause } from '../../machines/engine/status/stored.ts';
 import type { ReconcileContext } from './context.ts';
 import type { ReconcileResult } from './run.ts';
 
-/** A spec that today's rules refuse, though it was admitted once: said in the status, and nothing is touched. */
+/**
+ * Sets the InvalidSpec conditions on a custom resource whose spec was admitted but fails the current validation rules.
+ * Managed resources are not changed.
+ */
 export async function reportInvalidSpec(
   context: ReconcileContext,
   kind: KindDefinition,

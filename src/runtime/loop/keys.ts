@@ -2,12 +2,15 @@ import type { KubeObject } from '../../kube/object.ts';
 import { Label } from '../../machines/engine/annotations.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 
-/** `Kind/namespace/name`. */
+/** Returns the work queue key of a custom resource: `Kind/namespace/name`. */
 export function reconcileKey(kind: string, cr: KubeObject): string {
   return `${kind}/${cr.metadata.namespace ?? ''}/${cr.metadata.name}`;
 }
 
-/** The key of the resource that an object with our labels belongs to. */
+/**
+ * Returns the key of the custom resource that an object belongs to according to its labels, or undefined if the labels
+ * match no kind.
+ */
 export function ownerReconcileKey(kinds: readonly KindDefinition[], object: KubeObject): string | undefined {
   const label = object.metadata.labels?.[Label.name];
   const name = object.metadata.labels?.[Label.instance];
@@ -17,7 +20,7 @@ export function ownerReconcileKey(kinds: readonly KindDefinition[], object: Kube
     : `${kind.declaration.kind}/${object.metadata.namespace ?? ''}/${name}`;
 }
 
-/** Of `Kind/namespace/name`. */
+/** Extracts the namespace and name from a `Kind/namespace/name` key. */
 export function parseReconcileKey(key: string): { namespace: string; name: string } {
   const [, namespace = '', name = ''] = key.split('/');
   return { namespace, name };

@@ -9,7 +9,10 @@ import type { ClusterSnapshot } from '../../machines/engine/world.ts';
 import type { ReconcileContext } from './context.ts';
 import { findParentRef, type TerminationState } from './world.ts';
 
-/** Whether the definition of its kind is being deleted. Asked only of what is being deleted; who may not ask does not know. */
+/**
+ * Returns true if the CRD of a terminating custom resource is also being deleted. Returns false if the operator lacks
+ * permission to read the CRD.
+ */
 async function isCrdTerminating(
   { effectContext }: Pick<ReconcileContext, 'effectContext'>,
   kind: KindDefinition,
@@ -28,9 +31,9 @@ async function isCrdTerminating(
 }
 
 /**
- * Whether what a deleted resource made still has it for its owner, as the cache says: what was orphaned must not be
- * stopped, and the finalizer that says so may be gone before it is seen. One object is asked for; the collector has been
- * through with all of them before it lets the resource go.
+ * Checks with a live read that a terminating custom resource still owns its managed resources. Orphaned workloads must
+ * not be stopped, and the `orphan` finalizer can be gone before the cache shows it. Reading one object is enough,
+ * because the garbage collector orphans all of them before it removes that finalizer.
  */
 export async function stillOwnsManagedResources(
   { effectContext, caches }: Pick<ReconcileContext, 'effectContext' | 'caches'>,
@@ -42,7 +45,7 @@ export async function stillOwnsManagedResources(
   if (cr.metadata.deletionTimestamp === undefined) return true;
   const managed = listRecreatableObjects(kind, createRenderContext(kind, cr, snapshot, snapshot.checkpoint));
   const owned = managed.filter((entry) => getControllerRef(entry.object) !== undefined);
-  // Since the look the cache has heard that all of it lost its owner.
+  // The cache was updated after the evaluation and shows that every managed resource was orphaned.
   if (managed.length > 0 && owned.length === 0) return false;
   for (const { type, object } of owned) {
     try {
@@ -57,7 +60,10 @@ export async function stillOwnsManagedResources(
   return true;
 }
 
-/** What is being deleted around a resource, and it with it. */
+/**
+ * Reads whether the namespace or CRD of a custom resource is being deleted, and reads its parent if the resource is
+ * terminating.
+ */
 export async function getTerminationState(
   context: Pick<ReconcileContext, 'effectContext' | 'terminatingNamespaces' | 'kinds'>,
   kind: KindDefinition,
@@ -90,8 +96,8 @@ async function readParent(
 }
 
 /**
- * Asked only when it matters: while a resource is being deleted, and in a namespace that has been said to end. Another
- * of its name may have been made since.
+ * Reads the Namespace only if the custom resource is terminating or the namespace was reported as terminating. In the
+ * second case the namespace may have been recreated since.
  */
 async function isNamespaceTerminating(
   { effectContext, terminatingNamespaces }: Pick<ReconcileContext, 'effectContext' | 'terminatingNamespaces'>,
@@ -107,15 +113,16 @@ async function isNamespaceTerminating(
     return false;
   } catch (error) {
     if (isApiError(error, 'NotFound')) return true;
-    // Who may not ask has only what was said to it.
+    // Without permission to read Namespaces, rely on recent rejections from the API server.
     if (isApiError(error, 'Forbidden')) return terminatingNamespaces.wasRecentlyReported(name);
     throw error;
   }
 }
 
 /**
- * Whether the resource that the cache shows is the present one; if not, it is from now on. A watch may be silent for a
- * minute before anybody knows, and who has just become the leader has seen no answer of the server that would have told.
+ * Returns true if the cached custom resource matches the API server. Otherwise updates the cache and returns false. A
+ * broken watch can go unnoticed for a minute, and a new leader has no write response yet that would reveal a stale
+ * cache.
  */
 export async function isCachedResourceCurrent(
   { effectContext, caches }: ReconcileContext,
@@ -128,7 +135,8 @@ export async function isCachedResourceCurrent(
     if (live.metadata.uid === cr.metadata.uid && live.metadata.resourceVersion === cr.metadata.resourceVersion) {
       return true;
     }
-    // Not by its hands: somebody else wrote it, so it calls for a look at once, whatever the back-off is.
+    // Update the cache directly, not as an own write. Another client made this change, so it must trigger a reconcile
+    // regardless of backoff.
     caches.upsert(kind.type, live);
     return false;
   } catch (error) {

@@ -56,21 +56,21 @@ beforeAll(async () => {
   parsedSpecs = parsing.mock.results.map(({ value }) => value.data);
 });
 
-it('parses a spec once as it is stored and once as its control plane wants it, however often its status is written', () => {
+it('parses the stored spec and the desired spec from the control plane once each, regardless of status writes', () => {
   expect(novaReconciles).toBeGreaterThan(10);
   expect(parsedSpecs).toHaveLength(2);
 });
 
-it('looks at a Memcached as it is made and as its Pod comes up: not for its own writes, nor for the five that come to use it', () => {
+it('reconciles a Memcached on creation and Pod startup, but not for its own writes or its five dependents', () => {
   expect(reconciled.filter((kind) => kind === 'Memcached').length).toBeLessThanOrEqual(3);
 });
 
-it('digests each version of a Secret once, though the answer and the watch both tell of it', () => {
+it('digests each version of a Secret once, although both the write response and the watch deliver it', () => {
   expect(digested.length).toBeGreaterThan(20);
   expect(digested).toEqual([...new Set(digested)]);
 });
 
-it('renders the files of a resource once a look, however many workloads and Jobs ask for them', async () => {
+it('renders configuration files once per reconcile, regardless of how many workloads and Jobs use them', async () => {
   // Only the function that renders the files reads this field of the stored spec, once per call.
   const renders = vi.spyOn(parsedSpecs.at(-1)!, 'extraConfig', 'get');
   novaReconciles = 0;

@@ -12,18 +12,27 @@ import { reportInvalidSpec } from './invalid-spec.ts';
 import type { ReconcileResult, ReconcileState } from './run.ts';
 import { parseCustomResource, buildClusterSnapshot } from './world.ts';
 
-/** The resource and all around it at one instant, and where that puts it. */
+/**
+ * The result of one evaluation: a custom resource, a snapshot of the cluster and the machine state that follows from
+ * them.
+ */
 export interface ReconcileEvaluation {
   readonly cr: KubeObject;
   readonly parsed: CustomResource<unknown>;
   readonly snapshot: ClusterSnapshot;
   readonly observed: ObservedState;
   readonly decision: MachineDecision;
-  /** What has to be on record before it is done is put there in this round, and done in the next. */
+  /**
+   * Checkpoint patches that must be saved before their actions run. This pass saves them, and the next pass executes
+   * the actions.
+   */
   readonly writeAhead: readonly CheckpointPatch[];
 }
 
-/** Observes and decides; an `Outcome` where there is nothing to be looked at, or another look has to begin. */
+/**
+ * Observes the cluster and computes the next machine state. Returns a `ReconcileResult` instead if the spec is invalid
+ * or the reconcile must restart with fresh data.
+ */
 export async function evaluateResource(
   state: ReconcileState,
   pass: number,
@@ -31,21 +40,23 @@ export async function evaluateResource(
   const { context, kind, key, signal } = state;
   const cr = context.caches.get(kind.type, state.ref);
   if (cr === undefined || cr.metadata.uid !== state.initialResource.metadata.uid) return { result: 'again' };
-  // `run.ending` was read before the deletion, so it lacks what decides whether data is kept.
+  // `state.termination` was read before the deletion, so it lacks the information that decides whether data is
+  // retained.
   if (cr.metadata.deletionTimestamp !== state.initialResource.metadata.deletionTimestamp) return { result: 'again' };
-  // A status that is not written here came meanwhile: of another process, or of a write whose answer got lost.
+  // The machine state changed during this reconcile. Another process wrote it, or the response to an earlier write was
+  // lost.
   if (cr !== state.initialResource && !isDeepStrictEqual(readStoredStatus(cr)?.machine, state.initialMachineState))
     return { result: 'again' };
   const parsed = parseCustomResource(kind, cr);
   if (typeof parsed === 'string') {
-    // Nothing can be said of its data, so it stays; but a resource nobody can read must not be stuck for ever.
+    // An invalid spec must not block deletion forever. Its deletion policy is unknown, so the data is retained.
     if (cr.metadata.deletionTimestamp === undefined) return await reportInvalidSpec(context, kind, cr, parsed, signal);
     await removeFinalizer(kind.type, cr, { ...context.effectContext, signal });
     return { result: 'settled' };
   }
   const snapshot = await buildClusterSnapshot(context, kind, parsed, state.progress, state.termination, signal);
   state.initialCheckpoint ??= snapshot.checkpoint;
-  // What was put back, or handed over, since this began may know more than all that was learned without it.
+  // A checkpoint that was restored or adopted during this reconcile may supersede the progress made without it.
   if (pass === 0) state.hasTrustedCheckpoint = snapshot.durable !== undefined;
   else if (!state.hasTrustedCheckpoint && snapshot.durable !== undefined) return { result: 'again' };
   let observed = observeCustomResource(kind, parsed, snapshot);
@@ -64,7 +75,7 @@ export async function evaluateResource(
   return { cr, parsed, snapshot, observed, decision, writeAhead };
 }
 
-/** What has to be on record before something that is due in this state is done, and is not. */
+/** Returns the checkpoint patches that the pending actions require and that the checkpoint does not contain yet. */
 function pendingWriteAhead(
   { actions, checkpoint }: ObservedState,
   decision: MachineDecision,

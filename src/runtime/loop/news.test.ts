@@ -43,8 +43,8 @@ function status({
   };
 }
 
-describe('what is told of a look', () => {
-  it('is the way that was gone, in one Event', () => {
+describe('eventsForStatusChange', () => {
+  it('combines all transitions of a reconcile into one Event', () => {
     const result = eventsForStatusChange(keystone, undefined, status({}), [
       transition('Pending', 'SecretsReady'),
       transition('x', 'DBCreated'),
@@ -59,7 +59,7 @@ describe('what is told of a look', () => {
     expect(result.transitions).toHaveLength(2);
   });
 
-  it('is a warning with its reason where something went wrong on the way back, and none where it was asked for', () => {
+  it('emits a Warning for a regression caused by a failure and a Normal Event for a requested one', () => {
     const regression = [transition('Ready', 'DBCreated')];
     const incompatible = status({
       state: 'DBCreated',
@@ -76,7 +76,7 @@ describe('what is told of a look', () => {
     ]);
   });
 
-  it('is a warning for each try that failed, and as soon as a person has to act', () => {
+  it('emits a Warning for each failed attempt and when manual intervention becomes necessary', () => {
     const once = status({ state: 'DBCreated', needs: 'Retry', failures: 1 });
     const twice = status({ state: 'DBCreated', needs: 'Retry', failures: 2 });
     expect(eventsForStatusChange(keystone, status({ state: 'DBCreated' }), once, []).events).toMatchObject([
@@ -91,7 +91,7 @@ describe('what is told of a look', () => {
     expect(eventsForStatusChange(keystone, stalledStatus, stalledStatus, []).events).toEqual([]);
   });
 
-  it('is an outage when it is noted and when it is over, not as the state changes', () => {
+  it('reports an outage when it is recorded and when it is over, not when the state changes', () => {
     const outage: Outage = { startTime: at, kind: 'Pod', name: 'p', reason: 'OOMKilled', message: 'Pod/p: OOMKilled' };
     const [down, recorded] = [status({ state: 'Degraded' }), status({ state: 'Degraded', outages: [outage] })];
     expect(eventsForStatusChange(keystone, status({}), down, [transition('Ready', 'Degraded')])).toEqual({
@@ -107,7 +107,7 @@ describe('what is told of a look', () => {
     expect(outageEnd.transitions).toMatchObject([{ from: 'Degraded', to: 'Ready' }]);
   });
 
-  it('is the end of an outage once all is Ready, though it served again before', () => {
+  it('reports recovery only when the resource is Ready, even if it was available earlier', () => {
     const outage: Outage = { startTime: at, kind: 'Pod', name: 'p', reason: 'RollingOut', message: 'one of three' };
     const finishedOutage = { outages: [{ ...outage, endTime: '2026-01-01T00:10:00Z' }] };
     const serving = status({ state: 'Degraded', ...finishedOutage });

@@ -4,14 +4,17 @@ import type { Outage } from '../../machines/engine/status/outages.ts';
 import { isOutageTransition } from '../../machines/engine/status/status.ts';
 import type { TransitionRecord, CustomResourceStatus } from '../../machines/engine/status/stored.ts';
 
-/** What is to be told of one look at a resource. */
+/** The transitions and Kubernetes Events to report after one status update. */
 export interface StatusEvents {
-  /** Arrows for the log and for metrics. Those of an outage only where it lasted. */
+  /**
+   * Transitions for logs and metrics. Ready/Degraded transitions are included only for an outage that lasted long
+   * enough to be recorded.
+   */
   readonly transitions: readonly TransitionRecord[];
   readonly events: readonly EventSpec[];
 }
 
-/** What the present status says that the last one did not. Pure. */
+/** Compares the previous and the new status and returns the transitions and Events to report. The function is pure. */
 export function eventsForStatusChange(
   kind: KindDefinition,
   before: CustomResourceStatus | undefined,
@@ -75,16 +78,21 @@ function outageEvents(
   };
 }
 
-/** It ended while what it had broken off went on, so that nobody was told yet. */
+/**
+ * Returns true if the outage finished during the current Degraded period. Its recovery has then not been reported yet.
+ */
 function endedWhileDegraded(before: CustomResourceStatus | undefined, { endTime }: Outage): boolean {
   if (before?.state !== 'Degraded' || endTime === undefined) return false;
   return Date.parse(endTime) >= Math.floor(Date.parse(before.machine.since) / 1000) * 1000;
 }
 
-/** That a person has to act, a try that has failed, and why an outage goes on that had been noted before anybody could know. */
+/**
+ * Returns a Warning if manual intervention is newly required, if an attempt has failed, or if the cause of an ongoing
+ * outage has just been identified.
+ */
 function failureEvents(before: CustomResourceStatus | undefined, after: CustomResourceStatus): readonly EventSpec[] {
   const [blocker, outage] = [findBlocker(after), before?.outages?.at(-1)];
-  // That it lasts is no second story.
+  // The ongoing outage was already reported with this reason.
   if (outage !== undefined && outage.endTime === undefined && outage.reason === blocker?.reason) return [];
   if (blocker !== undefined && findBlocker(before)?.reason !== blocker.reason) return [{ type: 'Warning', ...blocker }];
   const previousAttempts = before?.machine.attempts ?? {};
@@ -96,7 +104,7 @@ function failureEvents(before: CustomResourceStatus | undefined, after: CustomRe
   return [{ type: 'Warning', reason: after.cause.reason, message: after.waitingFor ?? '' }];
 }
 
-/** What only a person can mend. */
+/** Returns the reason and message of a problem that requires manual intervention, if there is one. */
 function findBlocker(status: CustomResourceStatus | undefined): Pick<EventSpec, 'reason' | 'message'> | undefined {
   const stalled = status?.conditions.find((condition) => condition.type === 'Stalled' && condition.status === 'True');
   if (stalled !== undefined) return { reason: stalled.reason, message: stalled.message };

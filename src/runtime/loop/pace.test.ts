@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
 import { isMessageOnlyChange, StatusRateLimiter } from './pace.ts';
 
-describe('The pace of a status', () => {
-  it('lets other words wait for two seconds after the last write, each resource by itself', async () => {
+describe('StatusRateLimiter', () => {
+  it('delays message-only writes for two seconds after the last write, separately for each resource', async () => {
     const clock = new VirtualClock();
     const limiter = new StatusRateLimiter(clock);
     expect(limiter.waitMs('a')).toBe(0);
@@ -18,7 +18,7 @@ describe('The pace of a status', () => {
   });
 });
 
-describe('A status', () => {
+describe('isMessageOnlyChange', () => {
   const status = (message: string, conditionStatus = 'False') => ({
     conditions: [{ type: 'Ready', status: conditionStatus, reason: message, message }],
     state: 'Deployed',
@@ -32,23 +32,18 @@ describe('A status', () => {
   });
 
   it.each([
-    ['other words', status('one'), status('two'), true],
-    ['a sentence fewer', status('one'), { ...status('one'), waitingFor: undefined }, true],
-    ['its fields in another order', status('one'), Object.fromEntries(Object.entries(status('two')).reverse()), true],
-    [
-      'a child complete for the first time',
-      withCompleted({ api: 'a' }),
-      withCompleted({ api: 'a', conductor: 'a' }),
-      true,
-    ],
-    ['a child complete with another image', withCompleted({ api: 'a' }), withCompleted({ api: 'b' }), false],
-    ['a child no longer known', withCompleted({ api: 'a' }), withCompleted({}), false],
-    ['how another stands', status('one'), { ...status('one'), progress: '2/9' }, true],
-    ['another field of its own', status('one'), { ...status('one'), dataID: 'x' }, false],
-    ['another value of a condition', status('one'), status('one', 'True'), false],
-    ['another state', status('one'), { ...status('one'), state: 'Ready' }, false],
-    ['nothing before', undefined, status('one'), false],
-  ])('with %s', (_, before, after, expected) => {
+    ['a different message', status('one'), status('two'), true],
+    ['a removed message', status('one'), { ...status('one'), waitingFor: undefined }, true],
+    ['reordered fields', status('one'), Object.fromEntries(Object.entries(status('two')).reverse()), true],
+    ['a newly completed resource', withCompleted({ api: 'a' }), withCompleted({ api: 'a', conductor: 'a' }), true],
+    ['a resource completed with another image', withCompleted({ api: 'a' }), withCompleted({ api: 'b' }), false],
+    ['a removed completion entry', withCompleted({ api: 'a' }), withCompleted({}), false],
+    ['a changed aggregated field', status('one'), { ...status('one'), progress: '2/9' }, true],
+    ['a changed kind-specific field', status('one'), { ...status('one'), dataID: 'x' }, false],
+    ['a changed condition status', status('one'), status('one', 'True'), false],
+    ['a changed state', status('one'), { ...status('one'), state: 'Ready' }, false],
+    ['no previous status', undefined, status('one'), false],
+  ])('classifies %s', (_, before, after, expected) => {
     expect(isMessageOnlyChange(before, after, ['progress'])).toBe(expected);
   });
 });

@@ -3,12 +3,12 @@ import type { Clock } from '../../kube/ports.ts';
 import type { CustomResourceStatus } from '../../machines/engine/status/stored.ts';
 
 /**
- * How often the wording of one resource's status is written, and repeated by others in theirs: with every Pod that comes
- * up there is another sentence.
+ * The minimum interval between status writes that change only messages. Owners and dependents that copy a message wait
+ * equally long. Without this limit, every Pod that starts would cause a write.
  */
 export const statusMessageIntervalMs = 2000;
 
-/** When the status of each resource was written last. */
+/** Rate-limits message-only status writes for each custom resource. */
 export class StatusRateLimiter {
   readonly #clock: Clock;
   readonly #lastWriteTimes = new Map<string, number>();
@@ -17,16 +17,16 @@ export class StatusRateLimiter {
     this.#clock = clock;
   }
 
-  /** Milliseconds until other words may be written; 0 means now. */
+  /** Returns the milliseconds until a message-only change may be written, or 0 if it may be written now. */
   waitMs(key: string): number {
     const last = this.#lastWriteTimes.get(key);
     return last === undefined ? 0 : Math.max(0, last + statusMessageIntervalMs - this.#clock.monotonic());
   }
 
-  /** Its status was written just now. */
+  /** Records that the status of `key` was just written. */
   recordWrite(key: string): void {
     const now = this.#clock.monotonic();
-    // In order of time: what is older than the pace is at the front.
+    // The map is ordered by write time, so expired entries come first.
     for (const [otherKey, writtenAt] of this.#lastWriteTimes) {
       if (writtenAt + statusMessageIntervalMs > now) break;
       this.#lastWriteTimes.delete(otherKey);
@@ -37,8 +37,9 @@ export class StatusRateLimiter {
 }
 
 /**
- * Whether two statuses say the same, if perhaps in other words. Words are sentences, what repeats the standing of others
- * (`mirrors`: fields of the kind), and that a child is complete for the first time, which the next look finds out again.
+ * Returns true if two statuses differ only in ways that can be written later: messages and reasons, fields that
+ * summarize other resources (`aggregatedFields`), and managed resources that completed for the first time, which the
+ * next reconcile detects again.
  */
 export function isMessageOnlyChange(
   before: unknown,
@@ -53,10 +54,12 @@ export function isMessageOnlyChange(
   );
 }
 
-/** The proof is of what the next look finds out again. */
+/** `signature` is included because it signs the completion entries, which the next reconcile recomputes. */
 const messageFields: readonly string[] = ['message', 'reason', 'waitingFor', 'cause', 'signature'];
 
-/** As JSON has it, so that an absent field and one that is undefined are the same. */
+/**
+ * Removes the fields whose changes can be delayed. The JSON round trip makes undefined and absent fields compare equal.
+ */
 function stripMessages(status: unknown, aggregatedFields: readonly string[], previouslyCompleted: object): unknown {
   const stripped = JSON.parse(
     JSON.stringify(status, (key, value: unknown) => (messageFields.includes(key) ? undefined : value)),

@@ -10,12 +10,18 @@ import { evaluateResource } from './look.ts';
 import { ReconcileState, type ReconcileResult } from './run.ts';
 import { planActions } from './work.ts';
 
-/** Enough for any plan to run through; what is left goes on in the next reconcile. */
+/**
+ * The upper bound on evaluate/execute passes per reconcile. It is enough for every plan, and remaining work is
+ * requeued.
+ */
 const maxPasses = 16;
 
 /**
- * Brings one resource as far as it goes now: observe, decide, act, and again until nothing is due; then the status, once.
- * Safe to repeat and to stop anywhere: all that matters is in the cluster.
+ * Reconciles one custom resource.
+ *
+ * Each pass reads the cache, computes the machine's state and executes that state's pending actions. The status is
+ * written once, after the last pass. The function is idempotent and can be interrupted at any point, because all
+ * progress is stored in the cluster.
  */
 export async function reconcile(
   context: ReconcileContext,
@@ -43,13 +49,13 @@ export async function reconcile(
       ({ dedupeKey }) => dedupeKey === undefined || !state.executedKeys.has(dedupeKey),
     );
     const hasPassesLeft = pass < maxPasses;
-    // There is no durable record to put it on: the next look takes it for noted.
+    // Without a checkpoint Secret, write-ahead entries are kept in memory. Evaluate again to use them.
     if (evaluation.writeAhead.length > 0 && actions.length === 0 && hasPassesLeft) continue;
     const hasPendingWork = actions.length > 0 && state.lastError === undefined;
     if (hasPendingWork && hasPassesLeft) {
       const earlyResult = await executeActions(state, evaluation, actions);
       if (earlyResult !== undefined) return earlyResult;
-      // Look once more even after a failure: the status tells what was reached.
+      // Evaluate again even after an error, so that the status reports partial progress.
       continue;
     }
     const result = await updateStatus(state, evaluation);
@@ -57,14 +63,17 @@ export async function reconcile(
   }
 }
 
-/** Two operators on one resource would undo each other's work without end: the one that came second keeps off, and says so. */
+/**
+ * Returns true and emits a Warning if another operator manages the resource. Two operators would revert each other's
+ * changes forever, so the second one backs off.
+ */
 function skipIfManagedByOtherOperator(
   { operatorNamespace, recorder, onOwnershipConflict }: ReconcileContext,
   cr: KubeObject,
 ): boolean {
   const managerNamespace = cr.metadata.annotations?.[Annotation.operator];
   if (managerNamespace === undefined || managerNamespace === operatorNamespace) return false;
-  // No namespace has a longer name: whoever wrote this may have written anything.
+  // The annotation is user input. Quote it only if it is short enough to be a namespace name.
   const manager =
     managerNamespace.length <= 63
       ? `the operator in namespace ${managerNamespace}`

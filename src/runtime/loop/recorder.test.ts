@@ -4,7 +4,7 @@ import { createSandboxClient } from '../../sandbox/api/client.ts';
 import { buildSecret, createTestApi } from '../../sandbox/test-world.ts';
 import { EventRecorder } from './recorder.ts';
 
-const warning = { type: 'Warning', reason: 'SecretChanged', message: 'somebody changed it' } as const;
+const warning = { type: 'Warning', reason: 'SecretChanged', message: 'the Secret was edited' } as const;
 const minute = 60_000;
 
 function setUpRecorder() {
@@ -28,8 +28,8 @@ function setUpRecorder() {
   return { api, clock, errors, involved, events, record, recorder };
 }
 
-describe('the Recorder', () => {
-  it('writes an Event that names the object, the reason and itself', async () => {
+describe('EventRecorder', () => {
+  it('writes an Event with the object, the reason and the reporting instance', async () => {
     const { events, record, involved, errors } = setUpRecorder();
     await record();
     expect(errors).toEqual([]);
@@ -37,7 +37,7 @@ describe('the Recorder', () => {
       {
         type: 'Warning',
         reason: 'SecretChanged',
-        note: 'somebody changed it',
+        note: 'the Secret was edited',
         action: 'Observe',
         reportingController: 'openstack-operator',
         reportingInstance: 'me',
@@ -47,7 +47,7 @@ describe('the Recorder', () => {
     expect(events()[0]?.['eventTime']).toMatch(/\.\d{6}Z$/);
   });
 
-  it('counts a repetition, and tells of it at most every five minutes', async () => {
+  it('counts repeats and updates the Event at most every five minutes', async () => {
     const { api, clock, events, record } = setUpRecorder();
     await record();
     const { version } = api.store;
@@ -59,7 +59,7 @@ describe('the Recorder', () => {
     expect(events()[0]?.['series']).toMatchObject({ count: 12 });
   });
 
-  it('tells other news, and the same of another object, as Events of their own', async () => {
+  it('creates separate Events for different messages, reasons and objects', async () => {
     const { api, events, record } = setUpRecorder();
     await record();
     await record({ ...warning, message: 'other' });
@@ -69,7 +69,7 @@ describe('the Recorder', () => {
     expect(new Set(events().map((event) => event.metadata.name)).size).toBe(4);
   });
 
-  it('tells again what the API server has forgotten: Events live an hour', async () => {
+  it('recreates an Event that has expired on the API server', async () => {
     const { api, clock, errors, events, record } = setUpRecorder();
     await record();
     api.delete(Builtin.Event, { namespace: 'default', name: events()[0]?.metadata.name ?? '' }, {});
@@ -79,20 +79,20 @@ describe('the Recorder', () => {
     expect(events()).toMatchObject([{ reason: 'SecretChanged' }]);
   });
 
-  it('keeps a note within what the API server takes', async () => {
+  it('truncates a message to the limit of the API server', async () => {
     const { events, record, errors } = setUpRecorder();
     await record({ ...warning, message: 'x'.repeat(5000) });
     expect(errors).toEqual([]);
     expect(events()[0]?.['note']).toHaveLength(1024);
   });
 
-  it('reports what cannot be written, and lets nobody wait', async () => {
+  it('reports a failed write without throwing', async () => {
     const { errors, record, involved } = setUpRecorder();
     await record(warning, { ...involved, metadata: { ...involved.metadata, namespace: 'nowhere' } });
     expect(errors).toHaveLength(1);
   });
 
-  it('remembers a thousand, and forgets the oldest', async () => {
+  it('tracks 1000 Events and evicts the oldest', async () => {
     const { events, record } = setUpRecorder();
     await record();
     for (let count = 0; count < 1000; count++) await record({ ...warning, message: `${count}` });

@@ -11,14 +11,14 @@ interface EventSeries {
   writtenAt: number;
 }
 
-/** How many distinct Events are remembered, to tell a repetition from news. */
+/** The number of distinct Events that are tracked for deduplication. */
 const maxTrackedSeries = 1000;
-/** A repetition is told at most this often. */
+/** The minimum interval between updates to the count of a repeated Event. */
 const seriesUpdateIntervalMs = 5 * 60_000;
 
 /**
- * Writes Kubernetes Events (events.k8s.io). The same note on the same object becomes one Event with a count. An Event
- * that cannot be written is reported and forgotten: nothing waits for it.
+ * Writes Kubernetes Events (events.k8s.io) in the background. Repeats of the same reason and message on one object
+ * become a single Event with a count. A failed write is passed to `onError` and is not retried.
  */
 export class EventRecorder {
   readonly #options: EventRecorderOptions;
@@ -37,7 +37,7 @@ export class EventRecorder {
     this.#pending.add(promise);
   }
 
-  /** Resolves when everything recorded so far is written or given up. */
+  /** Resolves when every pending write has succeeded or failed. */
   async flush(): Promise<void> {
     await Promise.allSettled(this.#pending);
   }
@@ -57,7 +57,7 @@ export class EventRecorder {
         await client.mergePatch(Builtin.Event, { namespace: existing.namespace, name: existing.name }, { series });
         return;
       } catch (error) {
-        // The API server forgets Events after an hour: it is news again.
+        // The API server deletes Events after an hour, so create a new one.
         if (!isApiError(error, 'NotFound')) throw error;
         this.#series.delete(key);
       }
@@ -92,12 +92,12 @@ export class EventRecorder {
 export interface EventRecorderOptions {
   readonly client: KubeClient;
   readonly clock: Clock;
-  /** Name of this process, unique among replicas. */
+  /** The name of this process. It is unique among the operator's replicas. */
   readonly identity: string;
   readonly onError: (error: unknown) => void;
 }
 
-/** metav1.MicroTime. */
+/** Formats epoch milliseconds as a metav1.MicroTime. */
 function microTime(ms: number): string {
   return new Date(ms).toISOString().replace('Z', '000Z');
 }

@@ -19,7 +19,7 @@ function pod(name: string, message: string, labels: Record<string, string> = {})
   return { ...base, metadata: { ...base.metadata, labels }, status };
 }
 
-/** Somebody whose Pods may know these Secrets. */
+/** Returns a redaction scope whose Pods can read these Secrets. */
 const scopeWith = (...secrets: string[]): RedactionScope => ({
   key: 'Keystone/default/a',
   namespace: 'default',
@@ -83,8 +83,8 @@ describe('a log that may contain a replaced Secret value', () => {
   });
 });
 
-describe('the Redactor', () => {
-  it('replaces the values of every Secret that its resource has or uses', async () => {
+describe('PodLogRedactor', () => {
+  it('masks the values of every Secret that the resource owns or uses', async () => {
     const { redactor } = withSecrets({ own: { a: base64('first-secret') }, used: { b: base64('other-secret') } });
     const [redacted] = await redactor.redact(
       [pod('p', 'first-secret and other-secret')],
@@ -95,7 +95,7 @@ describe('the Redactor', () => {
     expect(JSON.stringify(redacted)).not.toContain('-secret');
   });
 
-  it('cleans of each component what a status will quote, and tells nothing else', async () => {
+  it('redacts the message that a status quotes for each component and blanks the others', async () => {
     const { redactor } = withSecrets({ own: { a: base64('first-secret') } });
     const createdAt = (view: KubeObject, creationTimestamp: string): KubeObject => ({
       ...view,
@@ -109,7 +109,7 @@ describe('the Redactor', () => {
     expect((await redactor.redact(pods, scopeWith('own'), signal)).map(terminationMessage)).toEqual(['', 'it is ***']);
   });
 
-  it('quotes no log where the Secrets hold more than can be looked for, and reads no more of them', async () => {
+  it('omits the log and stops reading when the Secrets are too large to search for', async () => {
     const lines = Array.from({ length: 400 }, (_, index) => `${index}`.padStart(20, 'A')).join('\n');
     const { redactor, reads } = withSecrets({ a: { a: base64(lines) }, b: { b: base64(lines) }, c: {} });
     const [redacted] = await redactor.redact([pod('p', 'some log')], scopeWith('a', 'b', 'c'), signal);
@@ -119,7 +119,7 @@ describe('the Redactor', () => {
     ]);
   });
 
-  it('does not tell of one resource what was cleaned with the Secrets of another', async () => {
+  it('does not share cached results between custom resources', async () => {
     const { redactor } = withSecrets({ own: { a: base64('hunter2!') }, other: { a: base64('swordfish') } });
     const pods = [pod('p', 'hunter2! and swordfish')];
     const [one] = await redactor.redact(pods, scopeWith('own'), signal);
@@ -127,7 +127,7 @@ describe('the Redactor', () => {
     expect([one, other].map(terminationMessage)).toEqual(['*** and swordfish', 'hunter2! and ***']);
   });
 
-  it('reads the Secrets once for what it has cleaned', async () => {
+  it('reads the Secrets only once for a repeated message', async () => {
     const { redactor, reads } = withSecrets({ own: { a: base64('first-secret') } });
     await redactor.redact([pod('p', 'first-secret')], scopeWith('own'), signal);
     const [again] = await redactor.redact(
@@ -139,7 +139,7 @@ describe('the Redactor', () => {
     expect(reads()).toBe(1);
   });
 
-  it('reads nothing for Pods that say nothing, and gives them back as they are', async () => {
+  it('returns Pods without messages unchanged and reads no Secrets', async () => {
     const { redactor, reads } = withSecrets({});
     const silent = {
       ...buildObject(Builtin.Pod, 'p'),
@@ -149,7 +149,7 @@ describe('the Redactor', () => {
     expect(reads()).toBe(0);
   });
 
-  it('keeps the end of a long log, and cuts only after it has cleaned', async () => {
+  it('keeps the tail of a long log and truncates only after redacting', async () => {
     const { redactor } = withSecrets({ own: { a: base64('s3cr3t-'.repeat(20)) } });
     const log = `${'x'.repeat(3000)}${'s3cr3t-'.repeat(20)}${'y'.repeat(700)}`;
     const [redacted] = await redactor.redact([pod('p', log)], scopeWith('own'), signal);
@@ -168,7 +168,7 @@ describe('the Redactor', () => {
     expect(terminationMessage(redacted)).toMatch(/^a word or two\n(.*\n)+the error$/);
   });
 
-  it('goes on where a Secret is gone, and tells nothing where one cannot be read', async () => {
+  it('skips a missing Secret and throws if a Secret cannot be read', async () => {
     const { redactor } = withSecrets({ own: { a: base64('first-secret') } });
     const [redacted] = await redactor.redact([pod('p', 'first-secret')], scopeWith('gone', 'own'), signal);
     expect(terminationMessage(redacted)).toBe('***');
@@ -177,7 +177,7 @@ describe('the Redactor', () => {
     await expect(forbiddenRedactor.redact([pod('p', 'first-secret')], scopeWith('own'), signal)).rejects.toThrow('no');
   });
 
-  it('tells nothing that an image said which is not allowed, but its exit code and what the kubelet says', async () => {
+  it('withholds the output of a disallowed image but keeps the exit code and the reason from the kubelet', async () => {
     const { redactor, reads } = withSecrets({});
     const terminated = { exitCode: 3, message: 'drow ssap' };
     const reason = 'CrashLoopBackOff';
@@ -196,7 +196,7 @@ describe('the Redactor', () => {
     expect(reads()).toBe(0);
   });
 
-  it('reads no Secret for the answer that a Job gave as it ended well, and tells no other word of it', async () => {
+  it('keeps the structured output of a successful Job without reading Secrets and blanks any other output', async () => {
     const { redactor, reads } = withSecrets({ one: { password: base64('hunter2!') } });
     const terminatedPod = (exitCode: number, message: string): KubeObject => ({
       ...pod('a', message),

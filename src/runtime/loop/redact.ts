@@ -8,41 +8,55 @@ import { findPodFailure } from '../../machines/parts/pods/pods.ts';
 import { lastExternalDataWriteTime } from '../caches/slim.ts';
 import { secretSearchTerms, redactSecrets } from './secret-text.ts';
 
-/** The longest end of a log that a status may quote: what it says besides has room beside it, or the last words were cut. */
+/**
+ * The maximum length of a log tail in a status. It leaves room for the rest of the message, so the last lines are not
+ * truncated.
+ */
 const maxQuotedLength = 800;
-/** What of it is looked at: a value that is cut off here is not in that end. */
+/**
+ * The number of trailing characters that are scanned. A value that is cut at this boundary lies outside the quoted
+ * tail.
+ */
 const scannedLength = 2048;
 
-/** Of whole lines, where there is more than one. */
+/** Returns the tail of a log. It starts at a line boundary if the tail has several lines. */
 function logTail(log: string): string {
   const tail = log.slice(-maxQuotedLength);
   return log.length > maxQuotedLength ? tail.slice(tail.indexOf('\n') + 1) : tail;
 }
 
-/** Of one Secret; ours have a dozen, of a few thousand characters. What somebody else has written there is not looked for. */
+/**
+ * Limits per Secret. The operator's Secrets have about 12 values of a few thousand characters. Values beyond the limits
+ * are not redacted.
+ */
 const maxValuesPerSecret = 64;
 const maxValueLength = 32_768;
-/** Of all Secrets of a resource; the largest kind has 70,000 characters in them, and 36 texts to look for. */
+/** Limits across all Secrets of a custom resource. The largest kind has 70,000 characters and 36 search terms. */
 const maxTotalLength = 524_288;
 const maxSearchTerms = 500;
 
-/** Whose Pods they are, and which Secrets they can know: by its declaration, whatever a Pod says that it reads. */
+/**
+ * Identifies the custom resource that owns the Pods and the Secrets that they can read. The Secrets come from the
+ * kind's definition, not from the Pod specs.
+ */
 export interface RedactionScope {
-  /** `Kind/namespace/name` */
+  /** The custom resource key: `Kind/namespace/name`. */
   readonly key: string;
   readonly namespace: string;
-  /** Asked for where there is something to clean. */
+  /** Returns the Secret names. It is called only when a message needs redaction. */
   readonly secrets: () => readonly string[];
 }
 
 /**
- * What Pods said as they failed, fit for a status: the end of it, with the value of every Secret that could be in it
- * and the credentials of every URL replaced. Of an image that is not allowed nothing is told: who chose it may have it say
- * what it read. Only what a status would quote is cleaned, and nothing else is told. Secrets are read from the API for the
- * purpose and forgotten at once; what was cleaned is remembered, so a failure costs its reads once.
+ * Redacts the messages of failed containers so that a status can quote them. It keeps the tail of a message and masks
+ * Secret values and URL credentials. Messages that no status would quote are blanked. Output from a disallowed image is
+ * withheld, because such an image could deliberately print the Secrets that it read.
  *
- * The operator does not keep replaced values, so it cannot search for them. It withholds the log of a container that may
- * have read one (ADR 33).
+ * Secret values are read from the API server and are not retained. Redacted messages are cached, so each failure causes
+ * one set of reads.
+ *
+ * The operator does not keep replaced values, so it cannot search for them. It withholds the log of a container that
+ * may have read one (ADR 33).
  */
 export class PodLogRedactor {
   readonly #client: KubeClient;
@@ -56,7 +70,7 @@ export class PodLogRedactor {
     this.#isAllowed = isAllowed;
   }
 
-  /** The Pods with clean messages. */
+  /** Returns the Pods with their container messages redacted. */
   async redact(
     pods: readonly KubeObject[],
     scope: RedactionScope,
@@ -77,13 +91,13 @@ export class PodLogRedactor {
       results.set(message, redacted);
       if (this.#redacted.size > 1000) this.#redacted.clear();
       this.#redacted.set(keyOf(message), redacted);
-      // Of many components each may have something to say, and others have their turn between.
+      // Yield to the event loop between messages, because many components can fail at the same time.
       if (uncached.length > 1) await sleep(this.#clock, 0, signal);
     }
     const redactMessage = (message: string, image?: string): string => {
       if (!isQuotable(image)) return disallowedImageMessage;
       const { text = '', changes = [] } = results.get(message) ?? {};
-      // If any run that could not know the old value printed this text, the text does not contain it.
+      // If any run that could not have read the old value printed this text, the text does not contain that value.
       const runs = quoted.filter((entry) => entry.message === message);
       const change = changes.find(({ at }) => runs.every((run) => mayHaveReadOldValue(at, run)));
       return change === undefined
@@ -93,7 +107,9 @@ export class PodLogRedactor {
     return pods.map((pod) => (containerMessages(pod).length === 0 ? pod : replaceMessages(pod, redactMessage)));
   }
 
-  /** Undefined: there is more than can be looked for without keeping all others waiting. */
+  /**
+   * Reads the values to redact. Returns undefined if searching for all of them would block the event loop for too long.
+   */
   async #readSecretValues(
     { secrets, namespace }: RedactionScope,
     signal: AbortSignal,
@@ -132,7 +148,7 @@ interface SecretChange {
   readonly at: number;
 }
 
-/** The latest of creation, rotation and an edit by another client. */
+/** Returns the time of the Secret's latest creation, rotation or edit by another client, in epoch milliseconds. */
 function changedAt(secret: KubeObject): number {
   const { creationTimestamp, annotations } = secret.metadata;
   const times = [creationTimestamp, annotations?.[Annotation.rotatedAt], lastExternalDataWriteTime(secret)];
@@ -153,7 +169,7 @@ const disallowedImageMessage =
 const secretsTooLargeMessage =
   "the log is omitted because the Pod's Secrets are too large for the operator to redact their values from the log. Use kubectl logs to read it";
 
-/** What a status would say of each component: one of its Pods has the word. */
+/** Returns the messages that a status would quote. They come from at most one failed Pod per component. */
 function quotedMessages(pods: readonly KubeObject[]): ContainerMessage[] {
   const groups = Map.groupBy(pods, ({ metadata }) => metadata.labels?.[Label.component]);
   return [...groups.values()].flatMap((group) => {
@@ -196,7 +212,10 @@ interface ContainerMessage {
   readonly podCreatedAt?: string | undefined;
 }
 
-/** What was said, and by what image; a kubelet speaks for itself. */
+/**
+ * Returns the messages in a Pod's container statuses, with the image that produced each. Waiting messages come from the
+ * kubelet and have no image.
+ */
 function containerMessages(pod: KubeObject): ContainerMessage[] {
   const { containerStatuses = [], initContainerStatuses = [] } = (pod['status'] ?? {}) as PodStatus;
   return [...initContainerStatuses, ...containerStatuses].flatMap(({ image = '', state, lastState }) => [
@@ -212,7 +231,7 @@ function messageOf(detail: StateDetail | undefined, image?: string): ContainerMe
     : [{ message: detail.message, startedAt: detail.startedAt, ...(image === undefined ? {} : { image }) }];
 }
 
-/** A Job said it as it ended well: it is no log. */
+/** Returns true if the message is the structured output of a successful Job rather than a log. */
 function isJobOutput(detail: StateDetail | undefined): boolean {
   return detail?.exitCode === 0 && isValidJobOutput(detail.message ?? '');
 }

@@ -7,7 +7,7 @@ import { PodEventDiagnoser } from './refusals.ts';
 const pending = [{ uid: 'u1', namespace: 'ns' }];
 const { signal } = new AbortController();
 
-/** Events that were last seen in this order, and a count of how often they were asked for. */
+/** Creates a diagnoser whose client returns these Events, oldest first, and records each list request. */
 function setUpDiagnoser(...events: readonly object[]) {
   const clock = new VirtualClock();
   const items = events.map((event, index) => ({ eventTime: new Date(index * 1000).toISOString(), ...event }));
@@ -23,8 +23,8 @@ function setUpDiagnoser(...events: readonly object[]) {
   return { clock, requests, diagnoser };
 }
 
-describe('why the cluster lets no Pod in', () => {
-  it('is asked when a Pod is late, not while it may still come, and then every half minute', async () => {
+describe('PodEventDiagnoser', () => {
+  it('lists Events after the grace period and then every 30 seconds', async () => {
     const { clock, requests, diagnoser } = setUpDiagnoser({ reason: 'FailedCreate', note: 'exceeded quota' });
     expect(await diagnoser.refresh('k', pending, signal)).toBe(false);
     expect([requests, diagnoser.waitMs('k')]).toEqual([[], 5_000]);
@@ -36,7 +36,7 @@ describe('why the cluster lets no Pod in', () => {
     expect(diagnoser.waitMs('k')).toBe(30_000);
   });
 
-  it('is forgotten when the Pods are there', async () => {
+  it('drops the diagnosis when the Pods exist', async () => {
     const { clock, diagnoser } = setUpDiagnoser({ reason: 'FailedCreate', note: 'exceeded quota' });
     await diagnoser.refresh('k', pending, signal);
     await clock.advance(5_000);
@@ -47,7 +47,7 @@ describe('why the cluster lets no Pod in', () => {
 
   it.each([
     {
-      what: 'the newest refusal, also where it is an old one that came again',
+      what: 'the most recently observed rejection, even if it repeats an older Event',
       events: [
         { reason: 'FailedCreate', note: 'a', series: { lastObservedTime: '2030-01-01T00:00:00Z' } },
         { reason: 'FailedCreate', note: 'b' },
@@ -55,15 +55,15 @@ describe('why the cluster lets no Pod in', () => {
       expected: 'a',
     },
     {
-      what: 'nothing once a Pod was let in',
+      what: 'nothing after a Pod was created',
       events: [
         { reason: 'FailedCreate', note: 'a' },
         { reason: 'SuccessfulCreate', note: 'made' },
       ],
       expected: undefined,
     },
-    { what: 'nothing of other Events', events: [{ reason: 'Scheduled', note: 'a' }], expected: undefined },
-  ])('is $what', async ({ events, expected }) => {
+    { what: 'nothing for unrelated Events', events: [{ reason: 'Scheduled', note: 'a' }], expected: undefined },
+  ])('reports $what', async ({ events, expected }) => {
     const { clock, diagnoser } = setUpDiagnoser(...events);
     await diagnoser.refresh('k', pending, signal);
     await clock.advance(5_000);
@@ -71,7 +71,7 @@ describe('why the cluster lets no Pod in', () => {
     expect(diagnoser.messageFor('u1')).toBe(expected);
   });
 
-  it('is left open where Events may not be read', async () => {
+  it('reports nothing if it lacks permission to list Events', async () => {
     const clock = new VirtualClock();
     const list = () => Promise.reject(new ApiError('Forbidden', 'no'));
     const diagnoser = new PodEventDiagnoser({ list }, clock);

@@ -4,13 +4,16 @@ import type { Clock } from '../../kube/ports.ts';
 import type { PendingDiagnosis } from '../../machines/engine/child.ts';
 import { listEventsForObject, type KubeEvent } from './events.ts';
 
-/** A Pod is mostly made at once; what is not there after this long was not let in. */
+/**
+ * Pods are normally created immediately. A Pod that is still missing after this time was probably rejected by
+ * admission.
+ */
 const gracePeriodMs = 5_000;
 const pollIntervalMs = 30_000;
-/** By then a new process has looked at all that there is. */
+/** A new operator process has reconciled every resource within this time. */
 const startupWindowMs = 30_000;
 
-/** Of a workload that makes Pods, and of a Pod whose probe fails. */
+/** The Event reasons for Pod creation by a workload and for a failed probe. */
 const relevantReasons = new Set(['FailedCreate', 'SuccessfulCreate', 'Unhealthy']);
 
 interface Diagnosis {
@@ -20,13 +23,14 @@ interface Diagnosis {
 }
 
 /**
- * Why the cluster lets no Pod of a workload or a Job in, and what the probe of a Pod says that is not ready. Only Events say so, which are too many to be watched: they are
- * asked for where nothing else explains what is missing, and only for as long.
+ * Finds out why the Pods of a workload or Job are rejected, or why the probe of an unready Pod fails. Only Events
+ * contain this information, and there are too many Events to watch. They are therefore polled, and only while nothing
+ * else explains the problem.
  */
 export class PodEventDiagnoser {
   readonly #client: Pick<KubeClient, 'list'>;
   readonly #clock: Clock;
-  /** Resource → what is not explained of it. */
+  /** The open diagnoses, by custom resource key. */
   readonly #diagnoses = new Map<string, readonly Diagnosis[]>();
   readonly #startedAt: number;
 
@@ -36,7 +40,7 @@ export class PodEventDiagnoser {
     this.#startedAt = clock.now();
   }
 
-  /** What was said last about this workload. */
+  /** Returns the latest Event message that explains the workload or Pod with this UID. */
   messageFor(uid: string): string | undefined {
     for (const diagnoses of this.#diagnoses.values()) {
       const found = diagnoses.find(({ target }) => target.uid === uid);
@@ -45,7 +49,10 @@ export class PodEventDiagnoser {
     return undefined;
   }
 
-  /** Exactly these are not explained now. Asks where it is time to; true where there is another answer. */
+  /**
+   * Replaces the open diagnoses of `key` with `pending` and polls those that are due. Returns true if a message
+   * changed.
+   */
   async refresh(key: string, pending: readonly PendingDiagnosis[], signal: AbortSignal): Promise<boolean> {
     const previous = this.#diagnoses.get(key) ?? [];
     if (pending.length === 0) {
@@ -56,7 +63,7 @@ export class PodEventDiagnoser {
     const diagnoses = await Promise.all(
       pending.map(async (target): Promise<Diagnosis> => {
         const existing = previous.find((diagnosis) => diagnosis.target.uid === target.uid);
-        // What lacks Pods as this process begins has lacked them for long enough.
+        // Skip the grace period for a workload that already lacked Pods when this process started.
         const predatesStartup =
           now < this.#startedAt + startupWindowMs && (target.createdAt ?? now) + gracePeriodMs < this.#startedAt;
         if (existing === undefined && !predatesStartup) return { target, nextPollAt: now + gracePeriodMs };
@@ -71,7 +78,7 @@ export class PodEventDiagnoser {
     );
   }
 
-  /** How long until it is worth looking again. */
+  /** Returns the milliseconds until the next poll for `key`, or undefined if it has no open diagnosis. */
   waitMs(key: string): number | undefined {
     const times = (this.#diagnoses.get(key) ?? []).map(({ nextPollAt }) => nextPollAt);
     return times.length === 0 ? undefined : Math.max(0, Math.min(...times) - this.#clock.now());
@@ -84,7 +91,7 @@ export class PodEventDiagnoser {
       const [last] = relevant.sort((a, b) => lastObservedAt(b) - lastObservedAt(a));
       return last?.reason === 'SuccessfulCreate' ? undefined : last?.note?.trim();
     } catch (error) {
-      // Without an answer the rest is still true.
+      // The diagnosis is optional. The rest of the status is correct without it.
       if (isApiError(error)) return undefined;
       throw error;
     }

@@ -9,47 +9,56 @@ import type { ReconcileContext } from './context.ts';
 import { parseReconcileKey } from './keys.ts';
 import type { TerminationState, ReconcileProgress } from './world.ts';
 
-/** What the loop that calls `reconcile` has to do next. */
+/** The result of a reconcile. It determines whether and when the controller requeues the key. */
 export type ReconcileResult =
-  /** Nothing until something changes, or until then (milliseconds from now). */
+  /** No work remains. Reconcile again on the next change, or after `requeueAfterMs` if it is set. */
   | { readonly result: 'settled'; readonly requeueAfterMs?: number }
-  /** Our view was old: look again at once. */
+  /** The cache was stale or work remains. Requeue with rate limiting. */
   | { readonly result: 'again' }
-  /** Try again after the back-off of this key. */
+  /** The reconcile failed. Retry after a backoff. */
   | { readonly result: 'failed'; readonly error: unknown; readonly terminal: boolean };
 
-/** One reconcile of one resource: what it has seen, learned and done so far. Whatever it forgets the cluster knows. */
+/**
+ * The mutable state of one reconcile of one custom resource. It can be discarded at any time, because all progress is
+ * recoverable from the cluster.
+ */
 export class ReconcileState {
   readonly context: ReconcileContext;
   readonly kind: KindDefinition;
   readonly key: string;
   readonly ref: ObjectRef & { readonly namespace: string };
   readonly signal: AbortSignal;
-  /** The resource as it was when this began, and where it stood. */
+  /** The custom resource at the start of the reconcile. */
   readonly initialResource: KubeObject;
   readonly initialMachineState: PersistedState | undefined;
 
-  /** Arrows that were followed. */
+  /** The state transitions taken so far. */
   readonly transitions: TransitionRecord[] = [];
-  /** What is not done twice. */
+  /** The deduplication keys of actions and name conflicts that this reconcile has already handled. */
   readonly executedKeys = new Set<string>();
-  /** What one look learns the next one takes for known: a note may be made in one of them only. */
+  /**
+   * Events from all passes, by message. They are accumulated because an observation may produce its Event in only one
+   * pass.
+   */
   readonly events = new Map<string, EventSpec>();
 
   termination: TerminationState;
   machineState: PersistedState | undefined;
   progress: ReconcileProgress | undefined;
-  /** What was on record when this began. */
+  /** The checkpoint at the start of the reconcile. */
   initialCheckpoint: Checkpoint | undefined;
-  /** `known`, where the durable record could not be written since: the status may not be ahead of it. */
+  /**
+   * Set to `initialCheckpoint` if saving the checkpoint failed, because the status must not be ahead of the checkpoint
+   * Secret.
+   */
   fallbackCheckpoint: Checkpoint | undefined;
-  /** The durable record could be believed when this began, or is of this reconcile. */
+  /** True if a trusted checkpoint existed at the start of the reconcile, or if this reconcile wrote one. */
   hasTrustedCheckpoint = false;
-  /** The resource was read from the server, and is as it was seen. */
+  /** True after the API server has confirmed that the cached custom resource is current. */
   liveReadDone = false;
-  /** What went wrong last, as it was thrown. */
+  /** The error from the latest batch of actions, as it was thrown. */
   lastError: unknown;
-  /** The same in words for the status; undefined where another look is all it takes. */
+  /** `lastError` in the form that the status reports. Undefined for a conflict, which only needs a retry. */
   failure: ActionFailure | undefined;
 
   constructor(
@@ -70,7 +79,7 @@ export class ReconcileState {
     this.machineState = this.initialMachineState;
   }
 
-  /** What was mended at once is no news: there and back again is no way. */
+  /** Appends transitions to the history. Drops a Ready/Degraded pair that occurs within one reconcile. */
   appendTransitions(transitions: readonly TransitionRecord[]): void {
     for (const transition of transitions) {
       const last = this.transitions.at(-1);

@@ -8,7 +8,7 @@ const units = (text: string): string[] =>
   text.split('').map((unit) => unit.charCodeAt(0).toString(16).padStart(4, '0'));
 const quoted = (text: string): string => JSON.stringify(text).slice(1, -1);
 
-/** A way to write a value down, and how many characters of that four bytes of it take at most. */
+/** Each entry has an encoder and the maximum number of characters that it produces for four bytes. */
 const encodings: Readonly<Record<string, readonly [(value: string) => string, number]>> = {
   plain: [(value) => value, 4],
   'for a URL': [encodeURIComponent, 12],
@@ -75,12 +75,12 @@ const encodings: Readonly<Record<string, readonly [(value: string) => string, nu
   'in base64, in short lines': [(value) => (base64(value).match(/.{1,7}/g) ?? []).join('\n'), 9],
 };
 
-/** As people choose them, and as nobody should. */
+/** Generates passwords with ordinary characters and with characters that need escaping. */
 const secret = fc
   .string({ minLength: 8, maxLength: 40, unit: fc.constantFrom(...'abcXYZ0189@/:$%&+=-_.!"\'\\<é€😀 ') })
   .filter((value) => value.trim() === value && new Set(value).size > 5);
 
-/** The pieces of so many characters that a text still has of what was written down. */
+/** Returns the substrings of `encoded` with the given length that still occur in `text`. */
 function leakedFragments(encoded: string, text: string, length: number): string[] {
   const fragments = Array.from({ length: Math.max(0, encoded.length - length + 1) }, (_, at) =>
     encoded.slice(at, at + length),
@@ -88,7 +88,7 @@ function leakedFragments(encoded: string, text: string, length: number): string[
   return fragments.filter((fragment) => text.includes(fragment));
 }
 
-describe('withoutSecrets', () => {
+describe('redactSecrets', () => {
   it.each([
     { text: 'Access denied (using hunter2!)', values: ['hunter2!'], clean: 'Access denied (using ***)' },
     { text: 'mysql://k:p%40ss@db/x', values: [], clean: 'mysql://***@db/x' },
@@ -101,26 +101,29 @@ describe('withoutSecrets', () => {
     { text: 'no, ok', values: ['', 'o', 'ok'], clean: 'no, ok' },
     { text: 'see http://host:80/path', values: [], clean: 'see http://host:80/path' },
     { text: 'password hunter2! refused', values: ['hunter2!\n'], clean: 'password *** refused' },
-  ])('makes of $text: $clean', ({ text, values, clean }) => {
+  ])('turns $text into $clean', ({ text, values, clean }) => {
     expect(redactSecrets(text, values)).toBe(clean);
   });
 
-  it.each(Object.entries(encodings))('finds a value %s, wherever the text was cut', (_, [encode, fragmentLength]) => {
-    const around = fc.constantFrom('', ' | ', '\n~ ~ ~ ');
-    fc.assert(
-      fc.property(secret, around, around, fc.nat(), (value, before, after, at) => {
-        const encoded = encode(value);
-        const text = Buffer.from(`${before}${encoded}${after}`);
-        const parts = [text, text.subarray(at % text.length), text.subarray(0, at % text.length)];
-        for (const input of parts.map((part) => part.toString())) {
-          const redacted = redactSecrets(input, [value]);
-          expect(leakedFragments(encoded, redacted, fragmentLength)).toEqual([]);
-        }
-      }),
-    );
-  });
+  it.each(Object.entries(encodings))(
+    'masks a value that is encoded as: %s, wherever the text is cut',
+    (_, [encode, fragmentLength]) => {
+      const around = fc.constantFrom('', ' | ', '\n~ ~ ~ ');
+      fc.assert(
+        fc.property(secret, around, around, fc.nat(), (value, before, after, at) => {
+          const encoded = encode(value);
+          const text = Buffer.from(`${before}${encoded}${after}`);
+          const parts = [text, text.subarray(at % text.length), text.subarray(0, at % text.length)];
+          for (const input of parts.map((part) => part.toString())) {
+            const redacted = redactSecrets(input, [value]);
+            expect(leakedFragments(encoded, redacted, fragmentLength)).toEqual([]);
+          }
+        }),
+      );
+    },
+  );
 
-  it('finds a value in the base64 of something longer, in both alphabets, wherever it begins', () => {
+  it('masks a value at any offset inside longer base64 or base64url data', () => {
     const noise = fc.uint8Array({ maxLength: 9 });
     fc.assert(
       fc.property(secret, noise, noise, fc.constantFrom('base64', 'base64url'), (value, before, after, alphabet) => {
@@ -133,7 +136,7 @@ describe('withoutSecrets', () => {
     );
   });
 
-  it('finds each line of a key in PEM, and leaves the words of other files', () => {
+  it('masks each line of a PEM key but not the words of other multi-line files', () => {
     const line = 'MIGHAgEAMBMGByqGSM49AgEG';
     const key = `-----BEGIN KEY-----\n${line}\n-----END KEY-----\n`;
     const script = 'import json\nprint(json)\n';
@@ -153,7 +156,7 @@ describe('withoutSecrets', () => {
     expect(charactersRead(3200)).toBeLessThan(20 * charactersRead(200));
   });
 
-  it('leaves a log that has no secret as it is', () => {
+  it('does not change a log that contains no secret', () => {
     const log =
       'Traceback (most recent call last): File "/etc/catalog/catalog.py", line 12\n' +
       '2026-01-01 00:00:00.000 7 ERROR oslo_db [-] (pymysql.err.OperationalError) (2003, "Can\'t connect: 100%")';

@@ -1,8 +1,10 @@
 /**
- * `text` with each value replaced by `***`, and the credentials of each URL. A value is found as it is; escaped as in URLs,
- * JSON, HTML or programs, in part, in full, and twice over; in hexadecimal; and in base64, also inside of something longer.
- * Where the text begins or ends, three characters of it are enough: logs are cut anywhere. Takes as long as text and values
- * are long: others write both.
+ * Replaces each of `values`, and the credentials in every URL, with `***`.
+ *
+ * A value is found verbatim, in hexadecimal, in base64 (also inside a longer base64 string), and with up to two layers
+ * of partial or full URL, JSON, HTML or source code escaping. At the start or end of the text, three characters of a
+ * value are enough to match, because logs can be cut anywhere. The running time is linear in the length of the text and
+ * of each value, because both are untrusted input.
  */
 export function redactSecrets(text: string, values: readonly string[]): string {
   const patterns = values.flatMap(secretSearchTerms).flatMap(searchPatterns);
@@ -23,12 +25,13 @@ export function redactSecrets(text: string, values: readonly string[]): string {
 }
 
 const maxEscapeLayers = 2;
-/** Shorter ones would be found in any text. */
+/** Shorter strings would match in almost any text. */
 const minMatchLength = 3;
 
 /**
- * What is looked for of a value. Made by hand, it often ends with a line break. Of a file with lines of its own only keys
- * are looked for: its words are in any log.
+ * Returns the strings to search for to redact a Secret value. They include the trimmed value, because manually created
+ * Secrets often end with a newline. For a multi-line file, only lines that look like key material are returned, because
+ * its ordinary words appear in any log.
  */
 export function secretSearchTerms(value: string): string[] {
   const trimmed = value.trim();
@@ -38,20 +41,20 @@ export function secretSearchTerms(value: string): string[] {
   return [...new Set(parts)].filter((part) => part.length >= minMatchLength);
 }
 
-/** How a value shows: characters that stand one after the other in one way to read the text. */
+/** One encoding of a secret value, as a string to search for in a decoded text. */
 interface SearchPattern {
   readonly encoding: 'bytes' | 'hex' | 'base64';
   readonly text: string;
-  /** The least of it that counts where the text begins or ends with it. */
+  /** The shortest partial match that counts at the start or end of the text. */
   readonly minLength: number;
-  /** Characters before and after that tell something of it, too. */
+  /** The number of adjacent characters that also contain bits of the value and must be masked. */
   readonly before?: number;
   readonly after?: number;
 }
 
 function searchPatterns(value: string): SearchPattern[] {
   const bytes = Buffer.from(value);
-  // What stands before it in the same base64 decides by which bits of a character it begins.
+  // The base64 encoding of a value depends on its byte offset modulo 3 in the encoded data.
   const inBase64 = [0, 1, 2].map((offset): SearchPattern => {
     const whole = Buffer.concat([Buffer.alloc(offset), bytes]);
     const bits = whole.length * 8;
@@ -65,14 +68,17 @@ function searchPatterns(value: string): SearchPattern[] {
   ];
 }
 
-/** One way to read a text: characters, and which part of the text each stands for. */
+/** One decoding of a text. `from` and `to` map each decoded byte to its range in the original text. */
 interface DecodedText {
   readonly bytes: string;
   readonly from: readonly number[];
   readonly to: readonly number[];
 }
 
-/** As it is written, and with every layer of escapes taken off, in every order that makes a difference. */
+/**
+ * Returns the literal text and every distinct result of removing up to `maxEscapeLayers` layers of escapes, in any
+ * order.
+ */
 function allDecodings(text: string): readonly DecodedText[] {
   const found = new Map<string, DecodedText>();
   const add = (decoded: DecodedText, layers: number): void => {
@@ -84,7 +90,7 @@ function allDecodings(text: string): readonly DecodedText[] {
   return [...found.values()];
 }
 
-/** Writes a reading down, one part of the text after the other. */
+/** Builds a `DecodedText` from left to right. */
 class DecodedTextBuilder {
   readonly from: number[] = [];
   readonly to: number[] = [];
@@ -106,13 +112,13 @@ function decodeLiteral(text: string): DecodedText {
   return builder;
 }
 
-/** Its bytes, without what is left of a character that was cut. */
+/** Returns the UTF-8 bytes of `text` as a latin1 string. Fragments of a truncated character are dropped. */
 function utf8(text: string): string {
   if (text.length === 1 && text < '\u0080') return text;
   return Buffer.from(text.toWellFormed().replaceAll('\ufffd', '')).toString('latin1');
 }
 
-/** What stands for a character, and that character as bytes. */
+/** An escape syntax: a regular expression for one escape sequence and a function that returns its bytes. */
 interface EscapeSyntax {
   readonly regex: RegExp;
   readonly decode: (groups: readonly (string | undefined)[]) => string;
@@ -122,7 +128,7 @@ const controlEscapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: 
 const entities: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
 const byteOf = (digits: string, radix: number): string => String.fromCharCode(Number.parseInt(digits, radix));
 
-/** Of URLs; of numbers of C; of JSON, Python and shells; of HTML. */
+/** In order: URL percent-encoding, C hex literals, backslash escapes (JSON, Python, shell) and HTML entities. */
 const escapes: readonly EscapeSyntax[] = [
   { regex: /%([0-9a-f]{2})/gi, decode: ([byte = '']) => byteOf(byte, 16) },
   { regex: /0x([0-9a-f]{2})[\s,]*/gi, decode: ([byte = '']) => byteOf(byte, 16) },
@@ -144,7 +150,7 @@ const escapes: readonly EscapeSyntax[] = [
   },
 ];
 
-/** The same, with one layer of such escapes taken off. */
+/** Removes one layer of the given escape syntax. */
 function decodeEscapes(decoded: DecodedText, { regex, decode }: EscapeSyntax): DecodedText {
   const { bytes, from, to } = decoded;
   if (bytes.search(regex) === -1) return decoded;
@@ -163,7 +169,10 @@ function decodeEscapes(decoded: DecodedText, { regex, decode }: EscapeSyntax): D
   return builder;
 }
 
-/** What each byte is in another alphabet: nothing where it only separates, a dot where it is none of it. */
+/**
+ * Builds a table that maps each byte to its normalized character in an alphabet. Separators map to an empty string, and
+ * bytes outside the alphabet map to a dot.
+ */
 function buildAlphabet(mapCharacter: (character: string) => string): readonly string[] {
   return Array.from({ length: 256 }, (_, code) => mapCharacter(String.fromCharCode(code)));
 }
@@ -183,12 +192,15 @@ function mapToAlphabet(alphabet: readonly string[], { bytes, from, to }: Decoded
   return builder;
 }
 
-/** Without the character that begins it: `#128512;`. */
+/** The length of the longest escape sequence without its first character: `#128512;`. */
 const maxEscapeLength = 8;
 
 type Span = readonly [number, number];
 
-/** Where it stands in the text: whole anywhere, its end where the text begins, its beginning where the text ends. */
+/**
+ * Returns the ranges of the original text that contain a pattern: full matches anywhere, a suffix of the pattern at the
+ * start of the text, and a prefix of the pattern at its end.
+ */
 function findSpans(
   { text, minLength, before = 0, after = 0 }: SearchPattern,
   { bytes, from, to }: DecodedText,
@@ -202,7 +214,7 @@ function findSpans(
     if (prefixLengths[end - 1] === text.length) add(end - text.length, end);
   const prefix = reversed(bytes.slice(0, text.length + maxEscapeLength));
   const suffixLengths = prefixMatchLengths(reversed(text.slice(-bytes.length)), prefix, minLength);
-  // Half an escape may stand before or after what is left of it.
+  // A truncated escape sequence may lie between a partial match and the edge of the text.
   for (let partialEscape = 0; partialEscape <= maxEscapeLength; partialEscape += 1) {
     const [head = 0, tail = 0] = [suffixLengths.at(-1 - partialEscape), prefixLengths.at(-1 - partialEscape)];
     if (head >= minLength) add(partialEscape, partialEscape + head);
@@ -212,8 +224,9 @@ function findSpans(
 }
 
 /**
- * How much of the beginning of `value` ends at each character of `text`; empty where not even the least of it stands there.
- * By Knuth, Morris and Pratt: it takes as long as both are, whatever is in them.
+ * For each position in `text`, returns the length of the longest prefix of `value` that finishes there. Returns an
+ * empty array if the first `minLength` characters never occur. Uses the Knuth-Morris-Pratt prefix function, which runs
+ * in linear time for any input.
  */
 function prefixMatchLengths(value: string, text: string, minLength: number): Uint32Array {
   if (!text.includes(value.slice(0, minLength))) return new Uint32Array();
@@ -239,7 +252,7 @@ function maskSpans(text: string, spans: readonly Span[]): string {
   let consumed = 0;
   for (const [begin, end] of spans.toSorted(([a], [b]) => a - b)) {
     if (end <= consumed) continue;
-    // What meets or covers the one before is one with it.
+    // Adjacent and overlapping spans share one mask.
     if (begin > consumed || masked === '') masked += `${text.slice(consumed, begin)}***`;
     consumed = end;
   }

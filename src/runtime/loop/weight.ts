@@ -14,12 +14,15 @@ import {
 } from '../../machines/parts/pods/rollout.ts';
 
 /**
- * What a change of a child is to whoever looks after it. `words`: it may say something else of it, and decides nothing by
- * it, as when a Pod is bound to its node; the next look sees it, whatever that is for.
+ * How a change affects the custom resource that watches the object. `none` needs no reconcile. `words` can change only
+ * a status message, so the reconcile is delayed. `news` can change a decision and triggers a reconcile immediately.
  */
 export type ChangeSignificance = 'none' | 'words' | 'news';
 
-/** Kubelets and controllers write more often than anything changes by which a decision goes. */
+/**
+ * Classifies a change to a managed resource or Pod for its owner. Most writes by kubelets and controllers do not affect
+ * any decision. `old` is undefined for a creation and `updated` for a deletion.
+ */
 export function classifyManagedResourceChange(
   type: ResourceType,
   old: KubeObject | undefined,
@@ -45,7 +48,7 @@ function classifyJobChange(
   if (isDeepStrictEqual(jobFingerprint(old), jobFingerprint(updated))) return 'none';
   const fingerprintWithoutStatus = (job: KubeObject): unknown => jobFingerprint({ ...job, status: {} });
   const isDone = jobPhase(updated, []) === 'done';
-  // Its Pod is mostly heard of first, and whoever waited has gone on by now.
+  // The Pod's success usually arrives before the Job's, so the owner has already acted on it.
   const wasKnownDone = jobPhase(old, podsOf(old)) === 'done';
   return isDone && wasKnownDone && isDeepStrictEqual(fingerprintWithoutStatus(old), fingerprintWithoutStatus(updated))
     ? 'words'
@@ -66,19 +69,22 @@ const rolloutStateByType: ReadonlyMap<ResourceType, (live: KubeObject) => Rollou
   [Builtin.DaemonSet, daemonSetRolloutStatus],
 ]);
 
-/** How far a workload is, without the counts on its way there, and all of it that is not its status. */
+/**
+ * Returns the parts of a workload that affect decisions: everything outside the status, the rollout result and whether
+ * any replica is ready.
+ */
 function rolloutFingerprint(live: KubeObject, stateOf: (live: KubeObject) => RolloutStatus): unknown {
   const { status = {}, metadata, ...rest } = live as KubeObject & { status?: WorkloadStatus };
   const { complete, failed } = stateOf(live);
   return [{ ...metadata, resourceVersion: '' }, rest, complete, failed, (status.readyReplicas ?? 0) > 0];
 }
 
-/** What a Secret holds, as the cache knows it. */
+/** Serializes the per-key digests of a cached Secret, so that two versions can be compared. */
 export function serializeSecretDigests(object: KubeObject | undefined): string {
   return JSON.stringify((object as Partial<CachedSecret> | undefined)?.digests ?? {});
 }
 
-/** Fields of the status that every kind has; those beside them are for others to read. */
+/** The status fields that every kind has. All other status fields are outputs that other resources read. */
 const commonStatusFields: readonly string[] = [
   'conditions',
   'observedGeneration',
@@ -95,13 +101,13 @@ interface CommonStatus {
   conditions?: { type: string; status: string; message: string; observedGeneration?: number }[];
 }
 
-/** Which resource it is, and what is asked of it. */
+/** Returns a string that changes when a custom resource is recreated, gets a new spec or starts terminating. */
 export function resourceGenerationFingerprint(cr: KubeObject | undefined): string {
   const { uid, generation, deletionTimestamp } = cr?.metadata ?? {};
   return JSON.stringify([uid, generation, deletionTimestamp]);
 }
 
-/** What a change of a resource is to its owner, and to those that use it. */
+/** Classifies a change to a custom resource for its owner and its dependents. */
 export function classifyChangeForDependents(
   kind: KindDefinition,
   old: KubeObject | undefined,
@@ -118,7 +124,10 @@ export function classifyChangeForDependents(
 
 const healthConditions = ['Ready', 'Available', 'Stalled'];
 
-/** What of a resource others go by: not the wording of its status, nor that it is held. */
+/**
+ * Serializes the fields that owners and dependents base decisions on. Generic status messages, finalizers and the
+ * operator annotation are excluded.
+ */
 function dependencyFingerprint(kind: KindDefinition, cr: KubeObject): string {
   const { uid, generation = 0, deletionTimestamp, labels, ownerReferences } = cr.metadata;
   const { [Annotation.operator]: _, ...annotations } = cr.metadata.annotations ?? {};
@@ -132,7 +141,7 @@ function dependencyFingerprint(kind: KindDefinition, cr: KubeObject): string {
   // An owner may copy any condition that is specific to the kind, including its message.
   const generic = [...healthConditions, 'Reconciling', ...kind.stepNames];
   const specific = (status.conditions ?? []).filter(({ type }) => !generic.includes(type));
-  // Of a change others say that nobody has looked at it yet, until somebody has.
+  // Owners and dependents report a spec change as pending until `observedGeneration` catches up.
   const isObserved = generation <= 1 || (status.observedGeneration ?? 0) >= generation;
   return JSON.stringify([
     uid,
@@ -148,7 +157,7 @@ function dependencyFingerprint(kind: KindDefinition, cr: KubeObject): string {
   ]);
 }
 
-/** What others repeat of its status in their own. */
+/** Serializes the state and the Ready message, which owners and dependents copy into their own status. */
 function messageFingerprint(cr: KubeObject): string {
   const { state, conditions = [] } = (cr['status'] ?? {}) as CommonStatus;
   return JSON.stringify([state, conditions.find(({ type }) => type === 'Ready')?.message]);

@@ -14,25 +14,31 @@ import type { ReconcileContext } from './context.ts';
 import type { ReconcileEvaluation } from './look.ts';
 import { readCheckpointSource } from './world.ts';
 
-/** One thing that is to be done now. */
+/** An action that the current reconcile pass executes. */
 export interface PlannedAction {
   readonly effect: MachineEffect;
   readonly execute: (effectContext: EffectContext) => Promise<EffectResult | void>;
   readonly event?: EventSpec;
-  /** Done for another spec than the present one it does harm: the resource is read once more before it. */
+  /** True if the action is unsafe with a stale spec. The custom resource is re-read from the API server first. */
   readonly needsLiveRead: boolean;
-  /** What is not to be asked for twice in one reconcile: a deletion that the cache does not show yet, a search. */
+  /**
+   * If set, the action runs at most once per reconcile. This applies to deletions, which the cache may not show yet,
+   * and to lookups for relabeling.
+   */
   readonly dedupeKey?: string;
 }
 
-/** The effects of the state that have something to do. The finalizer comes alone and first: nothing may be made before it. */
+/**
+ * Returns the pending actions for the effects of the current state. A missing finalizer is added first and alone,
+ * because nothing may be created before it is set.
+ */
 export function planActions(
   context: ReconcileContext,
   kind: KindDefinition,
   { cr, observed, decision, writeAhead }: ReconcileEvaluation,
 ): PlannedAction[] {
   const actions: PlannedAction[] = [];
-  // What has to be on record before something is done is written in whatever state that is.
+  // Write-ahead entries must be saved even in a state that has no effect for saving the checkpoint.
   const savesCheckpoint = decision.effects.some(({ verb }) => verb === 'remember');
   if (writeAhead.length > 0 && !savesCheckpoint)
     actions.push(...planCheckpointSave(context, kind, cr, observed, writeAhead));
@@ -83,7 +89,7 @@ export function planActions(
   return actions;
 }
 
-/** Writes the record, where the durable one says less. */
+/** Returns an action that saves the checkpoint if the copy in the Secret is outdated or unsigned. */
 function planCheckpointSave(
   context: ReconcileContext,
   kind: KindDefinition,
@@ -93,7 +99,7 @@ function planCheckpointSave(
 ): PlannedAction[] {
   const { secret: checkpointSecret, durable, needsSigning, sign } = readCheckpointSource(context, kind, cr);
   if (checkpointSecret === undefined || !(needsSigning || needsPersisting(checkpoint, durable))) return [];
-  // Of two writes to one Secret at once one is a Conflict; the record has its turn in the next round.
+  // Concurrent writes to the same Secret would conflict, so the checkpoint is saved in the next pass.
   if (writeAhead.length === 0 && (actions.get(kind.plan.checkpointSecret ?? '') ?? []).length > 0) return [];
   const text = serializeCheckpoint(checkpoint, sign);
   return [
@@ -105,7 +111,10 @@ function planCheckpointSave(
   ];
 }
 
-/** A new Job, a deletion, and every change of what is wanted. What is missing or was hurt is made as it was. */
+/**
+ * Returns true for creating a Job and for any deletion, patch, rotation or change of the desired state. Recreating a
+ * missing object or reverting drift is safe with a stale spec.
+ */
 function needsLiveRead(action: Action): boolean {
   if (action.verb === 'create') return action.type === Builtin.Job;
   if (action.verb === 'apply') return isUpdate(action);
@@ -113,8 +122,8 @@ function needsLiveRead(action: Action): boolean {
 }
 
 /**
- * What has lost its owner may have been orphaned, by a deletion that is not seen yet: with its owner back, it would go
- * with that.
+ * Returns true if the action adds a controller reference to an existing object that has none. A deletion that the cache
+ * does not show yet may have orphaned the object, and restoring the reference would get it garbage collected.
  */
 function addsControllerReference({ caches }: ReconcileContext, action: Action): boolean {
   if (action.verb !== 'apply' && action.verb !== 'patch') return false;
@@ -126,7 +135,7 @@ function addsControllerReference({ caches }: ReconcileContext, action: Action): 
   return setsController && live !== undefined && getControllerRef(live) === undefined;
 }
 
-/** Not a repair: something else is wanted than before. */
+/** Returns true if the apply changes the desired state rather than repairing drift. */
 function isUpdate({ cause }: Extract<Action, { verb: 'apply' }>): boolean {
   return cause === 'desiredState';
 }

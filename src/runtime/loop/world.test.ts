@@ -12,7 +12,7 @@ interface Pod {
   };
 }
 
-it('every Secret that a Pod of a whole cloud reads is known from the declaration of its resource, for its log may hold it', async () => {
+it('declares every Secret that a control plane Pod reads, so that its values can be redacted from logs', async () => {
   const cloud = await createTestCluster();
   const operator = await cloud.start();
   const { view } = operator;
@@ -55,7 +55,7 @@ it('every Secret that a Pod of a whole cloud reads is known from the declaration
   cloud.world.stop();
 });
 
-it('the spec of a resource is read once, whoever asks for it', () => {
+it('parses a spec only once for all callers', () => {
   const reads = vi.spyOn(memcached.declaration.spec, 'safeParse');
   const cr = {
     apiVersion: 'openstack.k8s.io/v1alpha1',

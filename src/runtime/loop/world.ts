@@ -28,31 +28,35 @@ import { maxSpecBytes } from '../caches/slim.ts';
 import type { ReconcileContext } from './context.ts';
 import { reconcileKey } from './keys.ts';
 
-/** What around a resource is being deleted, and it with it. */
+/**
+ * Whether the namespace or CRD of a custom resource is being deleted, and the live parent of a terminating resource.
+ */
 export type TerminationState = Pick<ClusterSnapshot, 'namespaceTerminating' | 'crdTerminating' | 'parent'>;
 
-/** What this reconcile knows already and the cluster may not show yet. */
+/** Progress from earlier passes of the current reconcile that may not be stored in the cluster yet. */
 export interface ReconcileProgress {
   readonly checkpoint: Checkpoint;
   readonly attempts: FailedJobAttempts;
 }
 
-/** Where the record of a resource lies besides its status, and whether it may be believed. */
+/**
+ * The Secret that stores a custom resource's checkpoint outside its status, and whether that checkpoint can be trusted.
+ */
 export interface CheckpointSource {
-  /** Ours; undefined: there is no such Secret, or one that nothing proves ours. */
+  /** The checkpoint Secret. Undefined if it does not exist or its ownership cannot be verified. */
   readonly secret: KubeObject | undefined;
-  /** What it says, where something proves it. */
+  /** The serialized checkpoint from the Secret, if it is trusted. */
   readonly durable: string | undefined;
-  /** It says something that nothing proves. */
+  /** True if the Secret has a checkpoint that cannot be trusted. */
   readonly isUntrusted: boolean;
-  /** It has to be written again for its proof alone. */
+  /** True if the checkpoint has no valid signature and must be rewritten even if its content is unchanged. */
   readonly needsSigning: boolean;
   readonly sign: (text: string) => string;
 }
 
 /**
- * A record is believed that bears its proof, or that lies where the status knows the Secret for its own (the operator's
- * key may have been lost), or where a person has vouched for the Secret.
+ * Reads the checkpoint Secret from the cache. A checkpoint is trusted if it has a valid signature, if the status
+ * already tracks the Secret (the operator's key may have been lost), or if a user has explicitly adopted the Secret.
  */
 export function readCheckpointSource(
   { caches, effectContext }: Pick<ReconcileContext, 'caches' | 'effectContext'>,
@@ -84,7 +88,9 @@ export function readCheckpointSource(
   };
 }
 
-/** Everything around a resource that a decision looks at. Reads only. */
+/**
+ * Builds the snapshot of the cluster from which the state of one custom resource is computed. It performs no writes.
+ */
 export async function buildClusterSnapshot(
   context: Pick<
     ReconcileContext,
@@ -146,7 +152,7 @@ export async function buildClusterSnapshot(
         : Object.values(trustedCompletedImages(objectKind, object, signatureContext));
     },
     attempts: progress?.attempts ?? stored?.attempts ?? {},
-    // Only one that is being deleted waits for others.
+    // Referrers matter only during deletion, which waits for them.
     referrer: cr.metadata.deletionTimestamp === undefined ? undefined : findReferrer(caches, kinds, kind, cr),
     dependents: () => dependentsOf(caches, kinds, cr),
     ...termination,
@@ -197,8 +203,8 @@ function invalidSignatureEvent(kind: KindDefinition, cr: KubeObject): EventSpec 
 }
 
 /**
- * Secrets that the resource and those that it uses have or are given, by their names: one that the cache does not show
- * yet is as secret.
+ * Returns the names of all Secrets that a custom resource and its dependencies generate or refer to. The names come
+ * from the specs, so they include Secrets that are not cached yet.
  */
 export function reachableSecretNames(
   caches: Caches,
@@ -220,8 +226,8 @@ export function reachableSecretNames(
 }
 
 /**
- * Those that it makes or names; not what merely bears its labels. `generate`: only what it makes and keeps; `require`: only
- * what a person named.
+ * Returns the names of the Secrets that a custom resource declares, ignoring Secrets that only have its labels. `verb`
+ * restricts the result to generated (`generate`) or user-provided (`require`) Secrets.
  */
 export function declaredSecretNames(
   kind: KindDefinition,
@@ -270,7 +276,7 @@ function findReferrer(
     if (dependencies.length === 0 && secretsToDelete.length === 0) continue;
     for (const other of caches.inNamespace(dependentKind.type, cr.metadata.namespace ?? '')) {
       const parsed = parseCustomResource(dependentKind, other);
-      // What it has made itself goes with it.
+      // Resources that this one controls are deleted with it, so they do not block its deletion.
       const isSelfOrControlled = [other.metadata.uid, getControllerRef(other)?.uid].includes(cr.metadata.uid);
       if (typeof parsed === 'string' || isSelfOrControlled) continue;
       const isReferenced = dependencies.some((dependency) => dependency.ref(parsed.spec) === cr.metadata.name);
@@ -307,7 +313,10 @@ function specSizeError({ unreadBytes }: Partial<OversizedObject>): string | unde
   return `The spec is too large (${sizeKiB} KiB, but the limit is ${limitKiB} KiB). Remove options from extraConfig`;
 }
 
-/** The resource with its spec checked and defaulted, or what is wrong with it. */
+/**
+ * Validates a custom resource's spec and applies defaults. Returns the parsed resource, or an error message if the spec
+ * is invalid.
+ */
 export function parseCustomResource(kind: KindDefinition, cr: KubeObject): CustomResource<unknown> | string {
   const spec = specSizeError(cr) ?? parseSpec(kind, cr['spec'] ?? {});
   return typeof spec === 'string' ? spec : ({ ...cr, spec } as CustomResource<unknown>);

@@ -15,7 +15,7 @@ type Reconcile = (
   recordWrite: (object: KubeObject) => void,
 ) => void;
 
-/** How many keys wait when that work on the key `own` has ended. */
+/** Runs `reconcile` for the key `own` and returns the number of queued keys afterwards. */
 async function queueLengthAfter(reconcile: Reconcile): Promise<number> {
   const queue = new WorkQueue({ clock: new VirtualClock() });
   const filter = new EnqueueFilter(queue);
@@ -25,38 +25,47 @@ async function queueLengthAfter(reconcile: Reconcile): Promise<number> {
   return queue.length;
 }
 
-describe('What is told while a resource is worked on', () => {
+describe('a watch event during a reconcile', () => {
   it.each<[string, Reconcile]>([
-    ['the watch is before the answer', (emitEvent, recordWrite) => (emitEvent(secret('2')), recordWrite(secret('2')))],
-    ['the answer is before the watch', (emitEvent, recordWrite) => (recordWrite(secret('2')), emitEvent(secret('2')))],
-  ])('is an echo: %s', async (_, reconcile) => {
+    [
+      'the event arrives before the response',
+      (emitEvent, recordWrite) => (emitEvent(secret('2')), recordWrite(secret('2'))),
+    ],
+    [
+      'the response arrives before the event',
+      (emitEvent, recordWrite) => (recordWrite(secret('2')), emitEvent(secret('2'))),
+    ],
+  ])('is dropped as an own write if %s', async (_, reconcile) => {
     expect(await queueLengthAfter(reconcile)).toBe(0);
   });
 
   it.each<[string, Reconcile]>([
     [
-      'somebody wrote before',
+      'another client wrote first',
       (emitEvent, recordWrite) => (emitEvent(secret('1')), emitEvent(secret('2')), recordWrite(secret('2'))),
     ],
-    ['somebody wrote afterwards', (emitEvent, recordWrite) => (recordWrite(secret('2')), emitEvent(secret('3')))],
+    ['another client wrote afterwards', (emitEvent, recordWrite) => (recordWrite(secret('2')), emitEvent(secret('3')))],
     [
       'another object has that version',
       (emitEvent, recordWrite) => (recordWrite(secret('2')), emitEvent(secret('2', 'b'))),
     ],
     [
-      'more than is held',
+      'the buffer is full',
       (emitEvent, recordWrite) => (recordWrite(secret('2')), Array.from({ length: 201 }, () => emitEvent(secret('2')))),
     ],
-    ['it is gone', (emitEvent, recordWrite) => (recordWrite(secret('2')), emitEvent(undefined))],
-    ['to another resource', (emitEvent, recordWrite) => (recordWrite(secret('2')), emitEvent(secret('2'), 'other'))],
+    ['the object was deleted', (emitEvent, recordWrite) => (recordWrite(secret('2')), emitEvent(undefined))],
     [
-      'the answer got lost',
+      'it is for another resource',
+      (emitEvent, recordWrite) => (recordWrite(secret('2')), emitEvent(secret('2'), 'other')),
+    ],
+    [
+      'the response was lost',
       (emitEvent) => {
         emitEvent(secret('2'));
-        throw new Error('no answer in time');
+        throw new Error('the request timed out');
       },
     ],
-  ])('is news: %s', async (_, reconcile) => {
+  ])('is enqueued if %s', async (_, reconcile) => {
     expect(await queueLengthAfter(reconcile)).toBe(1);
   });
 });

@@ -1,19 +1,20 @@
 import type { KubeObject } from '../../kube/object.ts';
 import type { QueuePriority, WorkQueue } from './queue.ts';
 
-/** How soon a resource is to be looked at. */
+/** The priority and delay with which a key is enqueued. */
 export interface EnqueueOptions {
   readonly priority: QueuePriority;
   readonly afterMs: number;
 }
 
-/** Of one key. Who writes more often than that has it looked at again anyway. */
+/** The maximum number of buffered events per key. Further events are enqueued without filtering. */
 const maxBufferedPerKey = 200;
 
 /**
- * Puts calls for a look into the queue, but for echoes: what a reconcile has written is no news to it, and the watch often
- * tells of it before the answer does. So what comes while a key is worked on is held until it is known which versions that
- * work has written. One whose answer got lost is news.
+ * Enqueues keys for watch events, except for events that a reconcile's own writes caused.
+ *
+ * The watch event often arrives before the response to the write. Events for a key are therefore buffered during its
+ * reconcile, until the written versions are known. If a response is lost, the event counts as an external change.
  */
 export class EnqueueFilter {
   readonly #queue: WorkQueue;
@@ -23,7 +24,7 @@ export class EnqueueFilter {
     this.#queue = queue;
   }
 
-  /** `changed`: the object as it is now; undefined where it is gone. */
+  /** Enqueues `key` or buffers the event. `changed` is the current object, or undefined if it was deleted. */
   add(key: string, changed: KubeObject | undefined, { priority, afterMs }: EnqueueOptions): void {
     const buffered = this.#buffered.get(key);
     if (changed === undefined || buffered === undefined || buffered.length >= maxBufferedPerKey)
@@ -31,7 +32,10 @@ export class EnqueueFilter {
     else buffered.push({ version: versionOf(changed), priority, afterMs });
   }
 
-  /** Holds the calls for `key` while `work` runs, which tells of the answer to each of its writes. */
+  /**
+   * Buffers the events for `key` while `reconcile` runs. `reconcile` must pass the response of each write to
+   * `recordWrite`.
+   */
   async runReconcile<Result>(
     key: string,
     reconcile: (recordWrite: (object: KubeObject) => void) => Promise<Result>,

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { DelayHeap } from './delay-heap.ts';
 
 describe('DelayHeap', () => {
-  it('gives back each key once, at its earliest time, in order, with the value put last', () => {
+  it('returns each key once, in order, at its earliest time and with its latest value', () => {
     const put = fc.record({ key: fc.constantFrom(...'abcdefgh'), due: fc.nat(20), value: fc.nat() });
     fc.assert(
       fc.property(fc.array(put, { maxLength: 60 }), (puts) => {

@@ -5,14 +5,14 @@ interface Item<V> {
   value: V;
 }
 
-/** Keys with a time each, the earliest first; equal times in the order they were put. A binary heap. */
+/** A binary min-heap of keys, ordered by due time. Keys with equal times keep their insertion order. */
 export class DelayHeap<V> {
   readonly #heap: Item<V>[] = [];
-  /** The item that counts for a key. Others in the heap are leftovers, skipped when they come up. */
+  /** The current item for each key. Other items in the heap are stale and are skipped when they reach the top. */
   readonly #current = new Map<string, Item<V>>();
   #order = 0;
 
-  /** For a key that is there already: the earlier time of both, and the new value. */
+  /** Adds a key. If the key already exists, it keeps the earlier due time and takes the new value. */
   put(key: string, due: number, value: V): void {
     const existing = this.#current.get(key);
     if (existing !== undefined && existing.due <= due) {
@@ -29,7 +29,7 @@ export class DelayHeap<V> {
     return this.#current.get(key)?.value;
   }
 
-  /** Whether there was one. */
+  /** Removes a key. Returns true if it existed. */
   delete(key: string): boolean {
     return this.#current.delete(key);
   }
@@ -38,7 +38,7 @@ export class DelayHeap<V> {
     return this.#first()?.due;
   }
 
-  /** Takes out all that is due at `now`, in order. */
+  /** Removes and returns all entries that are due at `now`, in order. */
   takeDue(now: number): [key: string, value: V][] {
     const taken: [string, V][] = [];
     for (let item = this.#first(); item !== undefined && item.due <= now; item = this.#first()) {

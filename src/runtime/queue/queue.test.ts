@@ -11,7 +11,7 @@ beforeEach(() => {
   queue = new WorkQueue({ clock });
 });
 
-/** Takes all that waits, ending work on each at once. */
+/** Dequeues all queued keys and marks each as done immediately. */
 async function takeAll(): Promise<string[]> {
   const keys: string[] = [];
   while (queue.length > 0) {
@@ -23,19 +23,19 @@ async function takeAll(): Promise<string[]> {
 }
 
 describe('WorkQueue', () => {
-  it('hands out keys in the order they were added, each once', async () => {
+  it('dequeues each key once, in insertion order', async () => {
     for (const key of ['a', 'b', 'a', 'c', 'b']) queue.add(key);
     expect(queue.length).toBe(3);
     expect(await takeAll()).toEqual(['a', 'b', 'c']);
   });
 
-  it('lets groups take turns, however many keys one of them has', async () => {
+  it('serves groups round-robin, regardless of their size', async () => {
     queue = new WorkQueue({ clock, groupOf: (key) => key.split('/')[0] ?? '' });
     for (const key of ['many/1', 'many/2', 'many/3', 'many/4', 'one/1', 'two/1', 'two/2']) queue.add(key);
     expect(await takeAll()).toEqual(['many/1', 'one/1', 'two/1', 'many/2', 'two/2', 'many/3', 'many/4']);
   });
 
-  it('serves those who wait in turn', async () => {
+  it('serves waiting callers in FIFO order', async () => {
     const first = queue.get();
     const second = queue.get();
     queue.add('a');
@@ -43,7 +43,7 @@ describe('WorkQueue', () => {
     expect(await Promise.all([first, second])).toEqual(['a', 'b']);
   });
 
-  it('hands a key that was added during its work out again after done, once', async () => {
+  it('requeues a key once after done if it was added during processing', async () => {
     queue.add('a');
     await queue.get();
     queue.add('a');
@@ -53,7 +53,7 @@ describe('WorkQueue', () => {
     expect(await takeAll()).toEqual(['a']);
   });
 
-  it('says who is being worked on and since when', async () => {
+  it('reports the keys in progress and their start times', async () => {
     queue.add('a');
     await clock.advance(70);
     await queue.get();
@@ -62,7 +62,7 @@ describe('WorkQueue', () => {
     expect(queue.processing.size).toBe(0);
   });
 
-  it('tells its hooks of adds, waits, work and retries', async () => {
+  it('calls its hooks for adds, starts, completions and retries', async () => {
     const hookCalls: string[] = [];
     queue = new WorkQueue({
       clock,
@@ -101,7 +101,7 @@ describe('WorkQueue, delays', () => {
     expect(queue.length).toBe(0);
   });
 
-  it('hands a key out once where it was to come later and came at once', async () => {
+  it('cancels a delayed add when the key is dequeued earlier', async () => {
     queue.addAfter('a', 100);
     queue.add('a');
     expect(await takeAll()).toEqual(['a']);
@@ -109,7 +109,7 @@ describe('WorkQueue, delays', () => {
     expect(queue.length).toBe(0);
   });
 
-  it('keeps a delayed add of a key that is being worked on', async () => {
+  it('keeps a delayed add of a key that is in progress', async () => {
     queue.add('a');
     await queue.get();
     queue.addAfter('a', 100);
@@ -126,7 +126,7 @@ describe('WorkQueue, delays', () => {
     expect(await takeAll()).toEqual(['late', 'low']);
   });
 
-  it('doubles the back-off of a key up to the cap, apart from others, until it is forgotten', () => {
+  it('doubles the back-off per key up to the cap, until the key is forgotten', () => {
     const small = new WorkQueue({ clock, baseBackOffMs: 5, maxBackOffMs: 60 });
     expect(Array.from({ length: 6 }, () => small.addRateLimited('a'))).toEqual([5, 10, 20, 40, 60, 60]);
     expect(small.addRateLimited('b')).toBe(5);
@@ -135,7 +135,7 @@ describe('WorkQueue, delays', () => {
     expect(small.addRateLimited('a')).toBe(5);
   });
 
-  it('waits no longer for what was tried before its time, however often: only what was waited for in vain counts', async () => {
+  it('does not increase the back-off for attempts made before it expired', async () => {
     const failOnce = async (): Promise<number> => {
       await queue.get();
       const ms = queue.addRateLimited('a');
@@ -154,20 +154,20 @@ describe('WorkQueue, delays', () => {
     expect(await failOnce()).toBe(20);
   });
 
-  it('backs off for no longer than 300 s, however often a key failed', () => {
+  it('caps the back-off at 300 s', () => {
     const backOffs = Array.from({ length: 2_000 }, () => queue.addRateLimited('a'));
     expect(backOffs.at(-1)).toBe(300_000);
   });
 });
 
 describe('WorkQueue, priorities', () => {
-  it('hands out normal keys first', async () => {
+  it('dequeues normal-priority keys first', async () => {
     queue.add('listed', 'low');
     queue.add('changed');
     expect(await takeAll()).toEqual(['changed', 'listed']);
   });
 
-  it('raises a low key that is added as normal, and never lowers one', async () => {
+  it('raises the priority of a queued key, but never lowers it', async () => {
     queue.add('x', 'low');
     queue.add('a', 'low');
     queue.add('b');
@@ -176,7 +176,7 @@ describe('WorkQueue, priorities', () => {
     expect(await takeAll()).toEqual(['b', 'a', 'x']);
   });
 
-  it('keeps the higher priority of adds during work', async () => {
+  it('keeps the higher priority of adds during processing', async () => {
     queue.add('a', 'low');
     await queue.get();
     queue.add('a', 'low');
@@ -186,7 +186,7 @@ describe('WorkQueue, priorities', () => {
     expect(await takeAll()).toEqual(['a', 'listed']);
   });
 
-  it('hands out a low key after every fourth normal one, even if normal ones never end', async () => {
+  it('dequeues a low-priority key after every fourth normal one', async () => {
     for (let i = 0; i < 12; i++) queue.add(`n${i}`);
     queue.add('low1', 'low');
     queue.add('low2', 'low');
@@ -195,10 +195,10 @@ describe('WorkQueue, priorities', () => {
   });
 });
 
-describe('WorkQueue, with a bound for each group', () => {
+describe('WorkQueue, per-group limits', () => {
   const groupOf = (key: string): string => key.slice(0, 1);
 
-  it('leaves a group half of the workers, and another when one of its own is free', async () => {
+  it('limits a group to half of the workers, and starts its next key when one finishes', async () => {
     queue = new WorkQueue({ clock, groupOf, workers: 8 });
     for (let i = 0; i < 9; i++) queue.add(`a${i}`);
     const taken: (string | undefined)[] = [];
@@ -212,9 +212,9 @@ describe('WorkQueue, with a bound for each group', () => {
   });
 
   it.each([
-    { beside: 'one that has something to do now and then', hasNeighbor: true, busy: 1 },
-    { beside: 'nobody', hasNeighbor: false, busy: 8 },
-  ])('leaves a group that never ends $busy of 16 workers beside $beside', async ({ hasNeighbor, busy }) => {
+    { beside: 'an occasionally active group', hasNeighbor: true, busy: 1 },
+    { beside: 'no other group', hasNeighbor: false, busy: 8 },
+  ])('gives a constantly busy group $busy of 16 workers alongside $neighbor', async ({ hasNeighbor, busy }) => {
     queue = new WorkQueue({ clock, groupOf, workers: 16 });
     const work = async (): Promise<void> => {
       for (let key = await queue.get(); key !== undefined; key = await queue.get()) {
@@ -234,7 +234,7 @@ describe('WorkQueue, with a bound for each group', () => {
     expect(workersOfGroupA()).toBe(busy);
   });
 
-  it('begins a key of a group at which nobody works at once, whatever others have begun and never end', async () => {
+  it('starts a key of an idle group immediately, even if the keys of other groups hang', async () => {
     const workers = 8;
     const add = fc.record({ group: fc.constantFrom(...'abcdef'), count: fc.integer({ min: 1, max: 20 }) });
     await fc.assert(
@@ -247,7 +247,7 @@ describe('WorkQueue, with a bound for each group', () => {
         for (const [index, { group, count }] of adds.entries()) {
           const before = groups();
           for (let i = 0; i < count; i++) queue.add(`${group}${index}-${i}`);
-          // 4, 2, 1 and 1 of 8: three that are busy always leave one.
+          // Groups get at most 4, 2, 1 and 1 of the 8 workers, so three busy groups always leave one worker idle.
           if (before.size < 4) expect(groups()).toContain(group);
           for (const one of groups())
             expect(busy().filter((key) => groupOf(key) === one).length).toBeLessThanOrEqual(workers / 2);
@@ -264,7 +264,7 @@ describe('WorkQueue, with a bound for each group', () => {
 });
 
 describe('WorkQueue, shutdown', () => {
-  it('sends those who wait away and hands out nothing more', async () => {
+  it('releases waiting callers and dequeues nothing more', async () => {
     const waiting = queue.get();
     const drained = queue.shutdown();
     queue.add('a');
@@ -274,7 +274,7 @@ describe('WorkQueue, shutdown', () => {
     expect(queue.length).toBe(0);
   });
 
-  it('is drained when the last key being worked on is done', async () => {
+  it('is drained when the last key in progress is done', async () => {
     queue.add('a');
     queue.add('b');
     await queue.get();
@@ -290,7 +290,7 @@ describe('WorkQueue, shutdown', () => {
   });
 });
 
-describe('WorkQueue, as a model', () => {
+describe('WorkQueue, model-based', () => {
   const key = fc.constantFrom('a', 'b', 'c', 'd');
   const priority = fc.constantFrom('normal' as const, 'low' as const);
   const step = fc.oneof(
@@ -301,12 +301,12 @@ describe('WorkQueue, as a model', () => {
     fc.record({ do: fc.constant('wait' as const), ms: fc.nat(60) }),
   );
 
-  it('never works on a key twice at once, loses nothing that was added, and delays nothing beyond its earliest time', async () => {
+  it('never processes a key concurrently, loses an add, or delays a key beyond its earliest time', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 60 }), fc.integer({ min: 1, max: 3 }), async (steps, workers) => {
         clock = new VirtualClock();
         queue = new WorkQueue({ clock });
-        /** What each key is owed: a start of work at or after `from`. */
+        /** The keys that were added and must still be processed, with the time of the add. */
         const pending = new Map<string, number>();
         const delayed = new Map<string, number>();
         const working = new Set<string>();
@@ -342,7 +342,7 @@ describe('WorkQueue, as a model', () => {
           } else {
             await clock.advance(operation.ms);
           }
-          // With a worker free for each key, work begins at once; so an overdue key can only be one being worked on.
+          // An idle worker starts a key immediately, so a key can be overdue only while work is in progress.
           if (workers > 2 && operation.do === 'wait') {
             for (const due of delayed.values()) expect(due > clock.monotonic() || working.size > 0).toBe(true);
           }

@@ -2,22 +2,23 @@ import type { Clock } from '../../kube/ports.ts';
 import { DelayHeap } from './delay-heap.ts';
 import { FairQueuing } from './shares.ts';
 
-/** `low` is for the initial list: it must not keep what changes now waiting. */
+/** `low` is for keys from the initial list, which must not delay keys that have just changed. */
 export type QueuePriority = 'normal' | 'low';
 
 /**
- * The keys that need work, with client-go's promises, but that a key that is handed out waits for no later time any more:
- * whoever works on it sees all there is, and says when to look again.
+ * A work queue with the guarantees of client-go's workqueue. One difference is that dequeuing a key cancels its delayed
+ * add, because the worker sees the current state and requeues the key if necessary.
  *
- * - a key waits once, however often it is added, and is never handed out again before `done`;
- * - a key added while it is being worked on is handed out again after `done`: nothing added is lost;
- * - of several delayed adds of a key the earliest counts;
- * - first in, first out within a priority and a group; groups take turns, so that one of a thousand keys keeps another of
- *   one key waiting for one; a key added with both priorities has the higher one;
- * - a group has another worker only while it has fewer than are free: never more than half of them, so that a key of
- *   another group begins though all that this one has takes for ever;
- * - a group that keeps more than one worker busy for long has one, while others have something to do;
- * - while both priorities wait, every fifth key handed out is a low one, so low keys always move.
+ * - A key is queued at most once, and is not dequeued again before `done`.
+ * - A key that is added during processing is dequeued again after `done`, so no add is lost.
+ * - Of several delayed adds of a key, the earliest applies.
+ * - The order is FIFO within a priority and a group. Groups are served round-robin, so a group with a thousand keys
+ * delays another group by only one key. A key that is added with both priorities gets the higher one.
+ * - A group gets another worker only while it has fewer workers than are idle. It never has more than half of them, so
+ * other groups make progress even if all its keys hang.
+ * - A group that keeps several workers busy for a long time is limited to one while other groups have work.
+ * - While both priorities have queued keys, every fifth dequeued key has low priority, so low-priority keys do not
+ * starve.
  */
 export class WorkQueue {
   readonly #clock: Clock;
@@ -32,15 +33,15 @@ export class WorkQueue {
   readonly #groupOf: (key: string) => string;
   readonly #workers: number;
   readonly #fairQueuing: FairQueuing;
-  /** How many keys of each group are being worked on. */
+  /** The number of keys in progress for each group. */
   readonly #activeByGroup = new Map<string, number>();
-  /** When work on a key began. */
+  /** The monotonic start time of each key in progress. */
   readonly #processing = new Map<string, number>();
   /** Keys added while they were being processed. */
   readonly #dirty = new Map<string, QueuePriority>();
   readonly #delayed = new DelayHeap<QueuePriority>();
   readonly #failures = new Map<string, number>();
-  /** Keys that were handed out before their back-off was over. */
+  /** Keys that were dequeued before their back-off expired. */
   readonly #dequeuedEarly = new Set<string>();
   readonly #getters: ((key: string | undefined) => void)[] = [];
   readonly #drained = Promise.withResolvers<void>();
@@ -58,17 +59,17 @@ export class WorkQueue {
     this.#fairQueuing = new FairQueuing(options.clock);
   }
 
-  /** Keys waiting now: neither delayed nor being processed. */
+  /** The number of queued keys, excluding delayed keys and keys in progress. */
   get length(): number {
     return this.#waiting.size;
   }
 
-  /** Keys being worked on, and since when (monotonic). */
+  /** The keys in progress and their monotonic start times. */
   get processing(): ReadonlyMap<string, number> {
     return this.#processing;
   }
 
-  /** The next key, once there is one; callers are served in turn. Undefined after `shutdown`. */
+  /** Waits for the next key. Callers are served in FIFO order. Resolves to undefined after `shutdown`. */
   get(): Promise<string | undefined> {
     if (this.#isShutDown) return Promise.resolve(undefined);
     return new Promise((resolve) => {
@@ -77,7 +78,7 @@ export class WorkQueue {
     });
   }
 
-  /** Work on `key` has ended, well or not. */
+  /** Marks the processing of `key` as finished, whether or not it succeeded. */
   done(key: string): void {
     const startedAt = this.#processing.get(key);
     if (startedAt === undefined) return;
@@ -112,9 +113,11 @@ export class WorkQueue {
   }
 
   /**
-   * Adds `key` after its own back-off, which doubles each time that it was waited for in vain, until `forget`. What is tried
-   * sooner, because something has happened, does not wait longer for it: when a server that failed is well again, nobody
-   * should wait for minutes because much has happened meanwhile. Returns the back-off in milliseconds.
+   * Adds `key` after its back-off and returns that back-off in milliseconds. The back-off doubles with each failure
+   * until `forget` is called.
+   *
+   * A failed attempt that an event triggered before the back-off expired does not double it. Otherwise, many events
+   * during an outage would delay the recovery by minutes.
    */
   addRateLimited(key: string, priority: QueuePriority = 'normal'): number {
     const previousFailures = this.#failures.get(key) ?? 0;
@@ -126,18 +129,21 @@ export class WorkQueue {
     return ms;
   }
 
-  /** The next back-off of `key` is the shortest again. Call it when work on a key went well or the key is gone. */
+  /** Resets the back-off of `key`. Call it after a success or when the object is deleted. */
   forget(key: string): void {
     this.#failures.delete(key);
     this.#dequeuedEarly.delete(key);
   }
 
-  /** How often `key` failed since it was last forgotten, but for what was tried before its time. */
+  /**
+   * Returns the number of failures of `key` since the last `forget`, excluding attempts made before the back-off
+   * expired.
+   */
   failures(key: string): number {
     return this.#failures.get(key) ?? 0;
   }
 
-  /** Hands out nothing more and drops what waits. Resolves when nothing is being processed any more. */
+  /** Stops dispatching and drops all queued keys. Resolves when no key is in progress. */
   shutdown(): Promise<void> {
     this.#isShutDown = true;
     this.#timer?.cancel();
@@ -150,13 +156,13 @@ export class WorkQueue {
 
   #enqueue(key: string, priority: QueuePriority): void {
     const entry = { key, priority, since: this.#waiting.get(key)?.since ?? this.#clock.monotonic() };
-    // An entry of the same key in the low lane is stale from now on: see `#isCurrent`.
+    // This makes any entry for the same key in the low-priority lane stale. See `#isCurrent`.
     this.#waiting.set(key, entry);
     this.#lanes[priority].push(this.#groupOf(key), entry);
     this.#dispatch();
   }
 
-  /** Who waits for a key gets one that may begin. */
+  /** Dispatches eligible keys to the callers that are waiting in `get`. */
   #dispatch(): void {
     while (this.#getters.length > 0) {
       const entry = this.#next();
@@ -203,7 +209,7 @@ export class WorkQueue {
 
   readonly #isCurrent = (entry: Entry): boolean => this.#waiting.get(entry.key) === entry;
 
-  /** One timer, for the earliest delayed key. */
+  /** Keeps a single timer running for the earliest delayed key. */
   #scheduleTimer(): void {
     const due = this.#delayed.nextDue();
     if (due === undefined || (this.#timer !== undefined && this.#timer.due <= due)) return;
@@ -226,15 +232,15 @@ export interface WorkQueueOptions {
   readonly baseBackOffMs?: number;
   readonly maxBackOffMs?: number;
   readonly hooks?: WorkQueueHooks;
-  /** Whose a key is, such as a namespace; by default all are of one group. */
+  /** Returns the fairness group of a key, such as its namespace. By default, all keys are in one group. */
   readonly groupOf?: (key: string) => string;
-  /** How many ask for keys, where no group is to have all of them. */
+  /** The number of workers. If set, no single group can occupy all of them. */
   readonly workers?: number;
 }
 
-/** What happened, for metrics. */
+/** Callbacks that feed the work queue metrics. */
 export interface WorkQueueHooks {
-  /** A key that was not waiting yet was added. */
+  /** Called when a key is added that was not already queued. */
   added?(): void;
   started?(waitedMs: number): void;
   done?(workedMs: number): void;
@@ -249,9 +255,9 @@ interface Entry {
   readonly since: number;
 }
 
-/** The groups in turn, and of each the first. */
+/** Serves groups round-robin, and the entries of each group in FIFO order. */
 class RoundRobinQueue {
-  /** Who is next is the first here. */
+  /** The map's insertion order is the round-robin order. */
   readonly #groups = new Map<string, FifoQueue>();
 
   push(group: string, entry: Entry): void {
@@ -260,7 +266,9 @@ class RoundRobinQueue {
     fifo.push(entry);
   }
 
-  /** The first entry for which `isCurrent`, of a group that `mayBegin`; those before it are dropped. */
+  /**
+   * Removes and returns the first current entry of the next group that can start. Stale entries before it are dropped.
+   */
   take(isCurrent: (entry: Entry) => boolean, canStart: (group: string) => boolean): Entry | undefined {
     for (const [group, fifo] of this.#groups) {
       if (!canStart(group)) continue;
@@ -274,7 +282,7 @@ class RoundRobinQueue {
   }
 }
 
-/** First in, first out, in constant time; an array's own `shift` moves all that is behind. */
+/** A FIFO queue with amortized constant-time operations. `Array.prototype.shift` would move all remaining entries. */
 class FifoQueue {
   #entries: Entry[] = [];
   #head = 0;
@@ -283,7 +291,7 @@ class FifoQueue {
     this.#entries.push(entry);
   }
 
-  /** The first entry for which `isCurrent`; those before it are dropped. */
+  /** Removes and returns the first current entry. Stale entries before it are dropped. */
   take(isCurrent: (entry: Entry) => boolean): Entry | undefined {
     while (this.#head < this.#entries.length) {
       const entry = this.#entries[this.#head++]!;

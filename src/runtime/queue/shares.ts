@@ -1,21 +1,23 @@
 import type { Clock } from '../../kube/ports.ts';
 
-/** So many workers anybody may keep busy without end. */
+/** The number of workers that any group may keep busy indefinitely. */
 const sustainedWorkers = 1;
-/** So much more may be had at once: what a whole cloud takes beyond that as it comes up. */
+/**
+ * The worker time that a group may use beyond its sustained share. It is enough to bring up one complete control plane.
+ */
 const burstMs = 4_000;
-/** Who had nothing to do for so long is nobody who waits. */
+/** A group that has not started a key for this long counts as idle. */
 const activityWindowMs = 10_000;
 
 /**
- * How much of the workers' time each group has had lately. What workers do is asked of the API server, where all wait in one
- * line: a group that never ends asking slows others down there, though a worker is free for each of them.
+ * Tracks each group's recent use of worker time and throttles heavy users. All workers share the API server, so a
+ * constantly busy group slows down the others even if they have idle workers available.
  */
 export class FairQueuing {
   readonly #clock: Clock;
-  /** Of each group what it has had beyond its steady share, and when that was so; in order of time. */
+  /** Each group's usage beyond its sustained share, and the time of that measurement. Ordered by that time. */
   readonly #excessUsage = new Map<string, { readonly ms: number; readonly at: number }>();
-  /** Who began last, and who did before that was somebody else. */
+  /** The most recent start. The next field holds the most recent start by a different group. */
   #lastStart: GroupStart | undefined;
   #lastStartOfOtherGroup: GroupStart | undefined;
 
@@ -23,13 +25,13 @@ export class FairQueuing {
     this.#clock = clock;
   }
 
-  /** A worker has begun with a key of `group`. */
+  /** Records that a worker started a key of `group`. */
   recordStart(group: string): void {
     if (this.#lastStart?.group !== group) this.#lastStartOfOtherGroup = this.#lastStart;
     this.#lastStart = { group, at: this.#clock.monotonic() };
   }
 
-  /** It took so long. */
+  /** Records that a key of `group` finished after `ms` of processing. */
   recordFinish(group: string, ms: number): void {
     const excessMs = this.#excessMsOf(group) + ms;
     this.#excessUsage.delete(group);
@@ -40,7 +42,7 @@ export class FairQueuing {
     }
   }
 
-  /** Whether `group`, at which so many work, may have another worker. */
+  /** Returns true if `group`, which already occupies `activeWorkers` workers, may use another one. */
   canUseAnotherWorker(group: string, activeWorkers: number): boolean {
     return activeWorkers < sustainedWorkers || this.#excessMsOf(group) < burstMs || !this.#isAnotherGroupActive(group);
   }

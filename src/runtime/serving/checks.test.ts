@@ -18,12 +18,12 @@ const watch = (type: (typeof Builtin)['Pod' | 'Deployment'], isSynced: boolean, 
   lastActivityMs: () => silence,
 });
 
-describe('the checks', () => {
+describe('the health checks', () => {
   it.each([
     { silence: 300_000, synced: true, problem: undefined },
     { silence: 300_001, synced: true, problem: mentions(300, 'deployments.apps') },
     { silence: Infinity, synced: false, problem: undefined },
-  ])('check a watch that is silent for $silence ms (synced: $synced)', ({ silence, synced, problem }) => {
+  ])('evaluate a watch that is idle for $silence ms (synced: $synced)', ({ silence, synced, problem }) => {
     const reflectors = [watch(Builtin.Pod, true, 5), watch(Builtin.Deployment, synced, silence)];
     expect(watchActivityCheck(() => reflectors)()).toEqual(problem && expect.stringMatching(problem));
   });
@@ -34,7 +34,7 @@ describe('the checks', () => {
     expect(cacheSyncCheck(() => reflectors.slice(0, 1))()).toBeUndefined();
   });
 
-  it('name the types that the cluster does not know, and the command that brings them, synced before or not', () => {
+  it('name the types that are not served and the install command, even if they were synced before', () => {
     const reflectors = [watch(Builtin.Pod, false, 5), watch(Builtin.Deployment, true, 5, false)];
     expect(cacheSyncCheck(() => reflectors)()).toMatch(
       mentions('deployments.apps', 'kubectl apply --server-side -k crds/'),
@@ -49,7 +49,7 @@ describe('the checks', () => {
     expect(leaseRenewalCheck({ sinceRenewalMs: () => since })()).toEqual(problem && expect.stringMatching(problem));
   });
 
-  it('notice that the event loop stood still, and forget it after a while', async () => {
+  it('detect a blocked event loop, and recover after ten samples', async () => {
     const virtualClock = new VirtualClock();
     let stalledMs = 0;
     // A stalled loop runs its timers late.

@@ -2,19 +2,24 @@ import { qualifiedResourceName, type ResourceType } from '../../kube/object.ts';
 import type { Clock } from '../../kube/ports.ts';
 import { installCrdsCommand } from '../definitions.ts';
 
-/** Says what is wrong, in words for a person, or nothing when all is well. Must be quick. */
+/** Returns a human-readable problem, or undefined if the check passes. It must return quickly. */
 export type HealthCheck = () => string | undefined;
 
-/** Alive: the server was heard of by each reflector within the limit. A watch that begins anew is well within it. */
+/**
+ * Liveness check that fails if a reflector has had no activity for `limitMs`. Healthy watches reconnect well within
+ * that limit.
+ */
 export function watchActivityCheck(reflectors: () => readonly WatchState[], limitMs = 300_000): HealthCheck {
   return () => {
-    // What was never heard of is not ready; a restart would not help it.
+    // A reflector that never synced fails the readiness check instead, because a restart would not fix it.
     const stale = reflectors().filter((reflector) => reflector.isSynced && reflector.lastActivityMs() > limitMs);
     return stale.length === 0 ? undefined : `no watch activity for ${limitMs / 1_000} s: ${resourceNames(stale)}`;
   };
 }
 
-/** Ready: each reflector has got its first list, of a type that the server still knows. */
+/**
+ * Readiness check that passes when every reflector has completed its initial list and all required types are served.
+ */
 export function cacheSyncCheck(reflectors: () => readonly WatchState[]): HealthCheck {
   return () => {
     const unserved = reflectors().filter(({ isServed, type }) => !isServed && type.isOptional !== true);
@@ -25,8 +30,8 @@ export function cacheSyncCheck(reflectors: () => readonly WatchState[]): HealthC
 }
 
 /**
- * Alive: who has the lead can use it. A process that thinks it leads but has not renewed for longer than a lease lasts
- * should have stopped by itself.
+ * Liveness check that fails if the leader has not renewed its Lease for longer than the lease duration. Such a process
+ * should already have exited.
  */
 export function leaseRenewalCheck(elector: { sinceRenewalMs(): number | undefined }, limitMs = 20_000): HealthCheck {
   return () => {
@@ -37,8 +42,8 @@ export function leaseRenewalCheck(elector: { sinceRenewalMs(): number | undefine
 }
 
 /**
- * Alive: what is known of the cluster is of the time it is at. It is not while etcd was put back to an earlier state and
- * not everything is listed anew: that takes a second or two, or a person.
+ * Liveness check that fails from the detection of an etcd restore until all objects are relisted. That takes one or two
+ * seconds, unless the API servers must be restarted manually.
  */
 export function etcdRestoreCheck({
   restoreDetector,
@@ -48,11 +53,12 @@ export function etcdRestoreCheck({
   return () => restoreDetector.problem;
 }
 
-/** Alive: the event loop did not stand still for longer than the limit. */
+/** Liveness check that fails if the event loop was recently blocked for longer than `limitMs`. */
 export function eventLoopLagCheck(loop: EventLoopMonitor, limitMs = 5_000): HealthCheck {
   return () => (loop.lagMs() <= limitMs ? undefined : `the event loop was blocked for ${Math.round(loop.lagMs())} ms`);
 }
 
+/** The state of a reflector that the health checks read. */
 export interface WatchState {
   readonly type: ResourceType;
   readonly isSynced: boolean;
@@ -61,12 +67,12 @@ export interface WatchState {
 }
 
 export interface EventLoopMonitor {
-  /** The longest that a timer came late, among the last ten looks. */
+  /** Returns the longest timer delay among the last ten samples. */
   lagMs(): number;
   stop(): void;
 }
 
-/** Looks every second how late its timer comes. */
+/** Measures event loop lag by sampling how late a one-second timer fires. */
 export function startEventLoopMonitor(clock: Clock): EventLoopMonitor {
   const intervalMs = 1_000;
   const lags: number[] = [];

@@ -39,37 +39,37 @@ describe('the HTTP server', () => {
     expect(server.url).toBe(`http://127.0.0.1:${server.port}`);
   });
 
-  it('is healthy when every check is', async () => {
+  it('is healthy when every check passes', async () => {
     expect(await read('/healthz')).toMatchObject({ status: 200, text: '[+]event-loop ok\n[+]watches ok\n' });
   });
 
-  it('says which check failed and why', async () => {
-    health['watches'] = () => 'no word for 300 s of pods';
-    const text = '[+]event-loop ok\n[-]watches failed: no word for 300 s of pods\n';
+  it('reports which check failed and why', async () => {
+    health['watches'] = () => 'no watch activity for 300 s: pods';
+    const text = '[+]event-loop ok\n[-]watches failed: no watch activity for 300 s: pods\n';
     expect(await read('/healthz')).toMatchObject({ status: 503, text });
     expect((await read('/readyz')).status).toBe(200);
   });
 
-  it('is ready apart from being healthy', async () => {
+  it('reports readiness independently of liveness', async () => {
     readiness['caches'] = () => 'not listed yet: pods';
     expect(await read('/readyz')).toMatchObject({ status: 503, text: '[-]caches failed: not listed yet: pods\n' });
     expect((await read('/healthz')).status).toBe(200);
   });
 
-  it('shows the metrics', async () => {
+  it('serves the metrics', async () => {
     const { text, headers } = await read('/metrics');
     expect(text).toContain('answer 42');
     expect(headers.get('content-type')).toContain('text/plain');
   });
 
-  it('serves what is mounted, with the headers that browsers want', async () => {
+  it('serves mounted routes with security headers', async () => {
     const { text, headers } = await read('/hello');
     expect(text).toBe('hello');
     expect(headers.get('content-security-policy')).toContain("default-src 'none'");
     expect(headers.get('x-powered-by')).toBeNull();
   });
 
-  it('says why it cannot listen', async () => {
+  it('reports why it cannot listen', async () => {
     const options = { clock: systemClock, port: server.port, health, readiness, metrics: new Registry() };
     await expect(startHealthAndMetricsServer(options)).rejects.toThrow(
       mentions('EADDRINUSE', '--http-port', '--web-port'),
@@ -81,7 +81,7 @@ describe('the HTTP server, closing', () => {
   const open = (path: string, agent: Agent) =>
     new Promise<IncomingMessage>((resolve, reject) => get(server.url + path, { agent }, resolve).on('error', reject));
 
-  it('ends kept connections at once', async () => {
+  it('closes idle keep-alive connections immediately', async () => {
     const agent = new Agent({ keepAlive: true });
     const response = await open('/hello', agent);
     const { socket } = response;
@@ -92,7 +92,7 @@ describe('the HTTP server, closing', () => {
     await expect(read('/hello')).rejects.toThrow();
   });
 
-  it('cuts what has not ended when the grace is over', async () => {
+  it('closes active connections after the grace period', async () => {
     const response = await open('/stream', new Agent());
     const failed = new Promise((resolve) => response.on('error', resolve));
     response.resume();

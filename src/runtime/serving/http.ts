@@ -7,7 +7,7 @@ import { type Clock, sleep } from '../../kube/ports.ts';
 import type { HealthCheck } from './checks.ts';
 import { createLimitedHttpServer } from './listener.ts';
 
-/** Serves /healthz, /readyz and /metrics, and whatever else is mounted. Resolves when it listens. */
+/** Serves /healthz, /readyz, /metrics and any mounted routes. Resolves when the server is listening. */
 export async function startHealthAndMetricsServer(options: HealthServerOptions): Promise<HttpServer> {
   const app = createApp();
   app.get('/healthz', (_request, response) => sendCheckResults(response, options.health));
@@ -15,7 +15,8 @@ export async function startHealthAndMetricsServer(options: HealthServerOptions):
   let cachedMetrics = { at: -Infinity, text: Promise.resolve('') };
   app.get('/metrics', async (_request, response) => {
     const at = options.clock.monotonic();
-    // Counting goes over every resource: anybody may ask, as often as he likes.
+    // Cache the result, because computing it visits every custom resource and any client can call this endpoint at any
+    // rate.
     if (at - cachedMetrics.at >= metricsCacheMs) cachedMetrics = { at, text: options.metrics.metrics() };
     response.type(options.metrics.contentType).send(await cachedMetrics.text);
   });
@@ -23,10 +24,10 @@ export async function startHealthAndMetricsServer(options: HealthServerOptions):
   return serve(app, options);
 }
 
-/** So long metrics are not counted again. */
+/** How long a /metrics response is reused. */
 const metricsCacheMs = 1_000;
 
-/** Serves what is mounted and nothing else. Resolves when it listens. */
+/** Serves only the mounted routes. Resolves when the server is listening. */
 export async function startWebServer(
   options: ListenOptions & { readonly mount: (app: Express) => void },
 ): Promise<HttpServer> {
@@ -42,7 +43,7 @@ function createApp(): Express {
     helmet({
       contentSecurityPolicy: { useDefaults: false, directives: cspDirectives },
       strictTransportSecurity: false,
-      // With none at all, browsers say `Origin: null` of our own forms.
+      // With `no-referrer`, browsers send `Origin: null` even for the UI's own forms.
       referrerPolicy: { policy: 'same-origin' },
     }),
   );
@@ -65,19 +66,19 @@ async function serve(
 
 export interface ListenOptions {
   readonly clock: Clock;
-  /** Loopback unless said otherwise. */
+  /** Defaults to the loopback address. */
   readonly host?: string;
-  /** 8080 unless said otherwise; 0: any that is free. */
+  /** Defaults to 8080. Use 0 for any free port. */
   readonly port?: number;
 }
 
 export interface HealthServerOptions extends ListenOptions {
-  /** Restart this process when one of them fails. */
+  /** Liveness checks. The process should be restarted if one fails. */
   readonly health: HealthChecks;
-  /** Send this process no traffic while one of them fails. */
+  /** Readiness checks. The process should receive no traffic while one fails. */
   readonly readiness: HealthChecks;
   readonly metrics: Pick<Registry, 'contentType' | 'metrics'>;
-  /** Adds routes of others. */
+  /** Adds further routes to the server. */
   readonly mount?: (app: Express) => void;
 }
 
@@ -86,11 +87,14 @@ export type HealthChecks = Readonly<Record<string, HealthCheck>>;
 export interface HttpServer {
   readonly port: number;
   readonly url: string;
-  /** Takes no more connections, ends idle ones at once and the others when they have answered or the grace is over. */
+  /**
+   * Stops accepting connections and closes idle ones immediately. Active connections are closed after their response or
+   * after `graceMs`.
+   */
   close(graceMs?: number): Promise<void>;
 }
 
-/** Nothing from elsewhere, nothing inline. */
+/** The Content Security Policy. It forbids external resources and inline scripts and styles. */
 const cspDirectives = {
   'default-src': ["'none'"],
   'script-src': ["'self'"],
@@ -102,7 +106,7 @@ const cspDirectives = {
   'frame-ancestors': ["'none'"],
 };
 
-/** The form of kube-apiserver: a line for each check, 503 when one fails. */
+/** Responds in the format of kube-apiserver: one line per check, with status 503 if any check fails. */
 function sendCheckResults(response: Response, checks: HealthChecks): void {
   const results = Object.entries(checks).map(([name, check]) => ({ name, reason: check() }));
   const lines = results.map(({ name, reason }) =>
@@ -135,7 +139,7 @@ async function close(server: Server, clock: Clock, graceMs: number): Promise<voi
   const closed = new AbortController();
   const done = new Promise<void>((resolve) => server.close(() => resolve()));
   void done.then(() => closed.abort());
-  // Ends by itself when all are closed before.
+  // The grace timer is canceled if all connections close first.
   await Promise.race([done, sleep(clock, graceMs, closed.signal)]);
   server.closeAllConnections();
   await done;

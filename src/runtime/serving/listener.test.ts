@@ -18,7 +18,7 @@ async function listen(limits: Partial<ConnectionLimits>): Promise<void> {
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
 }
 
-/** A connection from one of the addresses of loopback, and all that is said on it until it ends. */
+/** Connects from a loopback address. `received` resolves to all data from the server when the connection closes. */
 async function open(localAddress: string, request = ''): Promise<{ received: Promise<string> }> {
   const socket = connect({ port: (server.address() as AddressInfo).port, host: '127.0.0.1', localAddress });
   sockets.push(socket);
@@ -36,8 +36,8 @@ async function open(localAddress: string, request = ''): Promise<{ received: Pro
 const count = (): Promise<number> =>
   new Promise((resolve, reject) => server.getConnections((error, found) => (error ? reject(error) : resolve(found))));
 
-describe('a bounded server', () => {
-  it('has no more connections than allowed, and still answers who has none', async () => {
+describe('an HTTP server with connection limits', () => {
+  it('enforces the connection limit and still serves a new client', async () => {
     await listen({ maxConnections: 10 });
     for (let index = 0; index < 50; index++) await open('127.0.0.2');
     const { received } = await open('127.0.0.3', 'GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n');
@@ -46,17 +46,17 @@ describe('a bounded server', () => {
   });
 
   it.each([
-    { who: 'says nothing', request: '' },
-    { who: 'does not end its header', request: 'GET / HTTP/1.1\r\nHost: x\r\n' },
-    { who: 'does not end its body', request: 'POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\n1' },
-  ])('ends a connection that $who', async ({ request }) => {
+    { who: 'sends nothing', request: '' },
+    { who: 'does not finish its headers', request: 'GET / HTTP/1.1\r\nHost: x\r\n' },
+    { who: 'does not finish its body', request: 'POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\n1' },
+  ])('closes a connection that $behavior', async ({ request }) => {
     await listen({ headerTimeoutMs: 100, requestTimeoutMs: 100, idleTimeoutMs: 300 });
     const { received } = await open('127.0.0.2', request);
     await received;
     expect(await count()).toBe(0);
   });
 
-  it('ends a request whose header is larger than 16 KiB', async () => {
+  it('rejects a request whose headers are larger than 16 KiB', async () => {
     await listen({});
     const { received } = await open('127.0.0.2', `GET / HTTP/1.1\r\nHost: x\r\nA: ${'a'.repeat(20_000)}\r\n\r\n`);
     expect(await received).toContain('431');

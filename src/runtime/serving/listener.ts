@@ -1,14 +1,17 @@
 import { createServer, type RequestListener, type Server } from 'node:http';
 import type { Socket } from 'node:net';
 
-/** What a listener gives to all who come, together or each. */
+/** Limits on the number and duration of an HTTP server's connections. */
 export interface ConnectionLimits {
-  /** Beyond them the oldest of whoever has most makes room: who asks seldom, as a kubelet does, is always let in. */
+  /**
+   * Above this limit, the oldest connection of the client with the most connections is closed. Infrequent clients, such
+   * as the kubelet, can therefore always connect.
+   */
   readonly maxConnections: number;
-  /** Until a request has been told, its header and all of it. */
+  /** The time allowed for receiving the request headers. The next field limits the complete request. */
   readonly headerTimeoutMs: number;
   readonly requestTimeoutMs: number;
-  /** In which nothing moves: who asked does not read. A stream that lives has a heartbeat. */
+  /** Closes a connection without traffic, for example if the client stops reading. Active streams send heartbeats. */
   readonly idleTimeoutMs: number;
 }
 
@@ -19,7 +22,7 @@ const defaultLimits: ConnectionLimits = {
   idleTimeoutMs: 60_000,
 };
 
-/** An HTTP server that costs little whoever connects. */
+/** Creates an HTTP server that limits the resources that clients can consume. */
 export function createLimitedHttpServer(listener: RequestListener, limits: Partial<ConnectionLimits> = {}): Server {
   const { maxConnections, headerTimeoutMs, requestTimeoutMs, idleTimeoutMs } = { ...defaultLimits, ...limits };
   const options = {

@@ -1,9 +1,9 @@
 import { sanitizeForTerminal } from '../../kube/plain.ts';
 
 /**
- * One JSON line of the log as a line for a terminal, with the stack of an error below it:
+ * Formats a JSON log line for a terminal. The stack of an error follows on separate lines. For example:
  *
- *     12:34:56.789 WARN  Keystone openstack/keystone: waiting for MariaDB  attempt=3 after="5 s"
+ * `12:34:56.789 WARN Keystone openstack/keystone: waiting for MariaDB attempt=3 after="5 s"`
  */
 export function formatLogLineAsText(json: string): string {
   const { time, level, msg, err, ...fields } = JSON.parse(json) as LogLine;

@@ -17,13 +17,13 @@ function log(options: Partial<LogOptions> = {}) {
 
 const written = () => JSON.parse(lines.join('')) as Record<string, unknown>;
 
-describe('the log', () => {
+describe('the logger', () => {
   it('writes JSON lines with the time of the clock', () => {
     log().info({ attempt: 3 }, 'hello');
     expect(written()).toEqual({ level: 'info', time: '2026-01-01T00:00:00.000Z', attempt: 3, msg: 'hello' });
   });
 
-  it('leaves out what is below its level', () => {
+  it('omits messages below its level', () => {
     log({ level: 'warn' }).info('hello');
     expect(lines).toEqual([]);
   });
@@ -40,7 +40,7 @@ describe('the log', () => {
     { what: 'a password', fields: { a: { b: { password: 'hunter2' } } } },
     { what: 'headers', fields: { request: { headers: { authorization: 'hunter2' } } } },
     { what: 'headers of a nested request', fields: { err: { request: { headers: { Authorization: 'hunter2' } } } } },
-  ])('does not show $what', ({ fields }) => {
+  ])('redacts $what', ({ fields }) => {
     log().info(fields, 'look');
     expect(lines.join('')).not.toContain('hunter2');
     expect(lines.join('')).toContain('***');
@@ -51,12 +51,12 @@ describe('the log', () => {
     expect(written()['msg']).toBe('connecting to mysql+pymysql://***@mariadb/keystone from https://host:1/a@b');
   });
 
-  it('replaces those of each host of a URL that has several, and no field of the line', () => {
+  it('redacts the credentials of each host in a multi-host URL, and leaves other fields unchanged', () => {
     log().info({ at: 'x,y', mail: 'a@b' }, 'rabbit://nova:hunter2@one:5672,nova:hunter2@two:5672/cell');
     expect(written()).toMatchObject({ at: 'x,y', mail: 'a@b', msg: 'rabbit://***@one:5672,***@two:5672/cell' });
   });
 
-  it('has no line of more than 4 KB, whatever an object says of itself, and no half of a password at a cut', () => {
+  it('limits lines to 4 KB without exposing part of a password', () => {
     const long = 'is http://a:hunter2@b '.repeat(1000);
     log().warn({ name: 'a', note: long }, `see ${long}`);
     log().warn(Object.fromEntries(Array.from({ length: 500 }, (_, index) => [`field${index}`, 'of many'])), 'fields');
@@ -68,8 +68,8 @@ describe('the log', () => {
   });
 });
 
-describe('the log as text', () => {
-  it('is one readable line', () => {
+describe('the logger in text format', () => {
+  it('writes one readable line', () => {
     log({ format: 'text' }).warn({ attempt: 3, after: '5 s', key: 'a/b' }, 'waiting for MariaDB');
     expect(lines).toEqual(['00:00:00.000 WARN  waiting for MariaDB  attempt=3  after="5 s"  key=a/b\n']);
   });
@@ -79,12 +79,12 @@ describe('the log as text', () => {
     expect(lines[0]).toMatch(/^00:00:00.000 ERROR failed\n {4}ApiError: too late\n {8}at .*\n/);
   });
 
-  it('does not steer the terminal by what somebody else wrote', () => {
+  it('replaces terminal control characters', () => {
     log({ format: 'text' }).info('a\u001b[2J\u202eb');
     expect(lines).toEqual(['00:00:00.000 INFO  a\ufffd[2J\ufffdb\n']);
   });
 
-  it('keeps secrets out as well', () => {
+  it('also redacts secrets', () => {
     log({ format: 'text' }).info({ password: 'x', note: 'is http://a:hunter2@b' }, 'look');
     expect(lines).toEqual(['00:00:00.000 INFO  look  password=***  note="is http://***@b"\n']);
   });

@@ -4,9 +4,11 @@ import type { Clock } from '../../kube/ports.ts';
 import { formatLogLineAsText } from './log-text.ts';
 
 /**
- * A log of JSON lines, or of text for a terminal. No line leaves with the data of a Secret, a password, a token or the
- * credentials of a URL in it. Values of Secrets are not looked for: the operator keeps none that it could compare with,
- * and what Pods and Jobs say is cleaned before anybody has it (`redact.ts`). No line has more than 4 KB.
+ * Creates a logger that writes JSON lines, or text for a terminal. Lines are limited to 4 KB.
+ *
+ * Secret data fields, passwords, tokens and URL credentials are redacted. The logger does not search for Secret values,
+ * because the operator keeps none to compare with. Output from Pods and Jobs is redacted earlier, in
+ * src/runtime/loop/redact.ts.
  */
 export function createLogger(options: LogOptions): Logger {
   const { clock, destination = process.stdout } = options;
@@ -23,7 +25,7 @@ export function createLogger(options: LogOptions): Logger {
   );
 }
 
-/** The log of one resource: every line names it. */
+/** Returns a child logger that adds the resource's type, namespace and name to every line. */
 export function resourceLogger(log: Logger, type: ResourceType, ref: ObjectRef): Logger {
   return log.child({ resource: qualifiedResourceName(type), ...ref });
 }
@@ -31,15 +33,15 @@ export function resourceLogger(log: Logger, type: ResourceType, ref: ObjectRef):
 export interface LogOptions {
   readonly clock: Clock;
   readonly level?: string;
-  /** `json` unless said otherwise. */
+  /** Defaults to `json`. */
   readonly format?: 'json' | 'text';
-  /** Standard output unless said otherwise. */
+  /** Defaults to standard output. */
   readonly destination?: DestinationStream;
 }
 
 const CENSORED = '***';
 
-/** `scheme://user:password@one,user:password@two`, in a line of JSON. */
+/** Redacts the credentials of URLs such as `scheme://user:password@one,user:password@two` in a JSON line. */
 function redactUrlCredentials(line: string): string {
   return line
     .replaceAll(/:\/\/[^\s/"'@]+@/g, `://${CENSORED}@`)
@@ -48,7 +50,10 @@ function redactUrlCredentials(line: string): string {
 
 const maxLineLength = 4096;
 
-/** The same with its texts cut, as much as it takes; after the credentials are out, for half of one is not known as such. */
+/**
+ * Truncates the strings in a JSON line until it fits. Call it after redaction, because a truncated credential is no
+ * longer recognized.
+ */
 function truncateLine(line: string): string {
   if (line.length <= maxLineLength) return line;
   const truncateStringsTo = (maxLength: number): string =>
@@ -64,5 +69,8 @@ const truncate = (text: string, maxLength: number): string =>
 
 const REDACTED_KEYS = ['data', 'stringData', 'password', 'token', 'authorization', 'Authorization'];
 
-/** At the top and up to three levels down: `{ secret: { data } }`, `{ request: { headers: { authorization } } }`. */
+/**
+ * Matches the keys at the top level and up to three levels deep, as in `{ secret: { data } }` or `{ request: { headers:
+ * { authorization } } }`.
+ */
 const REDACTED_PATHS = REDACTED_KEYS.flatMap((key) => [key, `*.${key}`, `*.*.${key}`, `*.*.*.${key}`]);

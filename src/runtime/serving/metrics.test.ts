@@ -12,7 +12,7 @@ beforeEach(() => {
   metrics = createMetrics({ clock });
 });
 
-/** The samples of the scraped page whose line begins so. */
+/** Scrapes the registry and returns the samples that start with `prefix`. */
 async function samples(prefix: string): Promise<string[]> {
   const page = await metrics.registry.metrics();
   return page.split('\n').filter((line) => line.startsWith(prefix));
@@ -41,7 +41,7 @@ describe('metrics', () => {
     );
   });
 
-  it('follow a queue', async () => {
+  it('track a work queue', async () => {
     const queue = new WorkQueue({ clock, hooks: metrics.queueHooks('main') });
     metrics.watchQueue('main', queue);
     for (const key of ['a', 'b', 'c']) queue.add(key);
@@ -68,7 +68,7 @@ describe('metrics', () => {
     );
   });
 
-  it('count requests, also those without an answer', async () => {
+  it('count requests, including those without a response', async () => {
     const request = { verb: 'get', method: 'GET', host: 'api:6443', resource: 'pods', durationMs: 1 } as const;
     for (const code of [200, 200, 0]) metrics.onRequest({ ...request, code });
     expect(await samples('rest_client')).toEqual([
@@ -77,7 +77,7 @@ describe('metrics', () => {
     ]);
   });
 
-  it('read reflectors anew at each scrape, several of a type together', async () => {
+  it('read reflector counters at each scrape and sum them by type', async () => {
     const stats = { lists: 1, watches: 2, events: 3, errors: 4 };
     metrics.watchReflector({ type: Builtin.Deployment, stats });
     metrics.watchReflector({ type: Builtin.Deployment, stats: { ...stats } });
@@ -91,7 +91,7 @@ describe('metrics', () => {
     ]);
   });
 
-  it('say whether we lead, how the loop lags, and where the machines are', async () => {
+  it('report leadership, event loop lag and state transitions', async () => {
     let isLeader = false;
     metrics.watchLeader('openstack-operator', () => isLeader);
     metrics.watchEventLoop(() => 1_500);
@@ -105,7 +105,7 @@ describe('metrics', () => {
     ]);
   });
 
-  it('are apart in each registry', async () => {
+  it('are independent between registries', async () => {
     createMetrics({ clock }).transitions.inc({ kind: 'Keystone', from: 'a', to: 'b' });
     expect(await samples('openstack_operator_resource_transitions_total')).toEqual([]);
   });

@@ -7,8 +7,8 @@ import { version } from '../../version.ts';
 import type { WorkQueueHooks } from '../queue/queue.ts';
 
 /**
- * A registry with what this operator measures: under the names and labels of controller-runtime where it has one, so
- * that existing dashboards and alerts work. Each call makes one of its own.
+ * Creates a new registry with the operator's metrics. It uses the names and labels of controller-runtime where
+ * possible, so that existing dashboards and alerts work.
  */
 export function createMetrics(options: { readonly clock: Clock }) {
   const registry = new Registry();
@@ -25,13 +25,13 @@ export function createMetrics(options: { readonly clock: Clock }) {
     registry,
     ...controllerMetrics(registers),
     ...machineMetrics(registers),
-    /** Hand it to the client as `onRequest`. */
+    /** Pass this to the Kubernetes client as its `onRequest` option. */
     onRequest: requestMetrics(registers),
-    /** Hooks for a queue, which is to be shown to `watchQueue` too. */
+    /** Pass `queueHooks` to the work queue, and register the same queue with `watchQueue`. */
     ...queueMetrics(registers, options.clock),
-    /** Reads a reflector's counts at each scrape. */
+    /** Registers a reflector whose counters are read at each scrape. */
     watchReflector: reflectorMetrics(registers),
-    /** Reads at each scrape whether we lead, under the name of the Lease. */
+    /** Registers the leader election gauge, which is labeled with the Lease name and read at each scrape. */
     watchLeader: (name: string, isLeader: () => boolean) => {
       const collect = (gauge: Gauge): void => gauge.set({ name }, isLeader() ? 1 : 0);
       gauge(
@@ -42,7 +42,7 @@ export function createMetrics(options: { readonly clock: Clock }) {
         collect,
       );
     },
-    /** Reads at each scrape how far the event loop lags behind. */
+    /** Registers the event loop lag gauge, which is read at each scrape. */
     watchEventLoop: (lagMs: () => number) => {
       const collect = (lag: Gauge): void => lag.set(lagMs() / 1_000);
       gauge(
@@ -125,11 +125,11 @@ function requestMetrics(registers: Registers): (request: ApiRequestInfo) => void
     'Total number of requests to the Kubernetes API server.',
     ['code', 'method', 'host'],
   );
-  // client-go calls a request without an answer <error>.
+  // client-go uses the code `<error>` for a request without a response.
   return ({ code, method, host }) => requests.inc({ code: code === 0 ? '<error>' : code, method, host });
 }
 
-/** What of a queue is read at a scrape. */
+/** The state of a work queue that is read at each scrape. */
 interface QueueState {
   readonly length: number;
   readonly processing: ReadonlyMap<string, number>;
@@ -245,11 +245,11 @@ function gauge(
   }
 }
 
-/** controller-runtime's. */
+/** The buckets that controller-runtime uses for the reconcile duration, in seconds. */
 const RECONCILE_BUCKETS = [
   0.005, 0.01, 0.025, 0.05, 0.1, 0.15, 0.2, 0.25, 0.3, 0.35, 0.4, 0.45, 0.5, 0.6, 0.7, 0.8, 0.9, 1, 1.25, 1.5, 1.75, 2,
   2.5, 3, 3.5, 4, 4.5, 5, 6, 7, 8, 9, 10, 15, 20, 25, 30, 40, 50, 60,
 ];
 
-/** controller-runtime's: from 10 ns to 1,000 s, each ten times the one before. */
+/** The buckets that controller-runtime uses for work queues: powers of ten from 10 ns to 1,000 s. */
 const QUEUE_BUCKETS = Array.from({ length: 12 }, (_, index) => Number(`1e${index - 8}`));

@@ -12,7 +12,7 @@ function keystone(name: string, status?: object): KubeObject {
 
 const condition = (type: string, status: string) => ({ type, status, lastTransitionTime: '2026-01-01T00:00:00Z' });
 
-it('tells of each resource how it stands, and for how long it has not served', () => {
+it('reports the state, conditions and unavailable time of each resource', () => {
   const down = {
     conditions: [condition('Ready', 'False'), condition('Available', 'False'), condition('DBSynced', 'True')],
     machine: { version: 1, state: 'Degraded', attempts: { 'db-sync': { key: 'k', failures: 2 } } },
@@ -35,7 +35,7 @@ it('tells of each resource how it stands, and for how long it has not served', (
   ]);
 });
 
-it('keeps its form whatever somebody writes into a status', () => {
+it('produces valid output for arbitrary text in a status', () => {
   const malformed = { machine: { version: 1, state: 'Re"ady\n# TYPE x' } };
   expect(renderResourceMetrics(keystones, () => [keystone('a', malformed)], now)).toContain(
     'state="Re_ady_# TYPE x"} 1\n',

@@ -3,7 +3,7 @@ import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { nodesStatusSchema } from '../../machines/engine/status/nodes.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored.ts';
 
-/** Those that people alert on. */
+/** The condition types that are exported as metrics, because they are useful for alerts. */
 export const conditionTypesInMetrics = new Set([
   'Ready',
   'Available',
@@ -16,6 +16,7 @@ export const conditionTypesInMetrics = new Set([
 
 const resourceLabels = ['kind', 'namespace', 'name'];
 
+/** The help text and labels of the gauges that are derived from the status of custom resources. */
 export const resourceMetricDefinitions = {
   openstack_operator_resources: { help: 'Number of custom resources in each state.', labelNames: ['kind', 'state'] },
   openstack_operator_resource_condition: {
@@ -45,8 +46,11 @@ export const resourceMetricDefinitions = {
 } as const;
 
 /**
- * How each resource stands, from its status alone: a standby tells the same as the leader. As text in Prometheus' format:
- * ten thousand resources have fifty thousand lines, with which a registry would keep the event loop for a second.
+ * Renders the metrics of all custom resources in the Prometheus text format. They depend only on the status, so a
+ * standby reports the same values as the leader.
+ *
+ * This bypasses the prom-client registry, which would block the event loop for a second with the 50,000 lines of 10,000
+ * resources.
  */
 export function renderResourceMetrics(
   kinds: readonly KindDefinition[],
@@ -110,7 +114,7 @@ function nodesOf(cr: KubeObject) {
   return nodes === undefined ? undefined : nodesStatusSchema.safeParse(nodes).data;
 }
 
-/** Names of objects need none of this; whoever may write a status may write anything there. */
+/** Truncates and escapes a label value. Object names do not need this, but a status can contain arbitrary text. */
 function sanitizeLabelValue(text: string, maxLength = 64): string {
   return text.slice(0, maxLength).replaceAll(/["\\\n]/g, '_');
 }

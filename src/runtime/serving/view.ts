@@ -19,32 +19,39 @@ import { reconcileKey, ownerReconcileKey } from '../loop/keys.ts';
 import { getTerminationState } from '../loop/live.ts';
 import { parseCustomResource, reachableSecretNames, buildClusterSnapshot } from '../loop/world.ts';
 
-/** What the operator knows, for those who only look: nothing of it writes. A standby sees the same as the leader. */
+/** A read-only view of the operator's state. A standby replica has the same view as the leader. */
 export interface OperatorView {
   readonly kinds: readonly KindDefinition[];
   now(): number;
-  /** All resources of a kind, as the cache has them. */
+  /** Returns all cached custom resources of a kind. */
   all(kind: KindDefinition): readonly KubeObject[];
   find(kind: KindDefinition, ref: ObjectRef): KubeObject | undefined;
-  /** The objects that carry the labels of a resource, Pods included; of Secrets no data. */
+  /** Returns the objects that have the labels of a custom resource, including Pods. Secrets have no data. */
   managedResources(kind: KindDefinition, cr: KubeObject): readonly KubeObject[];
   /**
-   * What was told of a resource and what belongs to it, as it was told: only for who may list Events there. They can read
-   * all of it anyway, and one who writes guesses at a Secret into an Event must not see which of them is struck out.
+   * Returns the unredacted Events of a custom resource and its managed resources. Show them only to users with
+   * permission to list Events in that namespace.
+   *
+   * Those users can already read the Events. Redaction would let a user write guesses of a Secret value into an Event
+   * and see which one is removed.
    */
   events(kind: KindDefinition, cr: KubeObject, signal: AbortSignal): Promise<readonly KubeEvent[]>;
-  /** What its machine would decide right now; a text where its spec cannot be read. */
+  /** Returns the decision that the state machine would make now, or an error message if the spec is invalid. */
   evaluate(kind: KindDefinition, cr: KubeObject, signal: AbortSignal): Promise<ResourceEvaluation | string>;
-  /** Tells of each resource that changed, or one of whose children did, by its key `Kind/namespace/name`. Ends when called. */
+  /**
+   * Calls `listener` with the key `Kind/namespace/name` when a custom resource or one of its managed resources changes.
+   * Returns a function that unsubscribes.
+   */
   subscribe(listener: (key: string) => void): () => void;
 }
 
+/** The result of evaluating a custom resource without executing any action. */
 export interface ResourceEvaluation {
   readonly machineInput: MachineInput;
   readonly decision: MachineDecision;
-  /** What would be asked of the cluster next. */
+  /** The actions that the next reconcile would execute. */
   readonly actions: readonly Action[];
-  /** Other resources, and Secrets, on which it depends. */
+  /** The custom resources and Secrets that the resource depends on. */
   readonly dependencies: readonly { readonly kind: string; readonly name: string }[];
 }
 
@@ -55,11 +62,14 @@ type ViewContext = Pick<
   readonly client: KubeClient;
 };
 
-/** What Kubernetes has something to tell of, and no more of it than a page can show. */
+/**
+ * The kinds for which Kubernetes records useful Events. The limit below restricts the lookup to as many objects as a
+ * page can show.
+ */
 const kindsWithEvents = new Set(['Pod', 'Job', 'Deployment', 'StatefulSet', 'DaemonSet', 'PersistentVolumeClaim']);
 const maxEventSubjects = 24;
 
-/** The view, and what is to be told of every change of a cache. */
+/** Creates the view. The caller must pass every cache change to `onCacheChange`. */
 export function createOperatorView(context: ViewContext): {
   view: OperatorView;
   onCacheChange: (change: StoreChange) => void;
@@ -84,7 +94,7 @@ export function createOperatorView(context: ViewContext): {
         ...view.managedResources(kind, cr).filter((child) => kindsWithEvents.has(child.kind)),
       ].slice(0, maxEventSubjects);
       const events: KubeEvent[] = [];
-      // An Event may be large, and one of each list is held whole.
+      // Fetch in small batches to limit memory, because Events can be large and each list buffers one complete Event.
       for (let offset = 0; offset < subjects.length; offset += 4) {
         const batch = subjects.slice(offset, offset + 4).map(({ metadata: { uid = '' } }) => ({ uid, namespace }));
         events.push(

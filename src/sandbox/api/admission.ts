@@ -5,7 +5,10 @@ import type { ObjectStore } from '../store/store.ts';
 import { TEMPLATE_GENERATION_ANNOTATION, withServerDefaults } from './defaults.ts';
 import { updateListItems, fillMissingFields, updateRecordField } from './fill.ts';
 
-/** A built-in object as the server would store it on creation: defaults, and what needs other objects or counters. */
+/**
+ * Runs mutating admission for a new built-in object. Applies the static defaults and the values that depend on other
+ * objects or counters.
+ */
 export function admitCreate(
   store: ObjectStore,
   type: ResourceType,
@@ -58,7 +61,9 @@ export function admitCreate(
   }
 }
 
-/** The same for a write to what exists: allocated values survive a writer that leaves them out. */
+/**
+ * Runs mutating admission for an update. Allocated values, such as the cluster IP, are kept if the update omits them.
+ */
 export function admitUpdate(type: ResourceType, old: KubeObject, object: KubeObject): KubeObject {
   const defaulted = withServerDefaults(type, object);
   switch (`${type.kind}.${type.group}`) {
@@ -84,7 +89,7 @@ export function admitUpdate(type: ResourceType, old: KubeObject, object: KubeObj
 export const PVC_PROTECTION_FINALIZER = 'kubernetes.io/pvc-protection';
 export const DEFAULT_STORAGE_CLASS_ANNOTATION = 'storageclass.kubernetes.io/is-default-class';
 
-/** Counts the templates; nobody else may. */
+/** Increments the template generation annotation when the Pod template changes. A client's value is ignored. */
 function withTemplateGeneration(old: KubeObject, daemonSet: KubeObject): KubeObject {
   const isTemplateChanged = !isJsonEqual(recordAt(old, 'spec')['template'], recordAt(daemonSet, 'spec')['template']);
   const before = Number(old.metadata.annotations?.[TEMPLATE_GENERATION_ANNOTATION] ?? 1);
@@ -99,7 +104,7 @@ function withItem(list: readonly string[] | undefined, added: string): string[] 
   return [...(list ?? []).filter((item) => item !== added), added];
 }
 
-/** A controller fills in the rest. */
+/** Returns the status of a new CRD. The CRD controller sets the conditions and accepted names later. */
 function initialCrdStatus(crd: KubeObject): JsonObject {
   const storageVersion = recordsAt(crd, 'spec', 'versions').find((version) => version['storage'] === true);
   return { conditions: null, acceptedNames: { plural: '', kind: '' }, storedVersions: [storageVersion?.['name']] };
@@ -121,7 +126,7 @@ function withClusterIP(service: KubeObject, nextSerial: () => number): KubeObjec
   };
 }
 
-/** Ports by which every node leads in: those that it had, or of a few that its cluster IP stands for. */
+/** Assigns node ports. Existing ports keep their number, and new ports get one that is derived from the cluster IP. */
 function withNodePorts(service: KubeObject, old?: KubeObject): KubeObject {
   const { type, clusterIP } = recordAt(service, 'spec');
   if (type !== 'NodePort' && type !== 'LoadBalancer') return service;
@@ -137,7 +142,7 @@ function withNodePorts(service: KubeObject, old?: KubeObject): KubeObject {
   return updateRecordField(service, 'spec', (spec) => updateListItems(spec, 'ports', assignNodePort)) as KubeObject;
 }
 
-/** Without a cluster IP and without Pods of its own, a Service is of both families. */
+/** A headless Service without a selector is dual-stack. Any other Service is IPv4 only. */
 function defaultIpFamilies({ clusterIP, selector }: JsonObject): JsonObject {
   return clusterIP === 'None' && selector === undefined
     ? { ipFamilies: ['IPv4', 'IPv6'], ipFamilyPolicy: 'RequireDualStack' }
@@ -179,7 +184,7 @@ function withDefaultClass(store: ObjectStore, claim: KubeObject): KubeObject {
     : { ...claim, spec: { ...spec, storageClassName: defaultClass.metadata.name } };
 }
 
-/** The selector and labels that tie Pods to this very Job. */
+/** Adds the selector and labels that tie Pods to this Job's UID. */
 function withJobSelector(job: KubeObject): KubeObject {
   const { name, uid = '' } = job.metadata;
   const spec = recordAt(job, 'spec');

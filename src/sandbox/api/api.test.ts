@@ -23,7 +23,7 @@ function createApiWithWidgetCrd() {
 }
 
 describe('create', () => {
-  it('sets what the server sets, and gives names', () => {
+  it('sets server-managed metadata and generates names', () => {
     const { api } = createApiWithWidgetCrd();
     const created = api.create(widgets, buildObject(widgets, 'a', { spec: { size: 1 }, status: { phase: 'Lies' } }));
     expect(created.metadata).toMatchObject({ generation: 1, creationTimestamp: '2026-01-01T00:00:00Z' });
@@ -35,7 +35,7 @@ describe('create', () => {
     expect(names[0]).toMatch(/^key-[a-z0-9]{5}$/);
   });
 
-  it('refuses a name twice, a namespace that is not there and a type that nobody serves', () => {
+  it('rejects a duplicate name, a missing namespace and an unknown resource type', () => {
     const { api } = createTestApi();
     api.create(Builtin.Secret, buildSecret('a'));
     expect(() => api.create(Builtin.Secret, buildSecret('a'))).toThrow('secrets "a" already exists');
@@ -54,7 +54,7 @@ describe('create', () => {
     expect(api.find(Builtin.Service, ref)).toBeUndefined();
   });
 
-  it('keeps the caller from changing what is stored, either way', () => {
+  it('isolates stored objects from changes to the input or the result', () => {
     const { api } = createTestApi();
     const input = buildSecret('a');
     const stored = api.create(Builtin.Secret, input);
@@ -63,7 +63,7 @@ describe('create', () => {
     expect(() => ((stored['data'] as Record<string, string>)['password'] = 'changed')).toThrow();
   });
 
-  it('reads custom resources with their schema, and refuses what breaks it', () => {
+  it('defaults, prunes and validates custom resources against their schema', () => {
     const { api } = createTestApi();
     const size = { type: 'integer', minimum: 1, default: 3 };
     const spec = { type: 'object', default: {}, properties: { size } };
@@ -82,7 +82,7 @@ describe('create', () => {
     );
   });
 
-  it('refuses a definition whose schema it could not hold objects against exactly', () => {
+  it('rejects a CRD whose schema the sandbox cannot validate exactly', () => {
     const { api } = createTestApi();
     const schema = { type: 'object', properties: { spec: { type: 'object', not: { required: ['a'] } } } };
     const createCrd = () => api.create(Builtin.CustomResourceDefinition, buildCrd('widgets', 'Widget', schema));
@@ -91,7 +91,7 @@ describe('create', () => {
 });
 
 describe('writes', () => {
-  it('do nothing at all when nothing changes', () => {
+  it('are skipped when nothing changes', () => {
     const { api } = createTestApi();
     const created = api.create(Builtin.Secret, buildSecret('a'));
     const version = api.store.version;
@@ -115,7 +115,7 @@ describe('writes', () => {
     expect(api.mergePatch(Builtin.Deployment, created.metadata, { spec: { replicas: 3 } }).metadata.generation).toBe(2);
   });
 
-  it('to the status leave the rest alone, and the other way round', () => {
+  it('to the status subresource change only the status, and other writes ignore the status', () => {
     const { api } = createApiWithWidgetCrd();
     api.create(widgets, buildObject(widgets, 'a', { spec: { size: 1 } }));
     const patch = { metadata: { labels: { x: 'y' } }, spec: { size: 2 }, status: { phase: 'Ready' } };
@@ -129,7 +129,7 @@ describe('writes', () => {
     expect(() => api.mergePatch(Builtin.Secret, ref, {}, { subresource: 'status' })).toThrow('could not find');
   });
 
-  it('conflict on a stale or missing version and on another uid', () => {
+  it('fail with a stale or missing resourceVersion or a different UID', () => {
     const { api } = createTestApi();
     const first = api.create(Builtin.Secret, buildSecret('a'));
     api.mergePatch(Builtin.Secret, ref, { data: { more: 'eA==' } });
@@ -196,14 +196,14 @@ describe('writes', () => {
       patch: { data: { password: 'eA==' } },
       message: 'immutable',
     },
-  ])('refuse a change of $what', ({ initial, patch, message }) => {
+  ])('cannot change $description', ({ initial, patch, message }) => {
     const { api } = createTestApi();
     const type = Builtin[initial.kind as keyof typeof Builtin];
     api.create(type, initial as KubeObject);
     expect(() => api.mergePatch(type, ref, patch)).toThrow(message);
   });
 
-  it('let a StatefulSet change what it may', () => {
+  it('can change the mutable fields of a StatefulSet', () => {
     const { api } = createTestApi();
     api.create(Builtin.StatefulSet, buildStatefulSet('a'));
     expect(
@@ -211,7 +211,7 @@ describe('writes', () => {
     ).toMatchObject({ replicas: 5 });
   });
 
-  it('refuse what the controllers do not emulate', () => {
+  it('are rejected if they use a feature that the controllers do not emulate', () => {
     const { api } = createTestApi();
     const unsupportedError = expect.objectContaining({ reason: 'Unsupported' });
     for (const candidate of [
@@ -227,7 +227,7 @@ describe('writes', () => {
 });
 
 describe('finalizers', () => {
-  it('hold an object that is deleted until the last is gone, and none may be added', () => {
+  it('block deletion until the last one is removed, and cannot be added during deletion', () => {
     const { api } = createApiWithWidgetCrd();
     api.create(widgets, buildObject(widgets, 'a', { metadata: { finalizers: ['x/one', 'x/two'] }, spec: {} }));
     api.delete(widgets, ref);
@@ -248,7 +248,7 @@ describe('finalizers', () => {
 });
 
 describe('list', () => {
-  it('pages through what was there at the first page', () => {
+  it('returns every page from the snapshot of the first page', () => {
     const { api } = createTestApi();
     for (const name of ['a', 'b', 'c', 'd', 'e']) api.create(Builtin.Secret, buildSecret(name));
     const names = (list: { items: KubeObject[] }) => list.items.map((item) => item.metadata.name);
@@ -266,7 +266,7 @@ describe('list', () => {
     expect(() => api.list(Builtin.Secret, { limit: 2, continue: first.metadata.continue ?? '' })).toThrow('too old');
   });
 
-  it('keeps to a namespace and a selector', () => {
+  it('filters by namespace, label selector and field selector', () => {
     const { api } = createTestApi();
     api.create(Builtin.Namespace, buildObject(Builtin.Namespace, 'other'));
     api.create(Builtin.Secret, buildObject(Builtin.Secret, 'a', { metadata: { labels: { app: 'nova' } } }));
@@ -281,8 +281,8 @@ describe('list', () => {
   });
 });
 
-describe('definitions', () => {
-  it('take their objects with them, when these may go', async () => {
+describe('deleted CRDs', () => {
+  it('delete their custom resources and wait for finalizers', async () => {
     const { api, clock } = createTestCluster();
     api.create(Builtin.CustomResourceDefinition, buildCrd('widgets', 'Widget'));
     api.create(widgets, buildObject(widgets, 'a', { metadata: { finalizers: ['x/hold'] } }));
@@ -295,7 +295,7 @@ describe('definitions', () => {
     expect(() => api.list(widgets)).toThrow('could not find the requested resource');
   });
 
-  it('say that they are going, take nothing new meanwhile, and go with any policy of deletion', async () => {
+  it('report Terminating, reject new custom resources and ignore the propagation policy', async () => {
     const { api, clock } = createTestCluster();
     api.create(Builtin.CustomResourceDefinition, buildCrd('widgets', 'Widget'));
     api.create(widgets, buildObject(widgets, 'a', { metadata: { finalizers: ['x/hold'] } }));
@@ -317,8 +317,8 @@ describe('definitions', () => {
   });
 });
 
-describe('namespaces', () => {
-  it('take everything with them, wait for finalizers, and take nothing new meanwhile', async () => {
+describe('deleted namespaces', () => {
+  it('delete their contents, wait for finalizers and reject new objects', async () => {
     const { api, clock } = createTestCluster();
     api.create(Builtin.Namespace, buildObject(Builtin.Namespace, 'cloud'));
     await clock.advance(10);

@@ -73,31 +73,31 @@ export interface SandboxWriteOptions extends RequestDecodeOptions {
   manager?: string;
   subresource?: 'status' | 'scale' | undefined;
   dryRun?: boolean | undefined;
-  /** Of an apply: takes over what others own; by default it does. */
+  /** Whether a server-side apply takes ownership of conflicting fields. Defaults to true. */
   force?: boolean;
 }
 
-/** What an API server had stored at one moment. */
+/** A point-in-time copy of the API server's state. */
 export interface ApiServerSnapshot {
   readonly store: StoreSnapshot;
   readonly ownership: ReadonlyMap<string, ManagedFieldsTracker>;
   readonly serial: number;
 }
 
-/** What an apply sets, and who owns what once it is stored. */
+/** The configuration of a server-side apply and the field ownership that results from it. */
 interface AppliedConfig {
   readonly config: JsonObject;
   readonly ownership: ManagedFieldsTracker;
 }
 
 /**
- * A kube-apiserver in this process: every verb takes effect at once, and fails with `ApiError` only.
- * The operator speaks to it through `client()`; the simulated controllers call the verbs here directly.
+ * An in-process kube-apiserver. Every method takes effect synchronously and throws only `ApiError`.
+ * The operator accesses it through `createSandboxClient`. The simulated controllers call its methods directly.
  */
 export class SandboxApi {
   readonly store: ObjectStore;
   readonly registry = new ResourceTypeRegistry();
-  /** Asked before an object is made: whoever throws does not let it in. */
+  /** Hooks that run before an object is created. A hook rejects the object by throwing. */
   readonly admissionHooks = new Set<(type: ResourceType, name: string) => void>();
   readonly #options: SandboxApiOptions;
   readonly #ownership = new Map<string, ManagedFieldsTracker>();
@@ -117,20 +117,21 @@ export class SandboxApi {
     return this.#options.random;
   }
 
-  /** Forgets the history: older watches and pages are `Expired` from now on. */
+  /** Discards the event history. Watches and paginated lists from older resource versions then fail with `Expired`. */
   compact(): void {
     this.store.compact();
   }
 
-  /** All of its state at this moment, for `putBack`. */
+  /** Returns a copy of the current state, for use with `restore`. */
   snapshot(): ApiServerSnapshot {
     const ownership = new Map([...this.#ownership].map(([uid, entry]) => [uid, entry.copy()]));
     return { store: this.store.snapshot(), ownership, serial: this.#serial };
   }
 
   /**
-   * Simulates an etcd restore. Resource versions continue from the copy, watches close, and the controllers reconcile
-   * every object. A watch from a later version receives nothing until that version is reached. Containers keep running.
+   * Simulates an etcd restore. Resource versions continue from the snapshot, watches close, and the controllers
+   * reconcile every object. A watch from a later version receives nothing until that version is reached. Containers
+   * keep running.
    */
   restore({ store, ownership, serial }: ApiServerSnapshot): void {
     this.#serial = Math.max(this.#serial, serial);
@@ -163,7 +164,9 @@ export class SandboxApi {
     return this.#create(this.registry.find(type), cloneJson(input), write);
   }
 
-  /** Changes what is there by `change`; a result that is the same object, or equal, writes nothing. */
+  /**
+   * Updates an existing object with the result of `change`. Nothing is written if the result equals the live object.
+   */
   update(
     type: ResourceType,
     ref: ObjectRef,
@@ -194,7 +197,10 @@ export class SandboxApi {
     return this.patch(type, ref, (live) => mergePatch(live, cloneJson(patch)), write);
   }
 
-  /** Any patch: `change` makes the next state of the object from what it is, and shares with both or neither. */
+  /**
+   * Applies a patch of any type. `change` computes the patched object from the live object and may share subtrees with
+   * it.
+   */
   patch(
     type: ResourceType,
     ref: ObjectRef,
@@ -213,7 +219,7 @@ export class SandboxApi {
     }
   }
 
-  /** Server-side apply. `ref` is given where `input` need not say its namespace. */
+  /** Performs a server-side apply. Pass `ref` if `input` may omit its namespace. */
   apply(
     type: ResourceType,
     input: KubeObject,
@@ -253,7 +259,7 @@ export class SandboxApi {
     else if (!isJsonEqual(live, marked)) this.store.put(served.type, shareUnchanged(live, marked));
   }
 
-  /** Five characters that no other generated name has. */
+  /** Returns a unique five-character suffix for `metadata.generateName`. */
   generateNameSuffix(): string {
     let rest = (++this.#serial * 9_973_397) % NAME_SUFFIX_ALPHABET.length ** 5;
     let text = '';
@@ -264,7 +270,7 @@ export class SandboxApi {
     return text;
   }
 
-  /** `config` is what an apply sets. */
+  /** Creates an object. `config` is the applied configuration if the request is a server-side apply. */
   #create(served: ServedResourceType, input: KubeObject, write: SandboxWriteOptions, config?: JsonObject): KubeObject {
     const { type } = served;
     assertTypeMatches(type, input);
@@ -273,7 +279,7 @@ export class SandboxApi {
     const isNamed = Boolean(meta.name) || !generateName;
     const name = isNamed ? meta.name : generateName + this.generateNameSuffix();
     this.#checkNamespace(type, name, meta.namespace);
-    // An apply that creates is let in: the real server looks at the verb.
+    // The real API server checks only the `create` verb, so a server-side apply can still create the object.
     if (served.custom && config === undefined && this.#isCrdTerminating(type)) throw crdTerminatingError();
     if (meta.resourceVersion && config === undefined) {
       throw internalServerError('resourceVersion should not be set on objects to be created');
@@ -306,7 +312,7 @@ export class SandboxApi {
     const ownership = new ManagedFieldsTracker(served.topology);
     const writer = writerOf(type, write, config === undefined ? 'Update' : 'Apply');
     const time = formatTimestamp(this.clock.now());
-    // What a status is by default is nobody's.
+    // No field manager owns the default status.
     const ownedFields = served.hasStatus ? withStatus(defaulted, served.emptyObject['status']) : defaulted;
     if (config === undefined) ownership.recordUpdate(writer, served.emptyObject, ownedFields, time);
     else ownership.recordApply(writer, config, served.emptyObject, ownedFields, time);
@@ -355,7 +361,7 @@ export class SandboxApi {
     if (write.dryRun === true) return deepFreeze(next);
     this.#ownership.set(live.metadata.uid ?? '', ownership);
     if (canRemoveFromStorage(next)) {
-      // Whoever watches sees it go as it was.
+      // The DELETED watch event carries the object as it was before this update.
       this.#remove(served, live);
       return deepFreeze(next);
     }
@@ -385,7 +391,7 @@ export class SandboxApi {
       throw namespaceTerminatingError(qualifiedResourceName(type), name, namespace);
   }
 
-  /** Its CustomResourceDefinition is being deleted. */
+  /** Returns true if the CRD of `type` is being deleted. */
   #isCrdTerminating(type: ResourceType): boolean {
     const definition = this.store.get(Builtin.CustomResourceDefinition, `/${qualifiedResourceName(type)}`);
     return definition?.metadata.deletionTimestamp !== undefined;
@@ -404,7 +410,10 @@ export class SandboxApi {
     return ownership;
   }
 
-  /** Who owns what before an update, or what it says of that. A dry run leaves it as it is. */
+  /**
+   * Returns the field ownership that an update starts from. This is the stored ownership (copied for a dry run), unless
+   * the request supplies different `managedFields`.
+   */
   #ownershipBeforeUpdate(
     served: ServedResourceType,
     live: KubeObject,
@@ -433,7 +442,7 @@ function writerOf(
   return { manager, operation, apiVersion, ...(subresource === undefined ? {} : { subresource }) };
 }
 
-/** Of a built-in kind only where the shapes are known. */
+/** Returns the schema that an applied configuration is checked against. Some built-in kinds have none. */
 function structuralSchemaOf({
   definition,
   type,

@@ -4,13 +4,13 @@ import type { SandboxApi } from './api.ts';
 import { WatchStream } from './watch.ts';
 
 export interface SandboxClientOptions {
-  /** How much later than the write a watch event arrives; order is kept. */
+  /** The delay between a write and its watch event. Events stay in order. */
   watchLagMs?: number | (() => number);
-  /** Whose fields its writes are. */
+  /** The field manager name for this client's writes. */
   manager?: string;
 }
 
-/** The `KubeClient` of a sandbox: each request takes effect when it is called. */
+/** Returns a `KubeClient` backed by the sandbox API. Each request takes effect synchronously when it is called. */
 export function createSandboxClient(
   api: SandboxApi,
   { watchLagMs = 0, manager = FIELD_MANAGER }: SandboxClientOptions = {},

@@ -4,7 +4,7 @@ import { recordAt } from '../json.ts';
 import { buildDeployment, buildJob, buildObject, buildStatefulSet, createTestApi } from '../test-world.ts';
 import { withServerDefaults } from './defaults.ts';
 
-it('fills in what the real server fills in', () => {
+it('applies the same defaults as the real API server', () => {
   const { api } = createTestApi();
   const service = api.create(Builtin.Service, buildObject(Builtin.Service, 'a', { spec: { ports: [{ port: 80 }] } }));
   expect(service['spec']).toMatchObject({
@@ -35,7 +35,7 @@ it('fills in what the real server fills in', () => {
   });
 });
 
-it('folds stringData into data', () => {
+it('merges stringData into data', () => {
   const { api } = createTestApi();
   const created = api.create(
     Builtin.Secret,
@@ -45,7 +45,7 @@ it('folds stringData into data', () => {
   expect(created).not.toHaveProperty('stringData');
 });
 
-it('fills in Pod templates: policies, probes, volume modes and requests', () => {
+it('defaults the policies, probes, volume modes and requests of a Pod', () => {
   const probe = { httpGet: { port: 80 } };
   const containers = [
     {
@@ -84,7 +84,7 @@ it('fills in Pod templates: policies, probes, volume modes and requests', () => 
   });
 });
 
-it('changes nothing the second time', () => {
+it('changes nothing when defaults are applied twice', () => {
   const { api } = createTestApi();
   for (const created of [
     api.create(Builtin.Deployment, buildDeployment('a')),

@@ -4,8 +4,10 @@ import { updateListItems, fillMissingFields, updateRecordField } from './fill.ts
 import { withPodDefaults, withPodTemplateDefaults, withCanonicalResources } from './pod-defaults.ts';
 
 /**
- * What the API server fills in on every write of a built-in kind. Returns `object` itself when nothing is missing.
- * What depends on other objects or on a counter (cluster IPs, default class, Job selectors) is in `admission.ts`.
+ * Applies the defaults that the API server sets on every write of a built-in kind. Returns `object` itself if no field
+ * is missing.
+ * Values that depend on other objects or a counter (cluster IPs, the default StorageClass, Job selectors) are set in
+ * `admission.ts`.
  */
 export function withServerDefaults(type: ResourceType, object: KubeObject): KubeObject {
   const applyDefaults = DEFAULTERS[`${type.kind}.${type.group}`];
@@ -143,7 +145,7 @@ function defaultTemplateGeneration(metadata: JsonObject): JsonObject {
   );
 }
 
-/** How many templates a DaemonSet has had; it stands on the object and on the Pods made of it. */
+/** The annotation that counts the Pod templates a DaemonSet has had. Its Pods carry the value in a label. */
 export const TEMPLATE_GENERATION_ANNOTATION = 'deprecated.daemonset.template.generation';
 
 function defaultClaimTemplate(template: JsonObject): JsonObject {

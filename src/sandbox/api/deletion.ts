@@ -5,10 +5,10 @@ import { conflictError } from '../refusal.ts';
 
 export const FOREGROUND_DELETION_FINALIZER = 'foregroundDeletion';
 export const ORPHAN_FINALIZER = 'orphan';
-/** Holds a CustomResourceDefinition until its objects are gone. */
+/** The finalizer that keeps a CRD until all of its custom resources are deleted. */
 export const CRD_CLEANUP_FINALIZER = 'customresourcecleanup.apiextensions.k8s.io';
 
-/** What deleting `object` makes of it: itself marked, or undefined when it goes at once. */
+/** Returns `object` marked for deletion, or undefined if it can be removed immediately. */
 export function markForDeletion(
   type: ResourceType,
   object: KubeObject,
@@ -42,7 +42,7 @@ export function markForDeletion(
   return canRemoveFromStorage(marked) ? undefined : marked;
 }
 
-/** Marked for deletion, and nothing holds it any more. */
+/** Returns true if the object is marked for deletion and has no finalizers or grace period left. */
 export function canRemoveFromStorage(object: KubeObject): boolean {
   const { deletionTimestamp, finalizers, deletionGracePeriodSeconds } = object.metadata;
   if (deletionTimestamp === undefined || (finalizers?.length ?? 0) > 0 || (deletionGracePeriodSeconds ?? 0) > 0)
@@ -50,6 +50,7 @@ export function canRemoveFromStorage(object: KubeObject): boolean {
   return object.kind !== 'Namespace' || recordsAt(object, 'spec', 'finalizers').length === 0;
 }
 
+/** Formats epoch milliseconds as an RFC 3339 timestamp with second precision. */
 export function formatTimestamp(ms: number): string {
   const second = Math.floor(ms / 1000);
   if (second !== timestampCache.second)
@@ -61,7 +62,7 @@ let timestampCache = { second: Number.NaN, text: '' };
 
 function checkPreconditions(type: ResourceType, object: KubeObject, { preconditions }: DeleteOptions): void {
   const { name, uid, resourceVersion } = object.metadata;
-  // The server names the kind here, not the resource.
+  // The real API server names the kind in this error, not the resource.
   const groupKind = type.group === '' ? type.kind : `${type.kind}.${type.group}`;
   if (preconditions?.uid !== undefined && preconditions.uid !== uid) {
     const detail = `the UID in the precondition (${preconditions.uid}) does not match the UID in record (${uid ?? ''}). The object might have been deleted and then recreated`;
@@ -89,13 +90,16 @@ function deletionFinalizers(
       : effectivePolicy === 'Orphan'
         ? [...rest, ORPHAN_FINALIZER]
         : rest;
-  // Its objects go first, whatever the policy.
+  // A CRD's custom resources are deleted first, regardless of the propagation policy.
   if (type.kind === 'CustomResourceDefinition' && deletionTimestamp === undefined)
     return [...present, CRD_CLEANUP_FINALIZER];
   return isJsonEqual(present, next) ? present : next;
 }
 
-/** Without a policy: what the finalizers say, else background; Jobs orphan their Pods, as batch/v1 does. */
+/**
+ * Returns the policy for a request that specifies none. Existing finalizers take precedence. Otherwise batch/v1 Jobs
+ * orphan their Pods, and all other kinds use background deletion.
+ */
 function defaultPropagationPolicy(
   type: ResourceType,
   finalizers: readonly string[],
@@ -105,7 +109,7 @@ function defaultPropagationPolicy(
   return type.kind === 'Job' && type.group === 'batch' ? 'Orphan' : 'Background';
 }
 
-/** What a definition says of itself while its objects go. */
+/** Sets the `Terminating` condition that a CRD reports while its custom resources are being deleted. */
 export function withTerminatingCondition(crd: KubeObject, reason: string, message: string, nowMs: number): KubeObject {
   const conditions = recordsAt(crd, 'status', 'conditions');
   const before = conditions.find(({ type }) => type === 'Terminating');
@@ -115,7 +119,7 @@ export function withTerminatingCondition(crd: KubeObject, reason: string, messag
   return { ...crd, status: { ...recordAt(crd, 'status'), conditions: [...others, condition] } };
 }
 
-/** Seconds a Pod is given to end. One that never reached a node, or has ended, needs none. */
+/** Returns a Pod's termination grace period. It is 0 for an unscheduled or finished Pod. */
 function defaultGraceSeconds(type: ResourceType, object: KubeObject): number {
   if (type.kind !== 'Pod' || type.group !== '') return 0;
   const { nodeName, terminationGracePeriodSeconds } = recordAt(object, 'spec');

@@ -1,8 +1,8 @@
-/** Filling in missing fields without touching what is there: unchanged parts stay the same objects. */
+/** Immutable record updates for defaulting. Unchanged subtrees keep their identity. */
 
 import { isRecord, type JsonObject } from '../json.ts';
 
-/** `record` with the missing fields of `missing`; itself when none is. */
+/** Adds the fields of `defaults` that `record` lacks. Returns `record` itself if none are missing. */
 export function fillMissingFields(record: JsonObject, defaults: JsonObject): JsonObject {
   let filled: JsonObject | undefined;
   for (const key in defaults) {
@@ -11,7 +11,7 @@ export function fillMissingFields(record: JsonObject, defaults: JsonObject): Jso
   return filled ?? record;
 }
 
-/** `record` with `field` changed by `change`, if it is there. */
+/** Applies `change` to the nested record at `field`. Returns `record` itself if the field is absent or unchanged. */
 export function updateRecordField(
   record: JsonObject,
   field: string,
@@ -23,7 +23,9 @@ export function updateRecordField(
   return changed === value ? record : { ...record, [field]: changed };
 }
 
-/** The same for each record of a list. */
+/**
+ * Applies `change` to each record in the list at `field`. Returns `record` itself if the list is absent or unchanged.
+ */
 export function updateListItems(
   record: JsonObject,
   field: string,

@@ -27,7 +27,7 @@ export function objectRefOf(type: ResourceType, object: KubeObject): ObjectRef {
   return namespace === undefined ? { name } : { name, namespace };
 }
 
-/** Refuses an object that is of another type than the request. */
+/** Throws if the object's `apiVersion` or `kind` does not match the request. */
 export function assertTypeMatches(type: ResourceType, { apiVersion, kind }: KubeObject): void {
   if (apiVersion === apiVersionOf(type) && kind === type.kind) return;
   const [version = ''] = apiVersion.split('/').reverse();
@@ -38,7 +38,10 @@ export function assertTypeMatches(type: ResourceType, { apiVersion, kind }: Kube
   });
 }
 
-/** Refuses a patch that makes another object of the live one. */
+/**
+ * Throws if a patch changes the object's name, namespace, type, UID or deletion timestamp, or has a stale
+ * resourceVersion.
+ */
 export function assertIdentityUnchanged(type: ResourceType, live: KubeObject, patched: KubeObject): void {
   const { name, namespace, uid, resourceVersion, deletionTimestamp } = patched.metadata;
   if (name !== live.metadata.name) {
@@ -55,7 +58,7 @@ export function assertIdentityUnchanged(type: ResourceType, live: KubeObject, pa
   }
 }
 
-/** Refuses a write whose writer has seen another state than the last. */
+/** Throws a Conflict error if `version` is set and differs from the live resourceVersion. */
 export function assertResourceVersionMatches(type: ResourceType, live: KubeObject, version: string | undefined): void {
   if (version === undefined || version === '' || version === live.metadata.resourceVersion) return;
   if (!/^\d+$/.test(version))
@@ -64,21 +67,24 @@ export function assertResourceVersionMatches(type: ResourceType, live: KubeObjec
   throw conflictError(qualifiedResourceName(type), live.metadata.name, detail);
 }
 
-/** Refuses to replace an object without a version where that has to be given. */
+/** Throws if the resource type requires a resourceVersion on updates and the object has none. */
 export function assertHasResourceVersion(
   { type, requiresResourceVersion }: ServedResourceType,
   object: KubeObject,
 ): void {
   if (!requiresResourceVersion || (object.metadata.resourceVersion ?? '') !== '') return;
   const message = 'Invalid value: 0: must be specified for an update';
-  // The server names the resource here, not the kind.
+  // The real API server names the resource in this error, not the kind.
   const typeWithPluralAsKind = { ...type, kind: type.plural };
   throw invalidFieldsError(typeWithPluralAsKind, object.metadata.name, [
     { field: 'metadata.resourceVersion', message },
   ]);
 }
 
-/** A field of the metadata that nobody may change; the server looks twice. */
+/**
+ * Returns the error for a change to an immutable metadata field. The real API server validates metadata twice, so the
+ * cause is listed twice.
+ */
 export function immutableMetadataError(
   type: ResourceType,
   live: KubeObject,
@@ -103,7 +109,10 @@ export function uidConflictError(
   return conflictError(qualifiedResourceName({ group, kind, plural, ...type }), name, detail);
 }
 
-/** What a writer may set of the metadata; the rest stays as it is. */
+/**
+ * Returns the live metadata with the labels, annotations, finalizers and owner references of `candidate`. Clients
+ * cannot change other fields.
+ */
 export function mergeWritableMetadata(live: KubeObject, candidate: KubeObject): KubeObject['metadata'] {
   if (candidate.metadata === live.metadata) return live.metadata;
   const { labels, annotations, finalizers, ownerReferences } = candidate.metadata ?? {};
@@ -117,7 +126,10 @@ export function mergeWritableMetadata(live: KubeObject, candidate: KubeObject): 
   };
 }
 
-/** An empty list, or one with an empty entry: the way to give up what is known of owners. */
+/**
+ * Returns true if `managedFields` is empty or contains only empty entries, which is how a client resets field
+ * ownership.
+ */
 export function isManagedFieldsReset(managedFields: readonly unknown[]): boolean {
   return managedFields.every((entry) => isRecord(entry) && isEmpty(entry));
 }
@@ -128,7 +140,7 @@ export function withStatus(object: KubeObject, status: unknown): KubeObject {
   return (status === undefined ? rest : { ...rest, status }) as KubeObject;
 }
 
-/** Whether the write is one that makes a new generation. */
+/** Returns true if the write increments `metadata.generation`. */
 export function shouldIncrementGeneration(
   { custom, hasStatus }: ServedResourceType,
   live: KubeObject,

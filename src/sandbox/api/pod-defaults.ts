@@ -2,12 +2,14 @@ import { isRecord, type JsonObject } from '../json.ts';
 import { canonicalQuantity } from '../schema/quantity.ts';
 import { updateListItems, fillMissingFields, updateRecordField } from './fill.ts';
 
-/** The API server's defaults of a Pod template. */
+/** Applies the API server's defaults to a Pod template. */
 export function withPodTemplateDefaults(template: JsonObject): JsonObject {
   return updateRecordField(template, 'spec', withPodSpecDefaults);
 }
 
-/** Only a Pod gets its missing requests from its limits. A template does not. */
+/**
+ * Applies the API server's defaults to the spec of a Pod. Unlike in a template, missing requests default to the limits.
+ */
 export function withPodDefaults(spec: JsonObject): JsonObject {
   const withRequests = (record: JsonObject): JsonObject => updateRecordField(record, 'resources', requestsFromLimits);
   const defaulted = fillMissingFields(withPodSpecDefaults(spec), { enableServiceLinks: true });

@@ -4,19 +4,20 @@ import { validateCustomResource, type FieldValidation, decodeCustomResource } fr
 import { decodeBuiltInObject } from '../store/built-in.ts';
 import type { ServedResourceType } from '../store/registry.ts';
 
-/** How a write wants to be told of what is doubtful. */
+/** Options that control how a request body is decoded and how warnings are reported. */
 export interface RequestDecodeOptions {
-  /** What becomes of a field that the type does not have; by default it is dropped with a warning. */
+  /** How unknown fields are handled. By default they are dropped with a warning. */
   readonly fieldValidation?: FieldValidation | undefined;
-  /** Told what is well-formed and yet doubtful, in a sentence each. */
+  /** Receives each warning about input that is valid but questionable. */
   readonly warn?: ((warning: string) => void) | undefined;
-  /** It is what an apply has merged: nulls are not a client's way of leaving something out. */
+  /** True if the object is the result of a server-side apply merge. A null in it is not treated as an omitted field. */
   readonly isApplied?: boolean;
 }
 
 /**
- * An object as the server makes it of what a client sent: unknown fields dropped, and of custom resources the defaults
- * filled in. `Unreadable` where that cannot be. Built-in kinds whose shapes are not known are taken as they are.
+ * Decodes a client's object as the API server does. Unknown fields are dropped, and custom resources get their schema
+ * defaults. Built-in kinds without a known schema are returned unchanged.
+ * @throws DecodeError if the object cannot be decoded.
  */
 export function decodeRequestObject(
   { type, definition, shape }: ServedResourceType,
@@ -39,7 +40,10 @@ export function decodeRequestObject(
   return decoded.object;
 }
 
-/** A custom resource that was read, without what the write has no say in; `Invalid` where it breaks the schema. */
+/**
+ * Validates a decoded custom resource and discards changes to fields that this write cannot set.
+ * @throws StatusError with reason `Invalid` if the object violates its schema.
+ */
 export function validateDecodedCustomResource(
   { type, definition }: ServedResourceType,
   decoded: KubeObject,

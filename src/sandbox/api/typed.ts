@@ -5,9 +5,9 @@ import { isRecord, type JsonObject } from '../json.ts';
 import { StatusError } from '../refusal.ts';
 import type { SchemaType } from '../schema/formats.ts';
 
-/** What a type is made of. */
+/** The subset of a schema node that is needed to type-check a server-side apply. */
 export interface ApplySchemaNode {
-  /** None where any value may stand, two where either. */
+  /** The allowed types. Empty if any value is allowed, and two entries for a union such as int-or-string. */
   readonly types: readonly SchemaType[];
   readonly properties: ReadonlyMap<string, ApplySchemaNode>;
   readonly values: ApplySchemaNode | undefined;
@@ -16,9 +16,9 @@ export interface ApplySchemaNode {
 }
 
 /**
- * Refuses an applied configuration that is not of its type, before anything else is looked at: fields that there are
- * not, values of the wrong sort, items of a list map that are there twice or without a key. Without a schema, only the
- * lists are looked at.
+ * Type-checks an applied configuration, which the API server does before any other validation. Rejects unknown fields,
+ * values of the wrong type, and list-map items with a duplicate or missing key. Without a schema, only the lists are
+ * checked.
  */
 export function validateApplyConfigTypes(
   type: ResourceType,
@@ -66,7 +66,7 @@ function* fieldErrors(
   const isRoot = path === '';
   if (isRoot && (key === 'apiVersion' || key === 'kind')) return;
   const fieldSchema = node === undefined ? undefined : (node.properties.get(key) ?? node.values);
-  // Every object has metadata of the same type, whatever its schema says of it.
+  // All objects share the same metadata type, regardless of what their schema declares for it.
   const isKnown =
     fieldSchema !== undefined || node === undefined || node.preservesUnknownFields || (isRoot && key === 'metadata');
   if (!isKnown) yield `${path}.${key}: field not declared in schema`;
@@ -104,7 +104,7 @@ function* listItemErrors(
     yield* valueErrors(item, topology.items ?? {}, node, `${path}${formatFieldPathElement(key)}`);
 }
 
-/** Their keys are looked at when the object is checked. */
+/** Owner references with a missing key are reported later, by metadata validation. */
 const OWNER_REFERENCES_PATH = '.metadata.ownerReferences';
 
 function describeTypeMismatch(value: unknown, expectedType: SchemaType): string | undefined {
@@ -125,7 +125,7 @@ function describeTypeMismatch(value: unknown, expectedType: SchemaType): string 
   }
 }
 
-/** As Go prints it by `%v`. */
+/** Formats a value like Go's `%v` verb. */
 function formatGoValue(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(formatGoValue).join(' ')}]`;
   if (!isRecord(value)) return value === null ? '<nil>' : String(value as string | number | boolean);

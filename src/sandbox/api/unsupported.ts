@@ -2,7 +2,10 @@ import type { KubeObject, ResourceType } from '../../kube/object.ts';
 import { isRecord, type JsonObject, recordAt, recordsAt } from '../json.ts';
 import { notEmulatedError } from '../refusal.ts';
 
-/** Refuses what the simulated controllers and kubelet would get wrong: never something almost right. */
+/**
+ * Rejects features that the simulated controllers and kubelet do not emulate, so the sandbox fails instead of behaving
+ * incorrectly.
+ */
 export function rejectUnsupportedFeatures(type: ResourceType, object: KubeObject): void {
   const spec = recordAt(object, 'spec');
   const name = `${type.kind}.${type.group}`;
@@ -32,7 +35,7 @@ export function rejectUnsupportedFeatures(type: ResourceType, object: KubeObject
       }
       break;
     case 'PersistentVolumeClaim.':
-      // The one that our own provisioner sets.
+      // Only the volume name that the sandbox provisioner assigns is supported.
       rejectUnlessEqual(spec, 'volumeName', `pvc-${object.metadata.uid ?? ''}`);
       break;
     case 'Job.batch':
@@ -109,14 +112,17 @@ function rejectUnsupportedPodFeatures(spec: JsonObject): void {
   }
 }
 
-/** Not beside such a Pod of the same namespace. */
+/**
+ * Returns true if every anti-affinity term uses only a label selector and a topology key, so it applies to the Pod's
+ * own namespace.
+ */
 function hasOnlyLabelTerms(required: unknown): boolean {
   return (required as readonly JsonObject[]).every((term) =>
     Object.keys(term).every((key) => ['topologyKey', 'labelSelector'].includes(key)),
   );
 }
 
-/** As DaemonSets ask for their nodes. */
+/** Returns true if every node affinity term selects nodes by name, as the DaemonSet controller does. */
 function hasOnlyNodeNameTerms(required: unknown): boolean {
   return recordsAt(required, 'nodeSelectorTerms').every((term) => {
     const fields = recordsAt(term, 'matchFields');

@@ -8,8 +8,8 @@ import { validateBuiltInMetadata, validateDnsLabelName } from '../schema/metadat
 import { matchesLabelSelector } from '../store/selector.ts';
 
 /**
- * Refuses what the API server would refuse of the parts the operator can get wrong; not the whole of its validation.
- * `old` is absent for a new object.
+ * Validates a built-in object. Only the API server rules that the operator could violate are implemented. `old` is
+ * undefined for a new object.
  */
 export function validateBuiltInObject(type: ResourceType, object: KubeObject, old?: KubeObject): void {
   const { name } = object.metadata;
@@ -55,7 +55,7 @@ export function validateBuiltInObject(type: ResourceType, object: KubeObject, ol
   }
 }
 
-/** Refuses a change of what may not change. */
+/** Rejects changes to immutable fields. */
 export function validateBuiltInUpdate(
   type: ResourceType,
   old: KubeObject,
@@ -117,7 +117,7 @@ export function validateBuiltInUpdate(
   }
 }
 
-/** Refuses finalizers that come when the object is going; of a custom resource too. */
+/** Rejects finalizers that are added to an object that is being deleted. This also applies to custom resources. */
 export function rejectFinalizersAddedDuringDeletion(type: ResourceType, live: KubeObject, next: KubeObject): void {
   if (live.metadata.deletionTimestamp === undefined) return;
   const existing = new Set(live.metadata.finalizers);
@@ -126,7 +126,7 @@ export function rejectFinalizersAddedDuringDeletion(type: ResourceType, live: Ku
   const list = `[]string{${added.map((finalizer) => JSON.stringify(finalizer)).join(', ')}}`;
   const message = `Forbidden: no new finalizers can be added if the object is being deleted, found new finalizers ${list}`;
   const cause = { field: 'metadata.finalizers', message, reason: 'FieldValueForbidden' } as const;
-  // The server looks twice.
+  // The real API server validates metadata twice, so it lists the cause twice.
   throw fieldErrorsToApiError(type, live.metadata.name, [cause, cause]);
 }
 
@@ -149,7 +149,7 @@ const STATEFUL_SET_IMMUTABLE_MESSAGE =
 function newObjectMetadataErrors({ kind }: ResourceType, { metadata }: KubeObject): readonly FieldError[] {
   const errors = validateBuiltInMetadata(metadata);
   if (kind !== 'Service' && kind !== 'Namespace') return errors;
-  // Their names become labels of domain names.
+  // Service and Namespace names must be valid DNS labels.
   const others = errors.filter(({ field }) => field !== 'metadata.name');
   return [...validateDnsLabelName(metadata.name, kind === 'Service'), ...others];
 }
@@ -181,12 +181,12 @@ function changedFields(before: JsonObject, after: JsonObject): string[] {
   return Object.keys({ ...before, ...after }).filter((field) => !isEqual(before[field], after[field]));
 }
 
-/** Quantities are the same however they are written. */
+/** Compares two values. Quantities with the same value are equal regardless of their notation. */
 function isEqual(a: unknown, b: unknown): boolean {
   return isJsonEqual(a, b) || isSemanticallyEqual(a, b);
 }
 
-/** `claims`: names of a StatefulSet's claims, which become volumes of its Pods later. */
+/** Validates a Pod spec. `claims` are the names of a StatefulSet's volume claim templates, which count as volumes. */
 function validatePod(spec: JsonObject, path: string, reject: RejectField, claims: readonly unknown[] = []): void {
   const containers = recordsAt(spec, 'containers');
   if (containers.length === 0) reject(`${path}.containers`, 'Required value');

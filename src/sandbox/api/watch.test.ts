@@ -42,8 +42,8 @@ const relabel = (label: string) => (live: ReturnType<typeof buildSecret>) => ({
   metadata: { ...live.metadata, labels: { app: label } },
 });
 
-describe('watch, where the API was put back to a copy', () => {
-  it('breaks off, and from a version that is yet to come says nothing until then', async () => {
+describe('watch after an API server snapshot is restored', () => {
+  it('disconnects, and sends nothing from a future version until that version is reached', async () => {
     const { api, clock, seen, state, start } = createWatchHarness();
     api.create(Builtin.Secret, buildSecret('kept'));
     const snapshot = api.snapshot();
@@ -74,7 +74,7 @@ describe('watch, where the API was put back to a copy', () => {
     await expect(collectEvents(api, String(snapshot.store.version - 1))).rejects.toMatchObject({ reason: 'Expired' });
   });
 
-  it('lets the controllers go on with what is there', async () => {
+  it('lets the controllers continue from the restored state', async () => {
     const { api, clock, stop } = createTestCluster();
     api.create(Builtin.Deployment, buildDeployment('web'));
     await clock.advance(5_000);
@@ -96,7 +96,7 @@ describe('watch, where the API was put back to a copy', () => {
 });
 
 describe('watch', () => {
-  it('sends what happens after its version, of its type alone', async () => {
+  it('sends only events of its type that follow its start version', async () => {
     const { api, clock, seen, start } = createWatchHarness();
     api.create(Builtin.Secret, buildSecret('before'));
     void start();
@@ -118,7 +118,7 @@ describe('watch', () => {
     expect(seen).toEqual(['ADDED a', 'ADDED b']);
   });
 
-  it('is Expired when the history no longer reaches back', async () => {
+  it('fails with Expired after the history is compacted', async () => {
     const { api, clock, state, start } = createWatchHarness({ resourceVersion: '2' });
     api.create(Builtin.Secret, buildSecret('a'));
     api.compact();
@@ -127,7 +127,7 @@ describe('watch', () => {
     expect(state.error).toMatchObject({ reason: 'Expired', code: 410 });
   });
 
-  it('is Expired when more has happened than the history holds', async () => {
+  it('fails with Expired when the history has overflowed', async () => {
     const { api } = createTestApi({ historyLength: 5 });
     for (let i = 0; i < 20; i++) api.create(Builtin.Secret, buildSecret(`s-${i}`));
     await expect(
@@ -148,7 +148,7 @@ describe('watch', () => {
     expect(seen).toEqual(['ADDED a', 'DELETED a']);
   });
 
-  it('delivers late and in order when it lags', async () => {
+  it('delivers delayed events in order', async () => {
     const lags = [50, 10, 0];
     const { api, clock, seen, start } = createWatchHarness({}, { watchLagMs: () => lags.shift() ?? 0 });
     void start();
@@ -160,7 +160,7 @@ describe('watch', () => {
     expect(seen).toEqual(['ADDED a', 'ADDED b', 'ADDED c']);
   });
 
-  it('sends a bookmark now and then, and one before the server closes', async () => {
+  it('sends a bookmark periodically and before it times out', async () => {
     const { api, clock, seen, state, start } = createWatchHarness({ timeoutSeconds: 90 });
     void start();
     await clock.advance(0);
@@ -173,7 +173,7 @@ describe('watch', () => {
     expect(state).toEqual({ ended: true });
   });
 
-  it('ends at once when aborted, and leaves no timer', async () => {
+  it('closes immediately when aborted and leaves no timers', async () => {
     const abort = new AbortController();
     const { api, clock, seen, state, start } = createWatchHarness(
       { signal: abort.signal, timeoutSeconds: 600 },
@@ -187,7 +187,7 @@ describe('watch', () => {
     expect({ seen, state, at: clock.monotonic() }).toEqual({ seen: [], state: { ended: true }, at: 0 });
   });
 
-  it('tells a client that folds its events exactly what a list would show', async () => {
+  it('keeps a cache built from its events equal to a fresh list', async () => {
     const step = fc.record({
       name: fc.constantFrom('a', 'b', 'c'),
       label: fc.constantFrom('nova', 'glance'),

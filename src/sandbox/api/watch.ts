@@ -15,8 +15,8 @@ interface DelayedEvent {
 }
 
 /**
- * One watch: the events after a version as they happen, each `lag()` later, in order. It begins with the first
- * `next()`, and leaves no timer behind once it ends, is aborted or is returned.
+ * A watch that delivers the events after a resource version in order, each delayed by `lagMs()`. It starts on the first
+ * `next()` call and clears its timers when it is closed or aborted.
  */
 export class WatchStream implements AsyncIterableIterator<WatchEvent> {
   readonly #api: SandboxApi;
@@ -28,7 +28,7 @@ export class WatchStream implements AsyncIterableIterator<WatchEvent> {
   #done = false;
   #failure: ApiError | undefined;
   #selector: ObjectPredicate | undefined;
-  /** The last version that was sent, and those on their way. */
+  /** The resource version of the last delivered event. */
   #lastSentVersion = 0;
   #delayed: DelayedEvent[] = [];
   #buffered: WatchEvent[] = [];
@@ -36,7 +36,10 @@ export class WatchStream implements AsyncIterableIterator<WatchEvent> {
   #cancelDelivery: (() => void) | undefined;
   readonly #cleanups: (() => void)[] = [];
 
-  /** `isSteady`: a bookmark each minute even if nothing has happened, as the API server sends them; simulated hours are spared those. */
+  /**
+   * If `sendsIdleBookmarks` is true, a bookmark is sent every minute even when nothing has changed, like on a real API
+   * server. It is off by default to keep long simulations fast.
+   */
   constructor(
     api: SandboxApi,
     type: ResourceType,
@@ -87,7 +90,7 @@ export class WatchStream implements AsyncIterableIterator<WatchEvent> {
     }
     const startVersion = this.#lastSentVersion;
     this.#cleanups.push(
-      // From a version that is yet to come: as the API server, it says nothing until then, of no kind.
+      // Like the real API server, a watch from a future resource version sends nothing until that version is reached.
       this.#api.store.subscribe(type, (event) => void (event.version > startVersion && this.#onStoreEvent(event))),
       this.#api.store.onSnapshotRestored(() => this.#fail(new ApiError('Network', 'the connection was reset'))),
     );
@@ -121,7 +124,10 @@ export class WatchStream implements AsyncIterableIterator<WatchEvent> {
     if (this.#delayed.length === 1) this.#scheduleDelivery();
   }
 
-  /** The event as the selector shows it: leaving looks like a deletion, entering like a creation. */
+  /**
+   * Applies the selector to an event. An object that stops matching is reported as DELETED, and one that starts
+   * matching as ADDED.
+   */
   #applySelector({ type, object, previous }: StoreEvent): WatchEvent | undefined {
     if (this.#selector === undefined) return { type, object };
     const matchedBefore = previous !== undefined && this.#selector(previous);
@@ -184,7 +190,7 @@ export class WatchStream implements AsyncIterableIterator<WatchEvent> {
     for (const { resolve } of this.#pendingReads.splice(0)) resolve({ done: true, value: undefined });
   }
 
-  /** What was on its way is lost. */
+  /** Closes the watch with an error and drops all undelivered events. */
   #fail(failure: ApiError): void {
     this.#failure = failure;
     this.#buffered = [];

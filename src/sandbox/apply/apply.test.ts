@@ -37,7 +37,8 @@ function createApiWithWidgets() {
 
 const name = fc.constantFrom('a', 'b', 'c', 'd');
 const scalar = fc.constantFrom(1, 2, 'x', true);
-// No map is ever emptied: the real server makes a null of it, and then refuses that.
+// The generator never produces an empty map, because the real API server turns an emptied map into null and then
+// rejects it.
 const spec = fc.record(
   {
     size: scalar,
@@ -56,13 +57,13 @@ const config = fc
   .record({ labels: fc.dictionary(name, fc.constantFrom('x', 'y'), { maxKeys: 2 }), spec })
   .map(({ labels, spec: desired }) => buildObject(widgets, 'a', { metadata: { labels }, spec: desired }));
 
-/** Without what the server counts. */
+/** Returns the object without server-generated metadata, such as `resourceVersion` and `managedFields`. */
 function comparableContent({ metadata, ...rest }: KubeObject): object {
   return { labels: metadata.labels ?? {}, annotations: metadata.annotations ?? {}, ...rest };
 }
 
 describe('server-side apply', () => {
-  it('writes nothing because time has passed, though the texts of a Secret are made data of anew', async () => {
+  it('does not write on a later identical apply, although stringData is converted to data each time', async () => {
     const { api, clock } = createTestApi();
     const applySecret = () =>
       api.apply(Builtin.Secret, buildObject(Builtin.Secret, 'a', { stringData: { k: 'v' } }), ourManager);
@@ -71,7 +72,7 @@ describe('server-side apply', () => {
     expect(applySecret()).toEqual(first);
   });
 
-  it('changes nothing the second time', () => {
+  it('is idempotent', () => {
     fc.assert(
       fc.property(config, config, (first, second) => {
         const api = createApiWithWidgets();
@@ -84,7 +85,7 @@ describe('server-side apply', () => {
     );
   });
 
-  it('leaves of what only we own exactly the last configuration', () => {
+  it('leaves exactly the last applied configuration when there is only one manager', () => {
     fc.assert(
       fc.property(fc.array(config, { minLength: 1, maxLength: 4 }), config, (earlierConfigs, last) => {
         const api = createApiWithWidgets();
@@ -96,7 +97,7 @@ describe('server-side apply', () => {
     );
   });
 
-  it('never loses an item that another manager applied, whatever we apply', () => {
+  it('never removes a list item that another manager applied', () => {
     fc.assert(
       fc.property(config, fc.array(config, { minLength: 1, maxLength: 4 }), (otherConfig, ourConfigs) => {
         const api = createApiWithWidgets();
@@ -105,7 +106,7 @@ describe('server-side apply', () => {
         const result = api.get(widgets, ref);
         const itemNames = (widget: KubeObject) => recordsAt(widget, 'spec', 'items').map((item) => item['name']);
         expect(itemNames(result)).toEqual(expect.arrayContaining(itemNames(otherConfig)));
-        // A label is a scalar: only one that we never contested stays theirs.
+        // Labels are scalars, so the other manager keeps only the labels that the first manager never set.
         const contested = new Set(ourConfigs.flatMap((desired) => Object.keys(desired.metadata.labels ?? {})));
         const kept = Object.keys(otherConfig.metadata.labels ?? {}).filter((label) => !contested.has(label));
         expect(Object.keys(result.metadata.labels ?? {})).toEqual(expect.arrayContaining(kept));
@@ -119,7 +120,7 @@ describe('server-side apply', () => {
     );
   });
 
-  it('does not remove what a create has set and no apply ever has', () => {
+  it('keeps fields that were set by a create and never by an apply', () => {
     const { api } = createTestApi();
     const created = buildObject(Builtin.Secret, 'a', {
       metadata: { labels: { a: '1', b: '1' } },
@@ -140,7 +141,7 @@ describe('server-side apply', () => {
     expect(result.metadata.labels).not.toHaveProperty('c');
   });
 
-  it('takes a field over from one who changed it, and repairs it', () => {
+  it('takes ownership of a field that another manager changed and restores its value', () => {
     const { api } = createTestApi();
     api.apply(Builtin.Deployment, buildDeployment('a', { replicas: 3 }), ourManager);
     api.mergePatch(Builtin.Deployment, ref, { spec: { replicas: 9 } }, otherManager);
@@ -191,7 +192,7 @@ describe('server-side apply', () => {
     expect(ports).toEqual([{ port: 80, name: 'web', protocol: 'TCP', targetPort: 80 }]);
   });
 
-  it('replaces atomic lists and maps whole', () => {
+  it('replaces atomic lists and maps as a whole', () => {
     const { api } = createTestApi();
     const pod = (spec: object) => ({
       metadata: { labels: { app: 'a' } },
@@ -212,7 +213,7 @@ describe('server-side apply', () => {
     expect(apply({})).not.toHaveProperty('nodeSelector');
   });
 
-  it('makes a null of a map that it empties and somebody else has, which the schema then refuses', () => {
+  it('turns an emptied map that another manager owns into null, which fails schema validation', () => {
     const api = createApiWithWidgets();
     api.apply(widgets, buildObject(widgets, 'a', { spec: {} }), otherManager);
     api.apply(widgets, buildObject(widgets, 'a', { spec: { tags: ['x'] } }), ourManager);
@@ -221,7 +222,7 @@ describe('server-side apply', () => {
     );
   });
 
-  it('writes the status apart from the rest', () => {
+  it('applies the status subresource separately from the spec', () => {
     const api = createApiWithWidgets();
     api.apply(widgets, buildObject(widgets, 'a', { spec: { size: 1 }, status: { phase: 'Lies' } }), ourManager);
     expect(api.get(widgets, ref)['status']).toBeUndefined();
@@ -235,7 +236,7 @@ describe('server-side apply', () => {
   });
 });
 
-it('an apply that names an item twice is refused', () => {
+it('rejects an apply with duplicate list entries', () => {
   const { api } = createTestApi();
   const ports = [{ port: 80 }, { port: 80, protocol: 'TCP' }];
   expect(() => api.apply(Builtin.Service, buildObject(Builtin.Service, 'a', { spec: { ports } }))).toThrow(

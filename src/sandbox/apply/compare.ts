@@ -8,13 +8,18 @@ import {
 } from './fields.ts';
 import { mergeTopologyOfField, isAssociativeList, type MergeTopology } from './topology.ts';
 
-/** Which fields were added or changed from one state of an object to the next, and which are gone. */
+/**
+ * The field paths that were added or modified (`changed`) and deleted (`removed`) between two versions of an object.
+ */
 export interface FieldDiff {
   readonly changed: FieldSet;
   readonly removed: FieldSet;
 }
 
-/** Where only one side has a part, its inner paths count as well as its leaves. */
+/**
+ * Compares two versions of an object. If a subtree exists in only one version, the result includes its intermediate
+ * paths as well as its leaves.
+ */
 export function diffFields(before: unknown, after: unknown, topology: MergeTopology): FieldDiff {
   const diff = { changed: emptyFieldSet(), removed: emptyFieldSet() };
   collectDiff(before, after, topology, diff.changed, diff.removed);
@@ -30,7 +35,7 @@ function collectDiff(
 ): void {
   if (before === after) return;
   if (before === null || after === null) {
-    // A null in the place of a map or a list is an empty one.
+    // A null in place of a map or list is treated as an empty map or list.
     before ??= emptyValueLike(after);
     after ??= emptyValueLike(before);
   }
@@ -78,7 +83,7 @@ function diffChild(
   if (inner.removed.owned || inner.removed.children.size > 0) removed.children.set(key, inner.removed);
 }
 
-/** Every path of a part that only one side has. */
+/** Adds the path of `value` and every path below it to `into`. Used for a subtree that exists in only one version. */
 function addPathAndDescendants(value: unknown, topology: MergeTopology, into: FieldSet): void {
   into.owned = true;
   addDescendantPaths(value, topology, into);

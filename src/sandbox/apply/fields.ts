@@ -2,8 +2,8 @@ import { isRecord, type JsonObject } from '../json.ts';
 import { mergeTopologyOfField, isAssociativeList, listItemKey, type MergeTopology } from './topology.ts';
 
 /**
- * A set of field paths as a tree, as FieldsV1 writes it: `f:name` is a field, `k:{…}` an item of a list by its keys,
- * `v:…` an item of a set. `owned` marks a path that is a member itself.
+ * A set of field paths, stored as a tree with FieldsV1 keys: `f:name` is a field, `k:{…}` is a list item identified by
+ * its keys, and `v:…` is an item of a set. `owned` is true if the path of this node is itself in the set.
  */
 export interface FieldSet {
   owned: boolean;
@@ -14,7 +14,10 @@ export function emptyFieldSet(): FieldSet {
   return { owned: false, children: new Map() };
 }
 
-/** The fields that an applied configuration sets: leaves, items of lists, and the entries of free maps. */
+/**
+ * Returns the fields that an applied configuration sets: leaf values, list items, and entries of maps with arbitrary
+ * keys.
+ */
 export function collectAppliedFields(value: unknown, topology: MergeTopology, into = emptyFieldSet()): FieldSet {
   if (topology.atomic === true) {
     into.owned = true;
@@ -25,7 +28,7 @@ export function collectAppliedFields(value: unknown, topology: MergeTopology, in
       const inner = mergeTopologyOfField(topology, key);
       collectAppliedFields(value[key], inner, field);
       if (topology.values !== undefined && topology.fields?.[key] === undefined) field.owned = true;
-      // An empty list by keys leaves no trace.
+      // An empty associative list adds no path to the set.
       else if (isEmptyFieldSet(field)) into.children.delete(`f:${key}`);
     }
   } else if (Array.isArray(value) && isAssociativeList(topology)) {
@@ -55,12 +58,13 @@ export function areFieldSetsEqual(a: FieldSet, b: FieldSet): boolean {
   return true;
 }
 
+/** Adds all paths of `added` to `target`, in place. */
 export function addFieldSet(target: FieldSet, added: FieldSet): void {
   if (added.owned) target.owned = true;
   for (const [key, child] of added.children) addFieldSet(getOrCreateChildFieldSet(target, key), child);
 }
 
-/** Takes the members of `removed` out of `target`; true when any was there. */
+/** Removes the paths of `removed` from `target`, in place. Returns true if `target` changed. */
 export function subtractFieldSet(target: FieldSet, removed: FieldSet): boolean {
   let changed = removed.owned && target.owned;
   if (changed) target.owned = false;
@@ -73,7 +77,7 @@ export function subtractFieldSet(target: FieldSet, removed: FieldSet): boolean {
   return changed;
 }
 
-/** The paths that are members of both, as the server prints them: `.spec.containers[name="a"].image`. */
+/** Returns the paths that are in both sets, in the API server's notation: `.spec.containers[name="a"].image`. */
 export function findSharedFieldPaths(a: FieldSet, b: FieldSet, path = ''): string[] {
   const found = a.owned && b.owned ? [path] : [];
   for (const [key, child] of sortedChildren(a)) {
@@ -83,7 +87,7 @@ export function findSharedFieldPaths(a: FieldSet, b: FieldSet, path = ''): strin
   return found;
 }
 
-/** As `fieldsV1` of managedFields. */
+/** Serializes a field set to the `fieldsV1` format of `metadata.managedFields`. */
 export function toFieldsV1(fields: FieldSet): JsonObject {
   const serialized: JsonObject = {};
   if (fields.owned && fields.children.size > 0) serialized['.'] = {};
@@ -91,7 +95,7 @@ export function toFieldsV1(fields: FieldSet): JsonObject {
   return serialized;
 }
 
-/** Reads what `fieldsV1` writes. */
+/** Parses the `fieldsV1` value of a `metadata.managedFields` entry. */
 export function parseFieldsV1(serialized: JsonObject, isRoot = false): FieldSet {
   const children = Object.entries(serialized).filter(([key]) => key !== '.');
   return {
@@ -100,6 +104,7 @@ export function parseFieldsV1(serialized: JsonObject, isRoot = false): FieldSet 
   };
 }
 
+/** Maps each item of an associative list by its FieldsV1 key. */
 export function indexListItemsByKey(list: readonly unknown[], topology: MergeTopology): Map<string, unknown> {
   return new Map(list.map((item) => [listItemKey(item, topology), item]));
 }
@@ -114,7 +119,7 @@ function sortedChildren(fields: FieldSet): [string, FieldSet][] {
   return [...fields.children].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-/** As the server prints a step of a path: `.name`, `[name="a"]`. */
+/** Formats one FieldsV1 path element in the API server's notation, such as `.name` or `[name="a"]`. */
 export function formatFieldPathElement(key: string): string {
   if (key.startsWith('f:')) return `.${key.slice(2)}`;
   if (key.startsWith('v:')) return `[=${key.slice(2)}]`;

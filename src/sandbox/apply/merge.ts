@@ -2,7 +2,7 @@ import { isRecord, type JsonObject, shareUnchanged } from '../json.ts';
 import { indexListItemsByKey } from './fields.ts';
 import { mergeTopologyOfField, isAssociativeList, listItemKey, type MergeTopology } from './topology.ts';
 
-/** `live` with `config` laid over it; parts that do not change stay the same objects. */
+/** Merges an applied configuration into the live value. Unchanged subtrees keep their object identity. */
 export function mergeAppliedConfig(live: unknown, config: unknown, topology: MergeTopology): unknown {
   if (topology.atomic === true) return shareUnchanged(live, config);
   if (isRecord(config) && isRecord(live)) {
@@ -20,8 +20,8 @@ export function mergeAppliedConfig(live: unknown, config: unknown, topology: Mer
 }
 
 /**
- * Items of both lists. Those of the configuration keep its order, and so do those that only others have; where both
- * orders leave a choice, what stood first stays first.
+ * Merges two associative lists. Items in the configuration keep their relative order, and so do items that exist only
+ * in the live list. If both orders allow a choice, the live item comes first.
  */
 function mergeLists(live: readonly unknown[], config: readonly unknown[], topology: MergeTopology): unknown[] {
   const liveKeys = live.map((item) => listItemKey(item, topology));
@@ -51,7 +51,7 @@ function mergeLists(live: readonly unknown[], config: readonly unknown[], topolo
       sharedKeys[0] !== undefined &&
       sharedKeys[0] !== liveKey
     ) {
-      // It is shared, and its turn comes later or has been.
+      // Both lists contain this item. Skip it here, because it is merged at its position in the configuration.
       l++;
     } else if (liveKey !== undefined && !configItems.has(liveKey)) {
       merged.push(live[l]);

@@ -17,7 +17,10 @@ import { mergeAppliedConfig } from './merge.ts';
 import { pruneReleasedFields } from './prune.ts';
 import type { MergeTopology } from './topology.ts';
 
-/** Who writes. Create, replace and patch are 'Update'; apply is 'Apply'; the status is written apart. */
+/**
+ * Identifies the author of a write. Create, replace and patch use the operation 'Update', and server-side apply uses
+ * 'Apply'. Writes to a subresource are tracked separately.
+ */
 export interface FieldManager {
   readonly manager: string;
   readonly operation: 'Apply' | 'Update';
@@ -25,7 +28,7 @@ export interface FieldManager {
   readonly apiVersion: string;
 }
 
-/** One of `metadata.managedFields`. */
+/** One entry of `metadata.managedFields`. */
 interface ManagedFieldsEntry {
   readonly manager: string;
   readonly operation: 'Apply' | 'Update';
@@ -39,13 +42,15 @@ interface ManagedFieldsEntry {
 interface FieldOwner {
   readonly writer: FieldManager;
   readonly fields: FieldSet;
-  /** Of its last change to the object; undefined while it has only agreed. */
+  /**
+   * Time of this manager's last change to the object. Undefined if it has only applied values that were already set.
+   */
   readonly time: string | undefined;
-  /** As it was written last; undefined when it has changed since. */
+  /** Cached serialized entry. Undefined if the fields have changed since it was built. */
   entry: ManagedFieldsEntry | undefined;
 }
 
-/** Who owns which fields of one object. */
+/** Tracks which field manager owns which fields of one object. */
 export class ManagedFieldsTracker {
   readonly #topology: MergeTopology;
   readonly #owners = new Map<string, FieldOwner>();
@@ -55,7 +60,7 @@ export class ManagedFieldsTracker {
     this.#topology = topology;
   }
 
-  /** As `metadata.managedFields`; the same list as long as nothing changes. */
+  /** The value of `metadata.managedFields`. Returns the same array until the ownership changes. */
   get entries(): readonly ManagedFieldsEntry[] {
     this.#entries ??= deepFreeze(
       [...this.#owners.values()].map((owner) => (owner.entry ??= toManagedFieldsEntry(owner))).sort(compareEntries),
@@ -63,7 +68,7 @@ export class ManagedFieldsTracker {
     return this.#entries;
   }
 
-  /** Nobody owns anything: such an object is not kept account of until somebody applies to it. */
+  /** True if no manager owns a field. Ownership of such an object is not tracked until the next apply. */
   get isEmpty(): boolean {
     return this.#owners.size === 0;
   }
@@ -76,7 +81,7 @@ export class ManagedFieldsTracker {
     return copy;
   }
 
-  /** Takes over what a writer says of owners, as `metadata.managedFields`. */
+  /** Replaces the ownership with the `metadata.managedFields` that a client sent. */
   setEntries(entries: readonly unknown[]): void {
     this.#owners.clear();
     this.#entries = undefined;
@@ -89,12 +94,17 @@ export class ManagedFieldsTracker {
     }
   }
 
-  /** The first apply to an object nobody owns: what is there is given to a manager that stands for all before it. */
+  /**
+   * On the first apply to an object without managers, assigns all existing fields to the `before-first-apply` manager.
+   */
   initializeForFirstApply(apiVersion: string, blank: JsonObject, live: JsonObject, time: string): void {
     if (this.isEmpty) this.recordUpdate({ ...BEFORE_FIRST_APPLY_MANAGER, apiVersion }, blank, live, time);
   }
 
-  /** Notes a create, replace or patch; `before` is what the server has for an object that sets nothing. */
+  /**
+   * Records a create, replace or patch. For a create, `before` is the API server's representation of an object with no
+   * fields set.
+   */
   recordUpdate(writer: FieldManager, before: JsonObject, after: JsonObject, time: string): void {
     const { changed, removed } = diffFields(ownableFields(before), ownableFields(after), this.#topology);
     if (isEmptyFieldSet(changed) && isEmptyFieldSet(removed)) return;
@@ -111,8 +121,9 @@ export class ManagedFieldsTracker {
   }
 
   /**
-   * `live` after an apply of `config`; a `Conflict` where others own what it would change, unless it is forced.
-   * Changes nothing yet: call `applied` once it is stored.
+   * Returns `live` with `config` applied. The ownership does not change until the caller stores the result and calls
+   * `recordApply`.
+   * @throws A `Conflict` error if the apply changes a field that another manager owns and `force` is false.
    */
   merge(live: JsonObject, config: JsonObject, writer: FieldManager, force: boolean): KubeObject {
     const key = managerKey(writer);
@@ -129,8 +140,9 @@ export class ManagedFieldsTracker {
   }
 
   /**
-   * Notes an apply: its fields are the writer's now, and others lose those it changed or removed. `isChange`: it made
-   * another object, if only of null or empty values that are not stored.
+   * Records an apply. The writer now owns the fields in `config`, and other managers lose the fields that the apply
+   * changed or removed. `isChange` is true if the merge produced a different object, even if it differs only in null or
+   * empty values that are not stored.
    */
   recordApply(
     writer: FieldManager,
@@ -190,7 +202,10 @@ export class ManagedFieldsTracker {
   }
 }
 
-/** Whether nothing differs but when somebody applied it: the server keeps the former times, and writes nothing. */
+/**
+ * Returns true if two objects differ only in their `managedFields` timestamps. In that case the API server keeps the
+ * old timestamps and skips the write.
+ */
 export function isEqualIgnoringManagedFieldsTimes(live: KubeObject, next: KubeObject): boolean {
   const withoutTimes = ({ metadata, ...rest }: KubeObject): object => ({
     ...rest,
@@ -202,7 +217,10 @@ export function isEqualIgnoringManagedFieldsTimes(live: KubeObject, next: KubeOb
   return isJsonEqual(withoutTimes(live), withoutTimes(next));
 }
 
-/** What an apply configuration may own: without identity, and with the status or without it. */
+/**
+ * Returns the part of an object that an apply can own. Identity fields are removed. If the type has a status
+ * subresource, the status is included only in an apply to that subresource.
+ */
 export function toApplyConfiguration(
   object: KubeObject,
   hasStatus: boolean,
@@ -217,7 +235,7 @@ export function toApplyConfiguration(
 
 const BEFORE_FIRST_APPLY_MANAGER = { manager: 'before-first-apply', operation: 'Update' } as const;
 
-/** The server's own: metadata is never given up whole. */
+/** Fields that the API server owns. This prevents an apply from pruning `metadata` as a whole. */
 const SYSTEM_FIELDS: FieldSet = {
   owned: false,
   children: new Map([['f:metadata', { owned: true, children: new Map() }]]),
@@ -235,7 +253,7 @@ const UNOWNABLE_METADATA_FIELDS = [
   'resourceVersion',
 ] as const;
 
-/** The object without what nobody can own. */
+/** Returns the object without the fields that no manager can own. */
 function ownableFields(object: JsonObject): JsonObject {
   const { apiVersion: _apiVersion, kind: _kind, metadata, ...rest } = object;
   const fields: JsonObject = { ...(metadata as JsonObject | undefined) };
@@ -284,7 +302,10 @@ function describeManager({ manager, operation, subresource, apiVersion }: FieldM
   return operation === 'Update' ? `${name} using ${apiVersion}` : name;
 }
 
-/** `Apply failed with 1 conflict: conflict with "a": .spec.x`, or a list where there are more. */
+/**
+ * Formats the API server's message: `Apply failed with 1 conflict: conflict with "a": .spec.x`, or a list for several
+ * conflicts.
+ */
 function conflictMessage(causes: readonly { readonly owner: string; readonly field: string }[]): string {
   const [only] = causes;
   if (causes.length === 1 && only !== undefined)

@@ -2,7 +2,10 @@ import { isRecord, type JsonObject } from '../json.ts';
 import { type FieldSet, isEmptyFieldSet } from './fields.ts';
 import { mergeTopologyOfField, isAssociativeList, listItemKey, type MergeTopology } from './topology.ts';
 
-/** `value` without the members of `last` that no one in `owners` has: what an apply gives up. */
+/**
+ * Returns `value` without the fields that a manager stopped applying. These are the paths in `lastApplied` that no set
+ * in `owners` contains.
+ */
 export function pruneReleasedFields(
   value: unknown,
   topology: MergeTopology,
@@ -20,7 +23,7 @@ export function pruneReleasedFields(
       if (kept === REMOVED) delete pruned[key];
       else pruned[key] = kept;
     }
-    // What is emptied so is null, not empty.
+    // A map that pruning empties becomes null, as on the real API server.
     return pruned !== undefined && Object.keys(pruned).length === 0 ? null : (pruned ?? value);
   }
   if (!Array.isArray(value) || !isAssociativeList(topology)) return value;

@@ -2,8 +2,8 @@ import type { ResourceType } from '../../kube/object.ts';
 import { isRecord, type JsonObject, recordAt } from '../json.ts';
 
 /**
- * How server-side apply merges a field. Without an entry, maps merge by key and lists are replaced whole.
- * `keys` makes a list a map by these fields of its items, `set` a list a set of scalars.
+ * Describes how server-side apply merges a field. By default, maps merge by key and lists are replaced as a whole.
+ * `keys` merges a list by those fields of its items, and `set` merges a list as a set of scalars.
  */
 export interface MergeTopology {
   readonly atomic?: true;
@@ -11,18 +11,18 @@ export interface MergeTopology {
   readonly set?: true;
   readonly items?: MergeTopology;
   readonly fields?: Readonly<Record<string, MergeTopology>>;
-  /** Of a map with free keys. */
+  /** Topology of the values of a map with arbitrary keys. */
   readonly values?: MergeTopology;
 }
 
-/** What the server fills in where an item lacks one of its keys. */
+/** Defaults that the API server uses when a list item omits one of its keys. */
 const KEY_DEFAULTS: Readonly<Record<string, string>> = { protocol: 'TCP' };
 
 export function builtInMergeTopology(type: ResourceType): MergeTopology {
   return BUILT_IN_TOPOLOGIES[`${type.kind}.${type.group}`] ?? DEFAULT_TOPOLOGY;
 }
 
-/** From the structural schema of a CustomResourceDefinition. */
+/** Derives the merge topology from the structural schema of a CustomResourceDefinition. */
 export function mergeTopologyFromSchema(schema: unknown): MergeTopology {
   const { metadata: _, ...fields } = (schemaTopology(schema).fields ?? {}) as Record<string, MergeTopology>;
   return { fields: { ...fields, metadata: METADATA } };
@@ -45,7 +45,7 @@ function schemaTopology(schema: unknown): MergeTopology {
   };
 }
 
-/** Of what has no schema: maps by key, lists as a whole. */
+/** Topology of a value without a schema: maps merge by key and lists are atomic. */
 const DEDUCED: { values: MergeTopology } = { values: {} };
 DEDUCED.values = DEDUCED;
 
@@ -154,7 +154,7 @@ const BUILT_IN_TOPOLOGIES: Readonly<Record<string, MergeTopology>> = {
   'StorageClass.storage.k8s.io': { fields: { metadata: METADATA, allowedTopologies: ATOMIC } },
 };
 
-/** Names the item of a list map or set, as FieldsV1 writes it; the same name means the same item. */
+/** Returns the FieldsV1 key of an item in a list map or set. Items with equal keys are the same item. */
 export function listItemKey(item: unknown, topology: MergeTopology): string {
   if (topology.keys === undefined) return `v:${JSON.stringify(item)}`;
   const record: JsonObject = isRecord(item) ? item : {};
@@ -163,6 +163,7 @@ export function listItemKey(item: unknown, topology: MergeTopology): string {
   return `k:${JSON.stringify(keys)}`;
 }
 
+/** Returns true if the list is merged item by item, as a list map or a set. */
 export function isAssociativeList(topology: MergeTopology): boolean {
   return topology.keys !== undefined || topology.set === true;
 }

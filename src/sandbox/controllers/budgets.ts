@@ -8,7 +8,10 @@ import { SimulatedController, enqueueObject, objectRefFromKey } from './controll
 import { isPodReady, isTerminating, upsertCondition } from './pods.ts';
 import { desiredReplicasOf, resolveIntOrPercent, sumBy } from './replicas.ts';
 
-/** Keeps it in the status of every PodDisruptionBudget how many of its Pods are healthy, and how many may be evicted. */
+/**
+ * Starts the controller that reports in each PodDisruptionBudget's status how many Pods are healthy and how many can be
+ * evicted.
+ */
 export function startPdbController(api: SandboxApi, delayMs: () => number): SimulatedController {
   const reconcile = (key: string): void => {
     const budget = api.find(Builtin.PodDisruptionBudget, objectRefFromKey(key));
@@ -25,7 +28,7 @@ export function findPdbsForPod(api: SandboxApi, pod: KubeObject): KubeObject[] {
     .filter((budget) => selectsPod(budget, pod));
 }
 
-/** The budget with the status of this moment, which is written. */
+/** Recomputes and writes the status of a PodDisruptionBudget, and returns the updated object. */
 export function updatePdbStatus(api: SandboxApi, budget: KubeObject): KubeObject {
   const old = recordAt(budget, 'status');
   const counts = computePdbCounts(api, budget);
@@ -53,7 +56,7 @@ interface PdbCounts {
   readonly expectedPods: number;
 }
 
-/** A text where they cannot be told: why. */
+/** Returns the Pod counts, or an error message if they cannot be computed. */
 function computePdbCounts(api: SandboxApi, budget: KubeObject): PdbCounts | string {
   const { maxUnavailable, minAvailable } = recordAt(budget, 'spec');
   const pods = api.store.list(Builtin.Pod, budget.metadata.namespace).filter((pod) => selectsPod(budget, pod));
@@ -73,13 +76,13 @@ function computePdbCounts(api: SandboxApi, budget: KubeObject): PdbCounts | stri
   return buildCounts(expected, minAvailable === undefined ? Math.max(0, expected - podCount) : podCount);
 }
 
-/** An empty selector is that of all Pods, none that of no Pod. */
+/** An empty selector matches all Pods. A missing selector matches none. */
 function selectsPod(budget: KubeObject, pod: KubeObject): boolean {
   const { selector } = recordAt(budget, 'spec');
   return selector !== undefined && matchesLabelSelector(pod, selector);
 }
 
-/** What says how many Pods there are to be: of those of a ReplicaSet, its Deployment. */
+/** Returns the workloads that define the expected number of Pods. A ReplicaSet is resolved to its Deployment. */
 function workloadsOf(api: SandboxApi, pods: readonly KubeObject[]): KubeObject[] {
   const getController = ({ metadata }: KubeObject): KubeObject | undefined =>
     api.store.byUid(metadata.ownerReferences?.find(({ controller }) => controller === true)?.uid ?? '');

@@ -9,23 +9,26 @@ import {
 import type { SandboxApi } from '../api/api.ts';
 import { objectStoreKey, type StoreEvent } from '../store/store.ts';
 
-/** The keys one simulated controller has yet to look at. */
+/** The work queue of a simulated controller. */
 export interface RequeueHandle {
-  /** Looks at `key` soon, once, however often it is added until then. */
+  /** Enqueues `key` after the controller's delay. Repeated calls result in one reconcile. */
   add(key: string): void;
-  /** Looks at `key` again after `ms`, or earlier. */
+  /** Enqueues `key` after `ms` milliseconds, unless it is already scheduled to run earlier. */
   addAfter(key: string, ms: number): void;
 }
 
 export interface SimulatedControllerOptions {
   api: SandboxApi;
-  /** How long after an event the controller acts on it. */
+  /** Returns the delay between an event and the reconcile that it triggers. */
   delayMs: () => number;
-  /** May throw `ApiError`: the key is tried again with back-off. `Unsupported` is our own mistake, and is thrown on. */
+  /**
+   * Reconciles one key. If it throws an `ApiError`, the key is retried with back-off. An `Unsupported` error is a bug
+   * in the sandbox and is rethrown.
+   */
   reconcile: (key: string, queue: RequeueHandle) => void;
 }
 
-/** Runs a controller's keys through the clock; `stop` leaves no timer. */
+/** A work queue and reconcile loop that runs on the sandbox clock. `stop` cancels all of its timers. */
 export class SimulatedController implements RequeueHandle {
   readonly #options: SimulatedControllerOptions;
   readonly #scheduled = new Map<string, { at: number; cancel: () => void }>();
@@ -36,7 +39,7 @@ export class SimulatedController implements RequeueHandle {
     this.#options = options;
   }
 
-  /** Adds the keys that `keysOf` names for each change of a type. */
+  /** Watches `type`, or all types if it is undefined, and enqueues the keys that `keysOf` returns for each event. */
   on(type: ResourceType | undefined, keysOf: (event: StoreEvent) => readonly (string | undefined)[]): this {
     const { store } = this.#options.api;
     this.#subscriptions.push(
@@ -80,12 +83,12 @@ export class SimulatedController implements RequeueHandle {
   }
 }
 
-/** The key of a change's own object. */
+/** Maps an event to the key of the changed object. */
 export function enqueueObject(event: StoreEvent): readonly string[] {
   return [objectStoreKey(event.object)];
 }
 
-/** The keys of the controllers, of this kind, of a change's object before and after. */
+/** Returns a function that maps an event to the keys of the object's old and new controller owner of the given kind. */
 export function enqueueOwner(kind: string): (event: StoreEvent) => readonly string[] {
   return ({ object, previous }) =>
     [object, previous].flatMap((version) => {
@@ -105,8 +108,8 @@ export function newControllerRef(type: ResourceType, owner: KubeObject): OwnerRe
 }
 
 /**
- * The objects of `type` that `owner` controls. Ones that nobody controls and `isOurs` accepts are adopted first,
- * unless the owner is going.
+ * Returns the objects of `type` that `owner` controls, oldest first. Unless the owner is being deleted, it first adopts
+ * the orphans that `shouldAdopt` accepts.
  */
 export function claimObjects(
   api: SandboxApi,
@@ -138,7 +141,7 @@ function isControlledBy(object: KubeObject, uid: string | undefined): boolean {
   return object.metadata.ownerReferences?.some((owner) => owner.uid === uid && owner.controller === true) === true;
 }
 
-/** Oldest first; uids grow with time. */
+/** Sorts oldest first. Sandbox UIDs increase with creation order. */
 function compareByCreation(a: KubeObject, b: KubeObject): number {
   return (a.metadata.uid ?? '') < (b.metadata.uid ?? '') ? -1 : 1;
 }

@@ -4,14 +4,14 @@ import { hashPodTemplate } from './pods.ts';
 
 export const REVISION_HASH_LABEL = 'controller-revision-hash';
 
-/** A node, and the Pods of one DaemonSet on it, oldest first. */
+/** A node and the Pods of one DaemonSet on it, oldest first. */
 export interface DaemonSetPlacement {
   readonly node: KubeObject;
   readonly pods: readonly KubeObject[];
   readonly shouldRun: boolean;
 }
 
-/** What the Pods of a DaemonSet have as their revision. */
+/** Returns the revision label value for Pods of the DaemonSet's current template. */
 export function daemonSetRevisionHash(daemonSet: KubeObject): string {
   return hashPodTemplate(recordAt(daemonSet, 'spec', 'template'));
 }

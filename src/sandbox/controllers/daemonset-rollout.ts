@@ -4,8 +4,8 @@ import { type DaemonSetPlacement, REVISION_HASH_LABEL, daemonSetRevisionHash } f
 import { isPodReady, isTerminating } from './pods.ts';
 
 /**
- * The Pods to delete now so that ones of the present template take their places. One that is not available goes at
- * once; of the others as many as may be missing at the same time.
+ * Returns the outdated Pods to delete in this step of a rolling update. Pods that are not ready are deleted
+ * immediately. Ready Pods are deleted as far as `maxUnavailable` allows.
  */
 export function selectPodsForRollingUpdate(
   daemonSet: KubeObject,
@@ -33,7 +33,7 @@ export function selectPodsForRollingUpdate(
   return [...outdatedUnready, ...outdatedReady.slice(0, Math.max(0, limit - unavailable))];
 }
 
-/** A share of the wanted Pods is rounded up. */
+/** Converts `maxUnavailable` to a Pod count. A percentage of the desired Pods is rounded up. */
 function resolveMaxUnavailable(value: unknown, placements: readonly DaemonSetPlacement[]): number {
   if (typeof value !== 'string') return Number(value);
   const desired = placements.filter(({ shouldRun }) => shouldRun).length;

@@ -3,7 +3,7 @@ import type { SandboxApi } from '../api/api.ts';
 import { type DaemonSetPlacement, REVISION_HASH_LABEL, daemonSetRevisionHash } from './daemonset-place.ts';
 import { isPodReady, omitZeroValues } from './pods.ts';
 
-/** Counts the nodes by what the oldest Pod of the set there does. */
+/** Writes the status of a DaemonSet. Each node is counted by the state of its oldest Pod. */
 export function writeDaemonSetStatus(
   api: SandboxApi,
   daemonSet: KubeObject,

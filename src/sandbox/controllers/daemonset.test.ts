@@ -52,7 +52,7 @@ describe('a DaemonSet', () => {
       );
   });
 
-  it('has a Pod on every node that its template selects, and counts them as the real one does', async () => {
+  it('runs a Pod on every selected node and reports the same counts as the real controller', async () => {
     const cluster = await createClusterWith(daemonSet({}, computeTemplate));
     expect(podPlacements(cluster)).toEqual(['one i:1', 'two i:1']);
     expect(getStatus(cluster.api.find(Builtin.DaemonSet, ref))).toEqual({
@@ -66,7 +66,7 @@ describe('a DaemonSet', () => {
     });
   });
 
-  it('follows the labels of nodes, both ways', async () => {
+  it('adds and removes Pods when node labels change', async () => {
     const cluster = await createClusterWith(daemonSet({}, computeTemplate));
     cluster.api.mergePatch(Builtin.Node, { name: 'three' }, { metadata: { labels: { role: 'compute' } } });
     cluster.api.mergePatch(Builtin.Node, { name: 'one' }, { metadata: { labels: { role: null } } });
@@ -74,7 +74,7 @@ describe('a DaemonSet', () => {
     expect(podPlacements(cluster)).toEqual(['three i:1', 'two i:1']);
   });
 
-  it('stays away from a node whose taint it does not tolerate, and not from one that is cordoned', async () => {
+  it('skips a node with an untolerated taint but runs on a cordoned node', async () => {
     const cluster = createTestCluster({ nodes });
     const taint = (key: string) => ({ spec: { taints: [{ key, effect: 'NoSchedule' }] } });
     cluster.api.mergePatch(Builtin.Node, { name: 'one' }, taint('gpu'));
@@ -84,7 +84,7 @@ describe('a DaemonSet', () => {
     expect(podPlacements(cluster).map((placement) => placement.split(' ')[0])).toEqual(['three', 'two']);
   });
 
-  it('replaces its Pods one at a time, and the first that is not ready stops it', async () => {
+  it('replaces Pods one at a time and pauses while a new Pod is not ready', async () => {
     const cluster = await createClusterWith(daemonSet({}, computeTemplate));
     const undo = cluster.overridePodBehavior((pod) => imageOf(pod) === 'i:2', { neverReady: true });
     const imagePatch = {
@@ -99,7 +99,7 @@ describe('a DaemonSet', () => {
     expect(podPlacements(cluster)).toEqual(['one i:2', 'two i:2']);
   });
 
-  it('leaves its Pods to people where the strategy is OnDelete', async () => {
+  it('replaces only deleted Pods with the OnDelete strategy', async () => {
     const cluster = await createClusterWith(daemonSet({ updateStrategy: { type: 'OnDelete' } }, computeTemplate));
     cluster.api.mergePatch(Builtin.DaemonSet, ref, { spec: { template: { metadata: { labels: { x: 'y' } } } } });
     const [deleted, other] = cluster.api.list(Builtin.Pod).items.map(({ metadata }) => metadata);

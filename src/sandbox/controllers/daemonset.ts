@@ -17,8 +17,10 @@ import { writeDaemonSetStatus } from './daemonset-status.ts';
 import { createPodFromTemplate, isPodFinished, isTerminating } from './pods.ts';
 
 /**
- * One Pod on every node that a set asks for. A new template replaces Pods as nodes allow, or when somebody deletes them.
- * Pods are compared by the hash of their template alone: there are no ControllerRevisions, and so no way back by one.
+ * Starts the controller that runs one Pod on every eligible node. After a template change, Pods are replaced by a
+ * rolling update or, with `OnDelete`, when they are deleted.
+ * Pods are compared only by template hash. ControllerRevisions are not emulated, so `kubectl rollout undo` does not
+ * work.
  */
 export function startDaemonSetController(api: SandboxApi, delayMs: () => number): SimulatedController {
   return new SimulatedController({ api, delayMs, reconcile: (key) => reconcile(api, key) })
@@ -44,7 +46,7 @@ function reconcile(api: SandboxApi, key: string): void {
     for (const placement of placements) syncNodePods(api, daemonSet, placement);
     const nodeNames = new Set(placements.map(({ node }) => node.metadata.name));
     for (const pod of pods) {
-      // The scheduler would hold it forever.
+      // A Pod that targets a deleted node would stay unschedulable forever.
       const targetsMissingNode = recordAt(pod, 'spec')['nodeName'] === undefined && !nodeNames.has(nodeNameOf(pod));
       if (targetsMissingNode && !isTerminating(pod)) api.delete(Builtin.Pod, pod.metadata);
     }
@@ -66,7 +68,7 @@ function computePlacements(api: SandboxApi, daemonSet: KubeObject, pods: readonl
   }));
 }
 
-/** The node a Pod is bound to, or is made for. */
+/** Returns the node that a Pod is bound to, or the node that its affinity targets. */
 function nodeNameOf(pod: KubeObject): string {
   const spec = recordAt(pod, 'spec');
   return String(spec['nodeName'] ?? requiredNodeNames(spec)?.[0] ?? '');
@@ -78,7 +80,7 @@ function syncNodePods(api: SandboxApi, daemonSet: KubeObject, { node, pods, shou
     return;
   }
   const nonTerminating = pods.filter((pod) => !isTerminating(pod));
-  // A Pod that tolerates no longer a taint only of scheduling stays where it is.
+  // An untolerated NoSchedule taint does not remove an existing Pod, so only the node selector is checked.
   const podSpec = recordAt(daemonSet, 'spec', 'template', 'spec');
   const toDelete = matchesNodeSelection(podSpec, node)
     ? [...nonTerminating.filter(isPodFinished), ...nonTerminating.filter((pod) => !isPodFinished(pod)).slice(1)]
@@ -127,7 +129,7 @@ function nodeNameAffinity(node: KubeObject): JsonObject {
   return { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [{ matchFields: [field] }] } };
 }
 
-/** A daemon stays on a node that is in trouble. */
+/** Returns the template's tolerations plus the defaults that keep a DaemonSet Pod on an unhealthy or cordoned node. */
 function daemonTolerations(podSpec: JsonObject): readonly JsonObject[] {
   const tolerate = (effect: string, name: string): JsonObject => ({
     effect,

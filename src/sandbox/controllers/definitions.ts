@@ -6,7 +6,10 @@ import { resourceTypeFromCrd } from '../store/registry.ts';
 import { SimulatedController } from './controller.ts';
 import { removeObjectFinalizer } from './garbage.ts';
 
-/** Tells that a CustomResourceDefinition is served. Deletes the objects of a definition that is deleted, and lets it go when none is left. */
+/**
+ * Starts the controller that marks CRDs as established. When a CRD is deleted, it deletes the custom resources and then
+ * removes the CRD's finalizer.
+ */
 export function startCrdController(api: SandboxApi, delayMs: () => number): SimulatedController {
   return new SimulatedController({ api, delayMs, reconcile: (name) => reconcile(api, name) })
     .on(Builtin.CustomResourceDefinition, ({ object }) => [object.metadata.name])
@@ -32,7 +35,7 @@ function reconcile(api: SandboxApi, name: string): void {
     removeObjectFinalizer(api, Builtin.CustomResourceDefinition, crd, CRD_CLEANUP_FINALIZER);
 }
 
-/** It is served from the moment it is there; here it is said. */
+/** Sets the conditions of a new CRD. The sandbox already serves the resource as soon as the CRD is created. */
 function markEstablished(api: SandboxApi, crd: KubeObject): void {
   const status = recordAt(crd, 'status');
   if (isRecord(status) && Array.isArray(status['conditions'])) return;

@@ -8,7 +8,7 @@ import { upsertCondition, omitZeroValues } from './pods.ts';
 import { rollingUpdateLimits, desiredReplicasOf, sumBy } from './replicas.ts';
 import { REPLICA_FAILURE_CONDITION } from './replicaset.ts';
 
-/** Counts and the conditions Available and Progressing, by the rules of the real controller. */
+/** Writes a Deployment's replica counts and conditions, following the rules of the real controller. */
 export function writeDeploymentStatus(
   api: SandboxApi,
   deployment: KubeObject,
@@ -110,7 +110,7 @@ function hasProgressed(old: JsonObject, current: JsonObject): boolean {
   );
 }
 
-/** No progress for the deadline; otherwise the Deployment is looked at again when it ends. */
+/** Returns true if the progress deadline has passed. Otherwise requeues the Deployment for just after the deadline. */
 function hasTimedOut(
   api: SandboxApi,
   condition: JsonObject | undefined,

@@ -22,7 +22,7 @@ function createClusterWithDeployment(spec: object = {}) {
 }
 
 describe('Deployment', () => {
-  it('reaches its replicas and says so', async () => {
+  it('scales to the desired replicas and reports them in the status', async () => {
     const { clock, getDeployment, pods } = createClusterWithDeployment({ replicas: 3 });
     await clock.advance(100);
     expect(pods()).toHaveLength(3);
@@ -43,7 +43,7 @@ describe('Deployment', () => {
     });
   });
 
-  it('never has fewer ready Pods than 75 % nor asks for more than 125 % while it rolls', async () => {
+  it('keeps at least 75% of Pods ready and requests at most 125% during a rolling update', async () => {
     const { api, clock, getDeployment, images, pods, setImage } = createClusterWithDeployment({ replicas: 4 });
     await clock.advance(100);
     let minReady = 4;
@@ -92,7 +92,7 @@ describe('Deployment', () => {
     expect(api.list(Builtin.ReplicaSet).items).toHaveLength(2);
   });
 
-  it('with Recreate starts the new Pod when the last old one is gone', async () => {
+  it('with Recreate starts the new Pod only after the last old Pod is removed', async () => {
     const { api, clock, images, pods, setImage } = createClusterWithDeployment({ strategy: { type: 'Recreate' } });
     await clock.advance(100);
     let maxPods = 0;
@@ -103,7 +103,7 @@ describe('Deployment', () => {
     expect(maxPods).toBe(1);
   });
 
-  it('replaces a Pod that is deleted, and scales both ways', async () => {
+  it('replaces a deleted Pod and scales up and down', async () => {
     const { api, clock, getDeployment, pods } = createClusterWithDeployment({ replicas: 2 });
     await clock.advance(100);
     const victim = pods()[0] as KubeObject;
@@ -133,7 +133,7 @@ describe('Deployment', () => {
     expect(getCondition(getDeployment(), 'Available')?.['status']).toBe('True');
   });
 
-  it('orphans its ReplicaSet, and its successor adopts it with the Pods', async () => {
+  it('adopts the ReplicaSet and Pods that a deleted Deployment orphaned', async () => {
     const { api, clock, pods } = createClusterWithDeployment();
     await clock.advance(100);
     const [before] = pods();

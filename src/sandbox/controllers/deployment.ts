@@ -18,7 +18,7 @@ import { availableReplicasOf, rollingUpdateLimits, desiredReplicasOf, sumBy } fr
 const REVISION_ANNOTATION = 'deployment.kubernetes.io/revision';
 const TEMPLATE_HASH_LABEL = 'pod-template-hash';
 
-/** Rolls a Deployment out through ReplicaSets: one for each template it has had. */
+/** Starts the controller that rolls out Deployments, using one ReplicaSet per Pod template. */
 export function startDeploymentController(api: SandboxApi, delayMs: () => number): SimulatedController {
   return new SimulatedController({ api, delayMs, reconcile: (key, queue) => reconcile(api, key, queue) })
     .on(Builtin.Deployment, enqueueObject)
@@ -59,7 +59,10 @@ function reconcile(api: SandboxApi, key: string, queue: RequeueHandle): void {
   writeDeploymentStatus(api, api.get(Builtin.Deployment, deployment.metadata), claimReplicaSets(), next, isNew, queue);
 }
 
-/** One step of a rolling update: up as far as the surge allows, down as far as availability allows. */
+/**
+ * Performs one step of a rolling update. Scales the new ReplicaSet up within `maxSurge` and the old ones down within
+ * `maxUnavailable`.
+ */
 function stepRollingUpdate(
   api: SandboxApi,
   deployment: KubeObject,
@@ -79,7 +82,7 @@ function stepRollingUpdate(
     current === undefined ? createReplicaSet(api, deployment, old, target) : setReplicas(api, current, target);
   const available = sumBy([...old, next], availableReplicasOf);
   const minimum = desired - maxUnavailable;
-  // What is not available in the new set may not be missed in the old ones as well.
+  // Unavailable Pods of the new ReplicaSet reduce how far the old ReplicaSets can be scaled down.
   let scaleDownBudget =
     sumBy([...old, next], desiredReplicasOf) - minimum - (desiredReplicasOf(next) - availableReplicasOf(next));
   for (const replicaSet of active) {
@@ -138,7 +141,9 @@ function setReplicas(api: SandboxApi, replicaSet: KubeObject, replicas: number):
   }));
 }
 
-/** The set in use has the highest revision, also after a rollback to it; the Deployment repeats it. */
+/**
+ * Gives the current ReplicaSet the highest revision, even after a rollback, and copies that revision to the Deployment.
+ */
 function syncRevision(
   api: SandboxApi,
   deployment: KubeObject,

@@ -23,7 +23,7 @@ function getSlice({ api }: Awaited<ReturnType<typeof createClusterWithService>>)
 }
 
 describe('an EndpointSlice', () => {
-  it('has the addresses of the Pods that its Service selects, and their port by its name', async () => {
+  it('lists the addresses of the selected Pods and resolves named ports', async () => {
     const cluster = await createClusterWithService();
     const slice = getSlice(cluster);
     expect(slice?.ports).toEqual([{ name: 'http', port: 80, protocol: 'TCP' }]);
@@ -36,7 +36,7 @@ describe('an EndpointSlice', () => {
     });
   });
 
-  it('says which are not ready, unless the Service wants them all the same', async () => {
+  it('marks unready Pods as not ready unless publishNotReadyAddresses is set', async () => {
     const cluster = await createClusterWithService();
     cluster.overridePodBehavior(() => true, { neverReady: true });
     for (const { metadata } of cluster.api.list(Builtin.Pod).items) cluster.api.delete(Builtin.Pod, metadata);
@@ -51,7 +51,7 @@ describe('an EndpointSlice', () => {
     expect(getSlice(cluster)?.endpoints?.map(({ conditions }) => conditions.ready)).toEqual([true, true]);
   });
 
-  it('goes with its Service, and comes back when somebody deletes it', async () => {
+  it('is recreated after deletion and is deleted with its Service', async () => {
     const cluster = await createClusterWithService();
     const { items } = cluster.api.list(Builtin.EndpointSlice);
     cluster.api.delete(Builtin.EndpointSlice, items[0]!.metadata);

@@ -17,8 +17,8 @@ interface SliceContent {
 }
 
 /**
- * The addresses behind each Service with a selector, in EndpointSlices: one for each set of ports that its Pods have,
- * and another for every hundred of them. There are no Endpoints of old, and no notes of when a change began.
+ * Starts the controller that maintains EndpointSlices for Services with a selector. Pods are grouped by their ports,
+ * with at most 100 per slice. Legacy Endpoints objects and the last-change-trigger-time annotation are not emulated.
  */
 export function startEndpointSliceController(api: SandboxApi, delayMs: () => number): SimulatedController {
   return new SimulatedController({ api, delayMs, reconcile: (key) => reconcile(api, key) })
@@ -39,7 +39,7 @@ function serviceKeysForSlice({ object: { metadata } }: StoreEvent): string[] {
 
 function reconcile(api: SandboxApi, key: string): void {
   const service = api.find(Builtin.Service, objectRefFromKey(key));
-  // The slices go with their Service: it owns them.
+  // The Service owns its slices, so the garbage collector deletes them.
   if (service === undefined || isTerminating(service) || !hasSelector(service)) return;
   const slices = api.store
     .dependents(service.metadata.uid ?? '')
@@ -57,7 +57,7 @@ function reconcile(api: SandboxApi, key: string): void {
   for (const { metadata } of slices) api.delete(Builtin.EndpointSlice, metadata);
 }
 
-/** What the slices have to say: at least one, if only that there is nothing. */
+/** Returns the contents of a Service's slices. A Service without endpoints has one empty slice. */
 function desiredSlices(service: KubeObject, pods: readonly KubeObject[]): SliceContent[] {
   const addressablePods = pods.filter((pod) => !isPodFinished(pod) && recordAt(pod, 'status')['podIP'] !== undefined);
   const groups = Map.groupBy(addressablePods, (pod) => JSON.stringify(portsOf(service, pod)));
@@ -122,7 +122,7 @@ function endpointOf(service: KubeObject, pod: KubeObject): JsonObject {
   };
 }
 
-/** A port that the Pod has no name for is not there. */
+/** Resolves the Service's ports for a Pod. A named target port that the Pod does not declare is omitted. */
 function portsOf(service: KubeObject, pod: KubeObject): JsonObject[] {
   return recordsAt(service, 'spec', 'ports').flatMap(({ name = '', targetPort, protocol, appProtocol }) => {
     const port = typeof targetPort === 'string' ? resolveNamedPort(targetPort, protocol, pod) : targetPort;

@@ -2,7 +2,10 @@ import { Builtin, type KubeObject } from '../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
 import { recordAt } from '../json.ts';
 
-/** Records a Warning about `object`, once: the same reason and note again only count up. */
+/**
+ * Records a Warning Event for `object`. A repeat with the same reason and note increments the count of the existing
+ * Event.
+ */
 export function recordWarningEvent(
   api: SandboxApi,
   object: KubeObject,
@@ -36,7 +39,7 @@ export function recordWarningEvent(
   });
 }
 
-/** FNV-1a, 32 bits, in the letters that Kubernetes uses for generated names. */
+/** Returns the 32-bit FNV-1a hash of `text`, encoded with the characters that Kubernetes uses in generated names. */
 export function nameSafeHash(text: string): string {
   let value = 0x811c9dc5;
   for (let i = 0; i < text.length; i++) value = Math.imul(value ^ text.charCodeAt(i), 0x01000193) >>> 0;

@@ -7,7 +7,10 @@ import { objectStoreKey } from '../store/store.ts';
 import { SimulatedController, type RequeueHandle, enqueueObject, objectRefFromKey } from './controller.ts';
 import { isTerminating } from './pods.ts';
 
-/** Deletes Pods from nodes with a `NoExecute` taint: at once, or when they have put up with it for as long as they say. */
+/**
+ * Starts the controller that deletes Pods from nodes with a `NoExecute` taint, either immediately or after their
+ * `tolerationSeconds`.
+ */
 export function startTaintEvictionController(
   api: SandboxApi,
   delayMs: () => number,
@@ -36,7 +39,7 @@ function hasNodeChanged({ object, previous }: { object: KubeObject; previous?: K
   return recordAt(object, 'spec')['nodeName'] !== recordAt(previous, 'spec')['nodeName'];
 }
 
-/** How long it may stay in all; undefined where nothing is against it. */
+/** Returns the total time that the Pod can stay on its node, or undefined if the node has no `NoExecute` taint. */
 function evictionDelaySeconds(api: SandboxApi, pod: KubeObject): number | undefined {
   const node = api.find(Builtin.Node, { name: String(recordAt(pod, 'spec')['nodeName']) });
   const taints = recordsAt(node, 'spec', 'taints').filter(({ effect }) => effect === 'NoExecute');
@@ -46,7 +49,7 @@ function evictionDelaySeconds(api: SandboxApi, pod: KubeObject): number | undefi
 
 function toleratedSeconds(tolerations: readonly JsonObject[], taint: JsonObject): number {
   const matching = tolerations.filter((toleration) => toleratesTaint(toleration, taint));
-  // Every Pod of a real cluster is given this when it is made.
+  // In a real cluster, admission gives every Pod a 300-second toleration for these taints.
   if (matching.length === 0) return DEFAULT_TOLERATED_TAINTS.has(String(taint['key'])) ? 300 : 0;
   return Math.min(...matching.map(({ tolerationSeconds }) => Number(tolerationSeconds ?? Number.POSITIVE_INFINITY)));
 }

@@ -33,7 +33,7 @@ const NAMESPACE_DEFAULT_OBJECTS = new Set(['default', 'kube-root-ca.crt']);
 const ownerRef = { name: 'owner', namespace: 'default' };
 
 describe('garbage collection', () => {
-  it('in the background removes the owner at once and dependents soon after', async () => {
+  it('in the background removes the owner immediately and the dependents afterwards', async () => {
     const { api, clock, names } = createOwnerWithDependents({ a: {}, b: { blockOwnerDeletion: true } });
     await clock.advance(10);
     api.delete(Builtin.ConfigMap, ownerRef, { propagationPolicy: 'Background' });
@@ -57,7 +57,7 @@ describe('garbage collection', () => {
     expect(names()).toEqual([]);
   });
 
-  it('in the foreground does not wait for a dependent that does not block, but deletes it', async () => {
+  it('in the foreground deletes a non-blocking dependent without waiting for it', async () => {
     const { api, clock, names } = createOwnerWithDependents({ a: {} }, { a: ['x/hold'] });
     api.delete(Builtin.ConfigMap, ownerRef, { propagationPolicy: 'Foreground' });
     await clock.advance(100);
@@ -65,7 +65,7 @@ describe('garbage collection', () => {
     expect(api.get(Builtin.Secret, { name: 'a', namespace: 'default' }).metadata.deletionTimestamp).toBeDefined();
   });
 
-  it('orphans: the dependents stay, without the reference', async () => {
+  it('with Orphan keeps the dependents and removes their owner reference', async () => {
     const { api, clock, names } = createOwnerWithDependents({ a: { controller: true } });
     api.delete(Builtin.ConfigMap, ownerRef, { propagationPolicy: 'Orphan' });
     expect(names()).toEqual(['a', 'owner']);
@@ -74,7 +74,7 @@ describe('garbage collection', () => {
     expect(api.get(Builtin.Secret, { name: 'a', namespace: 'default' }).metadata.ownerReferences).toBeUndefined();
   });
 
-  it('tells owners apart by uid, and removes what names one that is gone', async () => {
+  it('matches owners by UID and deletes the dependent of a recreated owner', async () => {
     const { api, clock, names, owner, ownerReferenceTo } = createOwnerWithDependents({});
     api.delete(Builtin.ConfigMap, ownerRef);
     api.create(Builtin.ConfigMap, buildObject(Builtin.ConfigMap, 'owner'));
@@ -86,7 +86,7 @@ describe('garbage collection', () => {
     expect(names()).toEqual(['owner']);
   });
 
-  it('removes what its owner leaves behind, though the definition of the owner went with it', async () => {
+  it('deletes the dependents of a custom resource that was deleted with its CRD', async () => {
     const { api, clock, names, ownerReferenceTo } = createOwnerWithDependents({});
     const widgets = { group: 'example.com', version: 'v1', kind: 'Widget', plural: 'widgets', namespaced: true };
     api.create(Builtin.CustomResourceDefinition, buildCrd('widgets', 'Widget'));
@@ -99,7 +99,7 @@ describe('garbage collection', () => {
     expect(names()).toEqual(['owner']);
   });
 
-  it('keeps what has another owner, and drops the reference to the one that is gone', async () => {
+  it('keeps a dependent that has another owner and removes the stale reference', async () => {
     const { api, clock, names, owner, ownerReferenceTo } = createOwnerWithDependents({});
     const other = api.create(Builtin.ConfigMap, buildObject(Builtin.ConfigMap, 'other'));
     const ownerReferences = [ownerReferenceTo(owner, {}), ownerReferenceTo(other, {})];

@@ -4,8 +4,8 @@ import { FOREGROUND_DELETION_FINALIZER, ORPHAN_FINALIZER } from '../api/deletion
 import { SimulatedController } from './controller.ts';
 
 /**
- * The garbage collector: deletes what has owners but none that exists, waits for blocking dependents of an owner that
- * is deleted in the foreground, and frees the dependents of one that orphans them. Keys are uids.
+ * Starts the garbage collector. It deletes objects whose owners no longer exist, and implements foreground and orphan
+ * deletion. Its queue keys are UIDs.
  */
 export function startGarbageCollector(api: SandboxApi, delayMs: () => number): SimulatedController {
   const absentOwners = new AbsentOwnerCache();
@@ -37,7 +37,7 @@ export function startGarbageCollector(api: SandboxApi, delayMs: () => number): S
   );
 }
 
-/** Uids of owners that were seen to go; as many as the real collector remembers. */
+/** The UIDs of recently deleted objects. The cache has the same size as in the real garbage collector. */
 class AbsentOwnerCache {
   readonly #uids = new Set<string>();
 
@@ -77,7 +77,7 @@ function collect(api: SandboxApi, absentOwners: AbsentOwnerCache, uid: string): 
   }
   const preconditions = { uid };
   if (states.includes('waiting') && api.store.dependents(uid).length > 0) {
-    // Each waits for the other: the one that is seen second does not block.
+    // Break a possible ownership cycle by making this object's owner references non-blocking.
     if (api.store.dependents(uid).some((dependent) => isBeingDeleted(dependent) && hasForegroundFinalizer(dependent))) {
       setOwnerReferences(
         api,
@@ -93,7 +93,10 @@ function collect(api: SandboxApi, absentOwners: AbsentOwnerCache, uid: string): 
   api.delete(type, object.metadata, { preconditions, propagationPolicy: policy });
 }
 
-/** solid: it exists; waiting: it exists, and is deleted in the foreground; absent: nothing of that name and uid. */
+/**
+ * Classifies an owner reference. `solid` means that the owner exists, `waiting` that it is being deleted in the
+ * foreground, and `absent` that no object has its name and UID.
+ */
 function classifyOwner(
   api: SandboxApi,
   absentOwners: AbsentOwnerCache,
@@ -101,8 +104,8 @@ function classifyOwner(
   owner: OwnerReference,
 ): 'solid' | 'waiting' | 'absent' {
   const type = api.registry.byKind(owner.apiVersion, owner.kind);
-  // An owner of an unknown kind cannot be looked up: the real collector keeps the object and tries again, unless it has
-  // seen the owner go, as it does when a definition goes with all of its objects.
+  // An owner of an unknown kind cannot be fetched. The real collector keeps the dependent and retries, unless it
+  // observed the owner's deletion. That happens when a CRD is deleted together with its custom resources.
   if (type === undefined) return absentOwners.has(owner.uid) ? 'absent' : 'solid';
   const { namespace } = object.metadata;
   const liveOwner = api.find(
@@ -165,7 +168,7 @@ function blocksOwnerDeletion(dependent: KubeObject, uid: string): boolean {
   );
 }
 
-/** Owners in their deletion, which may wait for a dependent that has just changed. */
+/** Returns the UIDs of owners that are being deleted, because they may be waiting for the dependent that changed. */
 function terminatingOwnerUids(api: SandboxApi, owners: readonly OwnerReference[] = []): string[] {
   return owners.flatMap(({ uid }) => (isBeingDeleted(api.store.byUid(uid)) ? [uid] : []));
 }

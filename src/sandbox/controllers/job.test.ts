@@ -14,7 +14,7 @@ function createClusterWithJob(spec: object = {}, annotations: Record<string, str
 }
 
 describe('Job', () => {
-  it('completes, and stays with its Pod', async () => {
+  it('completes and keeps its Pod', async () => {
     const { clock, getJob, pods } = createClusterWithJob({}, { 'sim/run-time': '3s' });
     await clock.advance(1000);
     expect(getStatus(getJob())).toMatchObject({ active: 1, ready: 1, startTime: '2026-01-01T00:00:00Z' });
@@ -31,7 +31,7 @@ describe('Job', () => {
     expect(getStatus(pods()[0])['phase']).toBe('Succeeded');
   });
 
-  it('goes in time after its end, with its Pod, where it says so', async () => {
+  it('is deleted with its Pod after ttlSecondsAfterFinished', async () => {
     const { api, clock, pods } = createClusterWithJob({ ttlSecondsAfterFinished: 60 }, { 'sim/run-time': '3s' });
     await clock.advance(62_000);
     expect(api.find(Builtin.Job, ref)).toBeDefined();
@@ -40,7 +40,7 @@ describe('Job', () => {
     expect(pods()).toEqual([]);
   });
 
-  it('fails at once without retries, and the Pod says why', async () => {
+  it('fails immediately with backoffLimit 0, and the Pod reports the cause', async () => {
     const { clock, getJob, pods, overridePodBehavior } = createClusterWithJob({ backoffLimit: 0 });
     overridePodBehavior(() => true, { exitCode: 3, log: 'line\nno such table', terminationMessage: 'cause' });
     await clock.advance(1000);
@@ -54,7 +54,7 @@ describe('Job', () => {
     });
   });
 
-  it('tries again with back-off as often as it may', async () => {
+  it('retries with back-off up to backoffLimit', async () => {
     const { clock, getJob, pods } = createClusterWithJob({ backoffLimit: 2 }, { 'sim/fail': 'true' });
     await clock.advance(9000);
     expect(pods()).toHaveLength(1);
@@ -65,7 +65,7 @@ describe('Job', () => {
     expect(getCondition(getJob(), 'Failed')?.['reason']).toBe('BackoffLimitExceeded');
   });
 
-  it('is cut off at its deadline', async () => {
+  it('fails when activeDeadlineSeconds is exceeded', async () => {
     const { clock, getJob, pods } = createClusterWithJob({ activeDeadlineSeconds: 60 }, { 'sim/hang': 'true' });
     await clock.advance(59_000);
     expect(getCondition(getJob(), 'Failed')).toBeUndefined();
@@ -93,7 +93,7 @@ describe('Job', () => {
     expect(getStatus(api.get(Builtin.Job, ref))).toMatchObject({ failed: 1, active: 1 });
   });
 
-  it('orphans its Pod by default, and takes it along in the foreground', async () => {
+  it('orphans its Pod by default and deletes it with foreground propagation', async () => {
     for (const { policy, remainingPods } of [
       { policy: undefined, remainingPods: 1 },
       { policy: 'Foreground' as const, remainingPods: 0 },
@@ -108,7 +108,7 @@ describe('Job', () => {
     }
   });
 
-  it('in the foreground outlives its Pods', async () => {
+  it('is removed after its Pods with foreground propagation', async () => {
     const { api, clock, pods } = createClusterWithJob({}, { 'sim/hang': 'true' });
     await clock.advance(100);
     const order: string[] = [];

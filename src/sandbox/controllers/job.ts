@@ -27,7 +27,9 @@ const TRACKING_FINALIZER = 'batch.kubernetes.io/job-tracking';
 const INITIAL_BACK_OFF_MS = 10_000;
 const MAX_BACK_OFF_MS = 600_000;
 
-/** Runs Jobs to completion. A finalizer keeps each Pod until it is counted, so one that is deleted counts too. */
+/**
+ * Starts the Job controllers. A tracking finalizer keeps each Pod until it is counted, so deleted Pods are counted too.
+ */
 export function startJobControllers(api: SandboxApi, delayMs: () => number): SimulatedController[] {
   const failures = new Map<string, { count: number; at: number }>();
   const jobs = new SimulatedController({
@@ -94,7 +96,7 @@ function reconcile(api: SandboxApi, key: string, queue: RequeueHandle, failures:
   writeStatus(api, job, next);
 }
 
-/** One that says how long after its end it may stay. */
+/** Deletes a finished Job when its `ttlSecondsAfterFinished` has elapsed. */
 function deleteAfterTtl(api: SandboxApi, job: KubeObject, queue: RequeueHandle, key: string): void {
   const ttl = recordAt(job, 'spec')['ttlSecondsAfterFinished'];
   if (ttl === undefined) return;
@@ -107,7 +109,7 @@ function deleteAfterTtl(api: SandboxApi, job: KubeObject, queue: RequeueHandle, 
   else api.delete(Builtin.Job, job.metadata, { propagationPolicy: 'Foreground' });
 }
 
-/** Counts the Pods that have ended since the last look, and lets them go. */
+/** Counts the Pods that have finished since the last reconcile and removes their tracking finalizer. */
 function countFinishedPods(
   api: SandboxApi,
   pods: readonly KubeObject[],
@@ -128,7 +130,7 @@ function countFinishedPods(
   return { succeeded, newlyFailed, failed: Number(status['failed'] ?? 0) + newlyFailed };
 }
 
-/** Adds the condition that announces the end, when the end is due. */
+/** Adds the `FailureTarget` or `SuccessCriteriaMet` condition once the Job's outcome is known. */
 function evaluateCompletion(
   api: SandboxApi,
   status: JsonObject,
@@ -170,7 +172,7 @@ function evaluateCompletion(
   return status;
 }
 
-/** Complete or Failed, once no Pod is left that runs or is uncounted. */
+/** Adds the `Complete` or `Failed` condition once all Pods have finished and been counted. */
 function addTerminalCondition(api: SandboxApi, status: JsonObject, arePodsFinished: boolean): JsonObject {
   if (!arePodsFinished) return status;
   const interim = recordsAt(status, 'conditions').find(
@@ -185,7 +187,7 @@ function addTerminalCondition(api: SandboxApi, status: JsonObject, arePodsFinish
   };
 }
 
-/** Starts the Pods that are missing, after the back-off that the last failure asks for. */
+/** Creates the missing Pods once the back-off from the last failure has elapsed. */
 function createMissingPods(
   api: SandboxApi,
   job: KubeObject,
@@ -233,7 +235,7 @@ function writeStatus(api: SandboxApi, job: KubeObject, status: JsonObject): void
   });
 }
 
-/** A Pod whose Job is gone has nobody left to count it. */
+/** Removes the tracking finalizer from a Pod whose Job no longer exists. */
 function releaseOrphanedPod(api: SandboxApi, key: string): void {
   const pod = api.find(Builtin.Pod, objectRefFromKey(key));
   if (pod !== undefined && jobOf(api, pod) === undefined)

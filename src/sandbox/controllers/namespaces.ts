@@ -4,8 +4,9 @@ import { recordsAt } from '../json.ts';
 import { SimulatedController, enqueueObject } from './controller.ts';
 
 /**
- * Gives each namespace its default ServiceAccount and root CA, and empties one that is deleted: everything in it goes
- * with background propagation, finalizers honoured, then the namespace itself.
+ * Starts the controller that creates the default ServiceAccount and root CA ConfigMap in each namespace. When a
+ * namespace is deleted, it deletes the contents with background propagation, waits for their finalizers, and then
+ * removes the namespace.
  */
 export function startNamespaceController(api: SandboxApi, delayMs: () => number): SimulatedController {
   const controller = new SimulatedController({ api, delayMs, reconcile: (key) => reconcile(api, key.slice(1)) })
@@ -31,7 +32,7 @@ function reconcile(api: SandboxApi, name: string): void {
   }
   for (const { resource, object } of api.store.listNamespace(name)) {
     if (object.metadata.deletionTimestamp !== undefined) continue;
-    // One delete may have taken another object with it.
+    // An earlier deletion in this loop may have removed this object too.
     if (api.find(resource, object.metadata) === undefined) continue;
     api.delete(resource, object.metadata, { propagationPolicy: 'Background' });
   }

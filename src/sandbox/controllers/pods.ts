@@ -5,7 +5,7 @@ import { type JsonObject, recordAt, recordsAt } from '../json.ts';
 import { newControllerRef } from './controller.ts';
 import { nameSafeHash, recordWarningEvent } from './events.ts';
 
-/** What the controllers ask about Pods, and how they make them. */
+/** Pod helpers shared by the simulated controllers. */
 
 export function getPodPhase(pod: KubeObject): string {
   return String(recordAt(pod, 'status')['phase'] ?? 'Pending');
@@ -19,18 +19,21 @@ export function isTerminating(object: KubeObject): boolean {
   return object.metadata.deletionTimestamp !== undefined;
 }
 
-/** Has ended for good. */
+/** Returns true if the Pod is in a terminal phase. */
 export function isPodFinished(pod: KubeObject): boolean {
   const phase = getPodPhase(pod);
   return phase === 'Succeeded' || phase === 'Failed';
 }
 
-/** Neither ended nor going. */
+/** Returns true if the Pod is neither finished nor terminating. */
 export function isPodActive(pod: KubeObject): boolean {
   return !isPodFinished(pod) && !isTerminating(pod);
 }
 
-/** A Pod from the template of its controller. A refusal is also an Event on the controller, as in a real cluster. */
+/**
+ * Creates a Pod from its owner's template. If the API rejects the Pod, a `FailedCreate` Event is recorded on the owner,
+ * as in a real cluster.
+ */
 export function createPodFromTemplate(
   api: SandboxApi,
   type: ResourceType,
@@ -58,7 +61,7 @@ export function createPodFromTemplate(
   }
 }
 
-/** The hash of a Pod template, the same for the same content. */
+/** Returns a hash of a Pod template that does not depend on key order. */
 export function hashPodTemplate(template: JsonObject): string {
   let cached = TEMPLATE_HASH_CACHE.get(template);
   if (cached === undefined) TEMPLATE_HASH_CACHE.set(template, (cached = nameSafeHash(stableStringify(template))));
@@ -75,7 +78,7 @@ function stableStringify(value: unknown): string {
   );
 }
 
-/** Replaces the condition of the same type. The transition time stays while the status does. */
+/** Adds a condition or replaces the one of the same type. `lastTransitionTime` is kept if the status is unchanged. */
 export function upsertCondition(conditions: readonly JsonObject[], next: JsonObject): JsonObject[] {
   const old = conditions.find(({ type }) => type === next['type']);
   const preserved =
@@ -86,7 +89,7 @@ export function upsertCondition(conditions: readonly JsonObject[], next: JsonObj
     : conditions.map((condition) => (condition === old ? merged : condition));
 }
 
-/** `record` without zero counts, as the API omits them. */
+/** Returns `record` without zero or undefined values, which the real API server omits. */
 export function omitZeroValues(record: JsonObject): JsonObject {
   const result: JsonObject = {};
   for (const key in record) if (record[key] !== 0 && record[key] !== undefined) result[key] = record[key];

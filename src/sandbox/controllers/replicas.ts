@@ -1,7 +1,7 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { type JsonObject, recordAt } from '../json.ts';
 
-/** How far a rollout may go above and below the wanted number of Pods. */
+/** Returns a Deployment's `maxSurge` and `maxUnavailable` as Pod counts. */
 export function rollingUpdateLimits(spec: JsonObject): { maxSurge: number; maxUnavailable: number } {
   if (recordAt(spec, 'strategy')['type'] === 'Recreate') return { maxSurge: 0, maxUnavailable: 0 };
   const update = recordAt(spec, 'strategy', 'rollingUpdate');
@@ -11,7 +11,7 @@ export function rollingUpdateLimits(spec: JsonObject): { maxSurge: number; maxUn
   return { maxSurge, maxUnavailable: maxSurge === 0 && maxUnavailable === 0 ? 1 : Math.min(maxUnavailable, desired) };
 }
 
-/** So many Pods, or `25%` of them all. */
+/** Converts an integer, or a percentage of `total` such as `25%`, to a count. */
 export function resolveIntOrPercent(total: number, value: unknown, round: (n: number) => number): number {
   return typeof value === 'string' && value.endsWith('%')
     ? round((total * Number.parseInt(value)) / 100)

@@ -8,7 +8,7 @@ import { objectStoreKey } from '../store/store.ts';
 import { claimObjects, SimulatedController, enqueueOwner, enqueueObject, objectRefFromKey } from './controller.ts';
 import { createPodFromTemplate, isPodActive, isPodReady, getPodPhase, omitZeroValues } from './pods.ts';
 
-/** Keeps as many Pods as a ReplicaSet asks for. */
+/** Starts the controller that keeps each ReplicaSet at its desired number of Pods. */
 export function startReplicaSetController(api: SandboxApi, delayMs: () => number): SimulatedController {
   return new SimulatedController({ api, delayMs, reconcile: (key) => reconcile(api, key) })
     .on(Builtin.ReplicaSet, enqueueObject)
@@ -36,7 +36,7 @@ function reconcile(api: SandboxApi, key: string): void {
   }
 }
 
-/** That Pods are not let in; the first refusal stays until there is none. */
+/** Returns the `ReplicaFailure` condition for a rejected Pod. The first error is kept until a reconcile succeeds. */
 function failureConditions(error: unknown, existing: readonly JsonObject[], now: number): readonly JsonObject[] {
   if (!(error instanceof ApiError)) return [];
   if (existing.length > 0) return existing;
@@ -60,7 +60,8 @@ function scale(api: SandboxApi, replicaSet: KubeObject, pods: readonly KubeObjec
       }),
     );
   }
-  // The least useful goes first: not bound, then not running, then not ready, then the youngest.
+  // Delete unscheduled Pods first, then Pods that are not running, then Pods that are not ready. Ties are broken by
+  // name.
   const ranked = [...pods].sort(
     (a, b) => deletionRank(a) - deletionRank(b) || (objectStoreKey(a) < objectStoreKey(b) ? 1 : -1),
   );

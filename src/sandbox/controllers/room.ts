@@ -4,10 +4,10 @@ import type { SandboxApi } from '../api/api.ts';
 import { type JsonObject, recordAt, recordsAt } from '../json.ts';
 import { isPodFinished } from './pods.ts';
 
-/** Amounts by resource: `cpu`, `memory`, `pods` … */
+/** Quantities by resource name, such as `cpu`, `memory` and `pods`. */
 type ResourceAmounts = Record<string, number>;
 
-/** What the Pods on each node hold of it, until they have ended or gone. */
+/** Returns the total resource requests of the unfinished Pods on each node. */
 export function requestedResourcesByNode(api: SandboxApi): ReadonlyMap<string, ResourceAmounts> {
   const requested = new Map<string, ResourceAmounts>();
   for (const pod of api.store.list(Builtin.Pod)) {
@@ -18,7 +18,7 @@ export function requestedResourcesByNode(api: SandboxApi): ReadonlyMap<string, R
   return requested;
 }
 
-/** What a node has too little of for the Pod, in the scheduler's words. */
+/** Returns a scheduler message for each resource that the node has too little of to fit the Pod. */
 export function findInsufficientResources(
   pod: KubeObject,
   node: KubeObject,
@@ -30,7 +30,10 @@ export function findInsufficientResources(
     .map(([name]) => (name === 'pods' ? 'Too many pods' : `Insufficient ${name}`));
 }
 
-/** Its containers run together, those of its beginning one by one before them. */
+/**
+ * Returns a Pod's effective requests. App containers run concurrently and are summed. Init containers run sequentially,
+ * so only the largest one counts.
+ */
 function requestsOf(pod: KubeObject): ResourceAmounts {
   const spec = recordAt(pod, 'spec');
   const cached = REQUESTS_CACHE.get(spec);

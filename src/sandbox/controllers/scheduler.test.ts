@@ -16,7 +16,7 @@ async function createClusterWithPods(...pods: KubeObject[]) {
   return { ...cluster, scheduledCondition };
 }
 
-it('a Pod that asks for more than any node has waits, and says for what', async () => {
+it('reports the insufficient resource of a Pod that fits on no node', async () => {
   const { scheduledCondition } = await createClusterWithPods(
     pod('large', { memory: '900Gi', cpu: '100m' }),
     pod('wide', { 'example.com/gpu': 1 }),
@@ -29,7 +29,7 @@ it('a Pod that asks for more than any node has waits, and says for what', async 
   expect(scheduledCondition('wide')?.['message']).toBe('0/3 nodes are available: 3 Insufficient example.com/gpu.');
 });
 
-it('a node fills up, and has room again when a Pod has gone or ended', async () => {
+it('schedules a pending Pod when another Pod frees its resources', async () => {
   const large = { memory: '300Gi' };
   const { api, clock, scheduledCondition } = await createClusterWithPods(
     ...['p', 'q', 'r', 's', 't'].map((name) => pod(name, large)),
@@ -41,7 +41,7 @@ it('a node fills up, and has room again when a Pod has gone or ended', async () 
   expect(waiting.filter((name) => scheduledCondition(name)?.['status'] === 'False')).toHaveLength(1);
 });
 
-it('each node is counted by what is against it', async () => {
+it('counts the rejected nodes by reason', async () => {
   const { api, clock, scheduledCondition } = await createClusterWithPods();
   const setNodeSpec = (name: string, spec: object): void =>
     void api.update(Builtin.Node, { name }, (live) => ({ ...live, spec }));

@@ -15,7 +15,7 @@ import { isPodFinished, isTerminating, getPodPhase, upsertCondition } from './po
 import { requestedResourcesByNode, findInsufficientResources } from './room.ts';
 import { pvcNamesOf } from './volumes.ts';
 
-/** Binds Pods to a node: once their claims are bound and there is one that has what they ask for. */
+/** Starts the scheduler. It binds a Pod to a feasible node once all of the Pod's PVCs are bound. */
 export function startScheduler(api: SandboxApi, delayMs: () => number): SimulatedController {
   const unschedulable = new Set<string>();
   const unschedulableIn = (namespace: string | undefined): string[] =>
@@ -30,7 +30,7 @@ export function startScheduler(api: SandboxApi, delayMs: () => number): Simulate
       },
     })
       .on(Builtin.Pod, (event) => (event.type === 'ADDED' || isTerminating(event.object) ? enqueueObject(event) : []))
-      // What it held is free again.
+      // A deleted or finished Pod frees its resources, so retry all unschedulable Pods.
       .on(Builtin.Pod, ({ type, object }) => (type === 'DELETED' || isPodFinished(object) ? [...unschedulable] : []))
       .on(Builtin.Node, ({ object, previous }) =>
         previous !== undefined && hasSameSchedulingProperties(object, previous) ? [] : [...unschedulable],
@@ -39,12 +39,12 @@ export function startScheduler(api: SandboxApi, delayMs: () => number): Simulate
   );
 }
 
-/** False when the Pod has to wait. */
+/** Tries to bind a Pod to a node. Returns false if the Pod is unschedulable. */
 function schedulePod(api: SandboxApi, key: string): boolean {
   const pod = api.find(Builtin.Pod, objectRefFromKey(key));
   if (pod === undefined || recordAt(pod, 'spec')['nodeName'] !== undefined) return true;
   if (isTerminating(pod)) {
-    // Nobody else ends a Pod that never had a node; the Pod collector of a real cluster does the same.
+    // No kubelet handles an unscheduled Pod, so mark it as failed here, like the real Pod garbage collector.
     if (!isPodFinished(pod)) setStatus(api, pod, { ...recordAt(pod, 'status'), phase: 'Failed' });
     return true;
   }
@@ -93,7 +93,9 @@ function findPvcProblem(api: SandboxApi, pod: KubeObject): string | undefined {
   return isUnbound ? 'pod has unbound immediate PersistentVolumeClaims.' : undefined;
 }
 
-/** What the first of the scheduler's filters that is against the node says of it; nothing where it will do. */
+/**
+ * Returns the reasons from the first scheduler filter that rejects the node, or an empty list if the node is feasible.
+ */
 function filterNode(
   pod: KubeObject,
   node: KubeObject,
@@ -111,7 +113,10 @@ function filterNode(
   return shortages;
 }
 
-/** Nodes that have a label in common with one on which is a Pod beside which this one may not run. */
+/**
+ * Returns the names of nodes whose topology domain already contains a Pod that matches this Pod's required
+ * anti-affinity.
+ */
 function nodesExcludedByAntiAffinity(api: SandboxApi, pod: KubeObject): ReadonlySet<unknown> {
   const rule = recordAt(pod, 'spec', 'affinity', 'podAntiAffinity');
   const terms = recordsAt(rule, 'requiredDuringSchedulingIgnoredDuringExecution');
@@ -131,13 +136,13 @@ function nodesExcludedByAntiAffinity(api: SandboxApi, pod: KubeObject): Readonly
 
 type RequestedByNode = ReturnType<typeof requestedResourcesByNode>;
 
-/** The node with the fewest Pods. */
+/** Returns the node with the fewest Pods. */
 function leastLoadedNode(nodes: readonly KubeObject[], requested: RequestedByNode): KubeObject | undefined {
   const podCount = ({ metadata }: KubeObject): number => requested.get(metadata.name)?.['pods'] ?? 0;
   return nodes.toSorted((a, b) => podCount(a) - podCount(b))[0];
 }
 
-/** `2 Insufficient memory, 1 node(s) were unschedulable` */
+/** Counts the rejection reasons, for example `1 node(s) were unschedulable, 2 Insufficient memory`. */
 function summarizeReasons(reasons: readonly string[]): string {
   const counts = new Map<string, number>();
   for (const reason of reasons) counts.set(reason, (counts.get(reason) ?? 0) + 1);

@@ -23,7 +23,7 @@ function createClusterWithStatefulSet(spec: object = {}) {
 }
 
 describe('StatefulSet', () => {
-  it('starts its Pods one after the other, each with its claim', async () => {
+  it('starts its Pods sequentially, each with its own PVC', async () => {
     const { overridePodBehavior, clock, names, claims, getStatefulSet } = createClusterWithStatefulSet({ replicas: 3 });
     const undo = overridePodBehavior((pod) => pod.metadata.name === 'db-1', { neverReady: true });
     await clock.advance(100);
@@ -44,7 +44,7 @@ describe('StatefulSet', () => {
     expect(getStatus(getStatefulSet())['currentRevision']).toBe(getStatus(getStatefulSet())['updateRevision']);
   });
 
-  it('scales down from the highest, and keeps the claims, also when it is deleted', async () => {
+  it('scales down from the highest ordinal and keeps the PVCs, even after deletion', async () => {
     const { api, clock, names, claims, log } = createClusterWithStatefulSet({ replicas: 3 });
     await clock.advance(200);
     log.length = 0;
@@ -68,7 +68,7 @@ describe('StatefulSet', () => {
     expect(getStatus(getStatefulSet())['currentRevision']).toBe(getStatus(getStatefulSet())['updateRevision']);
   });
 
-  it('does not mend a broken Pod by a new template until somebody deletes it', async () => {
+  it('does not apply a new template to a broken Pod until the Pod is deleted', async () => {
     const { api, clock, getStatefulSet, setImage } = createClusterWithStatefulSet({ replicas: 1 });
     await clock.advance(200);
     setImage('registry/main:missing');
@@ -84,7 +84,7 @@ describe('StatefulSet', () => {
     expect(getStatus(getStatefulSet())).toMatchObject({ readyReplicas: 1, updatedReplicas: 1 });
   });
 
-  it('adopts the Pods of its orphaning predecessor, without restarting them', async () => {
+  it('adopts orphaned Pods without restarting them', async () => {
     const { api, clock, getStatefulSet } = createClusterWithStatefulSet();
     await clock.advance(200);
     const uids = () => api.list(Builtin.Pod).items.map((pod) => pod.metadata.uid);
@@ -102,7 +102,7 @@ describe('StatefulSet', () => {
     expect(recordAt(getStatefulSet(), 'status')).toMatchObject({ replicas: 2, readyReplicas: 2, updatedReplicas: 2 });
   });
 
-  it('makes and ends all at once with Parallel, and replaces none by itself with OnDelete', async () => {
+  it('scales concurrently with Parallel and replaces only deleted Pods with OnDelete', async () => {
     const parallelSpec = { podManagementPolicy: 'Parallel', updateStrategy: { type: 'OnDelete' } };
     const { api, overridePodBehavior, clock, names, getStatefulSet, log, setImage } = createClusterWithStatefulSet({
       replicas: 3,

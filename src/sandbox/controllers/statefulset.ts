@@ -23,9 +23,9 @@ import {
 const REVISION_HASH_LABEL = 'controller-revision-hash';
 
 /**
- * Ordered Pods with claims of their own: one step at a time, as OrderedReady does, or, with Parallel, all at once. As with
- * the real controller, a Pod that never becomes ready stops everything behind it, also the update that would mend it, until
- * somebody deletes it.
+ * Starts the StatefulSet controller. It manages Pods one at a time with `OrderedReady`, or concurrently with
+ * `Parallel`. As with the real controller, a Pod that never becomes ready blocks the rollout until it is deleted, even
+ * if a newer template would fix it.
  */
 export function startStatefulSetController(api: SandboxApi, delayMs: () => number): SimulatedController {
   return new SimulatedController({ api, delayMs, reconcile: (key, queue) => reconcile(api, key, queue) })
@@ -115,7 +115,9 @@ function createStatefulPod(api: SandboxApi, statefulSet: KubeObject, ordinal: nu
   });
 }
 
-/** Creates what is missing of the claims; false while one is being deleted, and the Pod has to wait for it. */
+/**
+ * Creates the missing PVCs for an ordinal. Returns false if a PVC is being deleted, in which case the Pod must wait.
+ */
 function ensureClaims(api: SandboxApi, statefulSet: KubeObject, ordinal: number): boolean {
   const { namespace = '' } = statefulSet.metadata;
   return claimTemplates(statefulSet).every((template) => {
@@ -175,7 +177,7 @@ function claimName(statefulSet: KubeObject, template: string, ordinal: number): 
   return `${template}-${statefulSet.metadata.name}-${ordinal}`;
 }
 
-/** -1 for a Pod whose name is not of this set. */
+/** Returns the Pod's ordinal, or -1 if its name does not belong to this StatefulSet. */
 function ordinalOf(statefulSet: KubeObject, pod: KubeObject): number {
   const prefix = `${statefulSet.metadata.name}-`;
   const rest = pod.metadata.name.slice(prefix.length);

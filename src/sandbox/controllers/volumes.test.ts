@@ -31,7 +31,7 @@ describe('PersistentVolumeClaim', () => {
     });
   });
 
-  it('waits for a class that is missing, says so, and binds when it appears', async () => {
+  it('records an Event while its StorageClass is missing and binds once the class exists', async () => {
     const { api, clock } = createTestCluster();
     api.create(Builtin.PersistentVolumeClaim, claim({ storageClassName: 'fast' }));
     await clock.advance(1000);
@@ -47,7 +47,7 @@ describe('PersistentVolumeClaim', () => {
     expect(getStatus(api.get(Builtin.PersistentVolumeClaim, ref))['phase']).toBe('Bound');
   });
 
-  it('grows where the class allows it, never shrinks, and changes nothing else', async () => {
+  it('expands if the StorageClass allows it, and rejects shrinking and other spec changes', async () => {
     const { api, clock } = createTestCluster();
     api.create(Builtin.StorageClass, buildObject(Builtin.StorageClass, 'stiff', { provisioner: 'x' }));
     api.create(Builtin.PersistentVolumeClaim, claim());
@@ -86,7 +86,7 @@ describe('PersistentVolumeClaim', () => {
     expect(api.find(Builtin.PersistentVolumeClaim, ref)).toBeUndefined();
   });
 
-  it('is kept by a Pod that has ended, and not by one that has no node', async () => {
+  it('is protected by a finished Pod but not by an unscheduled Pod', async () => {
     const { api, clock } = createTestCluster();
     api.create(Builtin.PersistentVolumeClaim, claim());
     const basePod = pod();

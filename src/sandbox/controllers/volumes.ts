@@ -7,7 +7,7 @@ import { SimulatedController, enqueueObject, objectRefFromKey } from './controll
 import { recordWarningEvent } from './events.ts';
 import { removeObjectFinalizer } from './garbage.ts';
 
-/** Binds claims to volumes of their class, grows them, and keeps one that is deleted while a Pod uses it. */
+/** Starts the controller that binds and expands PVCs, and blocks the deletion of a PVC while a Pod uses it. */
 export function startVolumeController(api: SandboxApi, delayMs: () => number): SimulatedController {
   return new SimulatedController({ api, delayMs, reconcile: (key) => reconcile(api, key) })
     .on(Builtin.PersistentVolumeClaim, enqueueObject)
@@ -22,7 +22,7 @@ export function startVolumeController(api: SandboxApi, delayMs: () => number): S
     );
 }
 
-/** The names of the claims that a Pod mounts. */
+/** Returns the names of the PVCs that a Pod mounts. */
 export function pvcNamesOf(pod: KubeObject): string[] {
   return recordsAt(pod, 'spec', 'volumes').flatMap((volume) => {
     const name = recordAt(volume, 'persistentVolumeClaim')['claimName'];
@@ -44,13 +44,13 @@ function reconcile(api: SandboxApi, key: string): void {
     return;
   }
   const status = recordAt(claim, 'status');
-  // A claim whose volume is lost never gets another.
+  // A PVC whose volume is lost is never bound to a new volume.
   if (status['phase'] === 'Lost') return;
   if (status['phase'] !== 'Bound') bind(api, claim);
   else if (storageBytes(recordAt(status, 'capacity')) < storageBytes(storageRequestsOf(claim))) markBound(api, claim);
 }
 
-/** A Pod holds its claims from its binding to its removal, also after it has ended. */
+/** A Pod uses its PVCs from the time it is scheduled until it is removed, even after it has finished. */
 function usesClaim(pod: KubeObject, claim: string): boolean {
   return recordAt(pod, 'spec')['nodeName'] !== undefined && pvcNamesOf(pod).includes(claim);
 }

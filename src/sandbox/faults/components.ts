@@ -2,13 +2,16 @@ import { Builtin, type KubeObject } from '../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
 import { recordAt } from '../json.ts';
 
-/** What a component may be called: `api`, that of every resource, or `keystone-api`. Nothing where the labels say none. */
+/**
+ * Returns the names by which a fault can target a component, such as `api` (in every instance) and `keystone-api`.
+ * Returns an empty list if the component label is missing.
+ */
 export function componentNamesFromLabels(labels: KubeObject['metadata']['labels'] = {}): readonly string[] {
   const { 'app.kubernetes.io/component': name, 'app.kubernetes.io/instance': instance } = labels;
   return name === undefined ? [] : [name, `${instance}-${name}`];
 }
 
-/** The names of each component that there is: of Pods, and of what makes Pods. */
+/** Returns the names of every existing component, from the labels of Pods and workload templates. */
 export function listComponentNames(api: SandboxApi): (readonly string[])[] {
   const podLabels = api.store.list(Builtin.Pod).map(({ metadata }) => metadata.labels);
   const templateLabels = [Builtin.Deployment, Builtin.StatefulSet, Builtin.DaemonSet, Builtin.Job]

@@ -1,16 +1,16 @@
 import { badRequestError } from '../refusal.ts';
 
-/** A fault as a person asks for it: `job-fail:db-sync,times=3`. */
+/** A parsed fault specification, such as `job-fail:db-sync,times=3`. */
 export interface SandboxFaultSpec {
   readonly name: FaultName;
-  /** The component, the claim, or how much: whatever the fault is about. */
+  /** The fault's argument. Depending on the fault, it is a component, node, PVC, resource type, rate or factor. */
   readonly target: string | undefined;
   readonly times: number | undefined;
 }
 
 export type FaultName = keyof typeof faultDescriptions;
 
-/** What can go wrong on demand, in words for the help text. */
+/** The help text for each fault that can be injected. */
 export const faultDescriptions = {
   'image-missing': 'COMPONENT: Image pulls fail for the component',
   'pod-crash': 'COMPONENT: The component’s containers crash shortly after each start',
@@ -40,7 +40,7 @@ export const faultDescriptions = {
   'watch-repeat': 'The operator’s watches deliver every event twice',
 } as const;
 
-/** Reads an order; `BadRequest` says what would be right. */
+/** Parses a fault specification. Throws a `BadRequest` error that describes the valid input. */
 export function parseFaultSpec(text: string): SandboxFaultSpec {
   const [name = '', rest = ''] = text.split(/:(.*)/s);
   if (!(name in faultDescriptions)) {
@@ -56,7 +56,10 @@ export function parseFaultSpec(text: string): SandboxFaultSpec {
   return { name: name as FaultName, target, times: times === undefined ? undefined : Number(times) };
 }
 
-/** What a fault cannot do without: `COMPONENT`, `NODE` … */
+/**
+ * Returns the placeholder for a fault's required argument, such as `COMPONENT` or `NODE`, or undefined if none is
+ * required.
+ */
 export function requiredFaultTarget(name: FaultName): string | undefined {
   return faultDescriptions[name].match(/^[A-Z]{2,}/)?.[0];
 }

@@ -17,7 +17,7 @@ async function createClusterWithDeployment() {
   return { ...cluster, pods, nodeOf };
 }
 
-it('the Pods of a lost node are not ready, are made elsewhere after five minutes, and end when it is back', async () => {
+it('node-lost marks Pods not ready, replaces them after five minutes and removes them when the node returns', async () => {
   const { api, clock, faults, pods, nodeOf } = await createClusterWithDeployment();
   const [first] = pods();
   const lostNode = nodeOf(first);
@@ -37,7 +37,7 @@ it('the Pods of a lost node are not ready, are made elsewhere after five minutes
   expect(recordAt(api.get(Builtin.Node, { name: lostNode }), 'spec')).toEqual({});
 });
 
-it('a node that was deleted while it was lost takes its Pods along, and registers again', async () => {
+it('deleting a lost node deletes its Pods, and the node registers again when the fault is cleared', async () => {
   const { api, clock, faults, pods, nodeOf } = await createClusterWithDeployment();
   const lostNode = nodeOf(pods()[0]);
   faults.inject(`node-lost:${lostNode}`);
@@ -49,7 +49,7 @@ it('a node that was deleted while it was lost takes its Pods along, and register
   expect(getCondition(api.get(Builtin.Node, { name: lostNode }), 'Ready')?.['status']).toBe('True');
 });
 
-it('a node that has no memory left evicts a Pod, and takes no other until the fault ends', async () => {
+it('pod-evicted evicts a Pod and keeps the node unschedulable until the fault is cleared', async () => {
   const { clock, faults, pods, nodeOf } = await createClusterWithDeployment();
   faults.inject('pod-evicted:api');
   await clock.advance(60_000);
@@ -65,7 +65,7 @@ it('a node that has no memory left evicts a Pod, and takes no other until the fa
   expect(livePods().map(isPodReady)).toEqual([true]);
 });
 
-it('a container that is killed for its memory says so, by a fault or an annotation of its namespace', async () => {
+it('a container reports OOMKilled with the pod-oom fault or a namespace annotation', async () => {
   const { api, clock, faults, pods } = await createClusterWithDeployment();
   const oomKilledState = '"terminated":{"exitCode":137,"reason":"OOMKilled"';
   const annotate = (value: string | null): void =>
@@ -90,7 +90,7 @@ it('a container that is killed for its memory says so, by a fault or an annotati
 it.each([
   ['quota-exceeded', 'pods "'],
   ['webhook-dead', 'Internal error occurred: failed calling webhook'],
-])('%s keeps new Pods out, and the Deployment tells', async (fault, messagePrefix) => {
+])('%s rejects new Pods, and the Deployment reports ReplicaFailure', async (fault, messagePrefix) => {
   const { api, clock, faults, pods } = await createClusterWithDeployment();
   faults.inject(fault);
   api.delete(Builtin.Pod, pods()[0]?.metadata ?? { name: '' });
@@ -106,7 +106,7 @@ it.each([
   expect(failureMessage()).toBeUndefined();
 });
 
-it('a fault of a component that there is not says so, and names those that there are', async () => {
+it('a fault for an unknown component produces a warning that lists the existing components', async () => {
   const { clock, faults, api } = await createClusterWithDeployment();
   faults.inject('pod-crash:apii');
   faults.inject('pod-crash:api');
@@ -128,7 +128,7 @@ it.each([
   ['quota-exceeded:pod', ['pods', 'secrets']],
   ['pod-lost:api', ['pod-lost', 'pod-crash']],
   ['node-lost', ['node-lost:NODE']],
-])('refuses %s', async (fault, expectedTerms) => {
+])('rejects %s', async (fault, expectedTerms) => {
   const { faults } = await createClusterWithDeployment();
   expect(() => faults.inject(fault)).toThrow(mentions(...expectedTerms));
   expect(faults.list).toEqual([]);

@@ -9,7 +9,7 @@ import { badRequestError, internalServerError, forbiddenError } from '../refusal
 import { listComponentNames, componentNamesFromLabels } from './components.ts';
 import { type FaultName, type SandboxFaultSpec, parseFaultSpec, requiredFaultTarget } from './fault-order.ts';
 
-/** The faults of a world, from their beginning to their end. */
+/** Injects faults into a simulated cluster and clears them. */
 export class SandboxFaultInjector {
   readonly #api: SandboxApi;
   readonly #kubelet: Pick<Kubelet, 'overridePodBehavior' | 'disconnectNode'>;
@@ -21,17 +21,17 @@ export class SandboxFaultInjector {
     this.#kubelet = kubelet;
   }
 
-  /** What every delay of the nodes is multiplied by. */
+  /** The factor by which all simulated delays are multiplied. */
   get delayFactor(): number {
     return this.#delayFactor;
   }
 
-  /** Those that are going on, as they were ordered. */
+  /** The specifications of the active faults, as passed to `inject`. */
   get list(): readonly string[] {
     return [...this.#active.keys()];
   }
 
-  /** What is to be said of faults that go on and do nothing: there is no component of that name. */
+  /** A warning for each active fault that has no effect because its target component does not exist. */
   get warnings(): readonly string[] {
     const components = listComponentNames(this.#api);
     const names = formatNames(new Set(components.map((aliases) => aliases.at(-1) ?? '')));
@@ -45,14 +45,14 @@ export class SandboxFaultInjector {
     );
   }
 
-  /** Begins it; one that was ordered in the same words goes on as it is. */
+  /** Starts a fault. Does nothing if a fault with the same specification is already active. */
   inject(text: string): void {
     if (this.#active.has(text)) return;
     const spec = parseFaultSpec(text);
     this.#active.set(text, { spec, stop: this.#start(spec) });
   }
 
-  /** Ends it, or all; true when there was one. */
+  /** Stops the given fault, or all faults if `text` is omitted. Returns true if any fault was stopped. */
   clear(text?: string): boolean {
     const matching = [...this.#active].filter(([name]) => text === undefined || name === text);
     for (const [name, { stop }] of matching) {
@@ -62,7 +62,7 @@ export class SandboxFaultInjector {
     return matching.length > 0;
   }
 
-  /** The share of requests that suffer from it: 0 to 1. */
+  /** Returns the fraction of requests that a fault affects, from 0 to 1. */
   rateOf(name: FaultName): number {
     const active = [...this.#active.values()].find(({ spec }) => spec.name === name);
     return active === undefined ? 0 : Number(active.spec.target ?? (name.startsWith('watch') ? 1 : 0.5));
@@ -101,7 +101,7 @@ export class SandboxFaultInjector {
         return this.#rejectCreates(target, () => internalServerError(WEBHOOK_UNREACHABLE_MESSAGE));
       case 'api-410':
         return this.#compactPeriodically();
-      // Requests and streams ask for themselves, by `shareOf`.
+      // The HTTP request and watch handlers implement these faults by calling `rateOf`.
       case 'api-409':
       case 'api-429':
       case 'api-500':
@@ -114,7 +114,7 @@ export class SandboxFaultInjector {
     }
   }
 
-  /** Of `times` Pods at most. */
+  /** Overrides the behavior of at most `times` Pods of a component. */
   #overridePods(component: string, behavior: PodBehavior, times = Number.POSITIVE_INFINITY): () => void {
     const affected = new Set<string>();
     return this.#kubelet.overridePodBehavior((pod) => {
@@ -125,7 +125,7 @@ export class SandboxFaultInjector {
     }, behavior);
   }
 
-  /** A node that has thrown one out takes no others until the fault ends. */
+  /** Evicts the component's Pods. A node that has evicted a Pod accepts no new Pods until the fault is cleared. */
   #evict(component: string): () => void {
     const pressuredNodes = new Map<string, () => void>();
     const applyPressure = (name: string): void => {
@@ -163,7 +163,7 @@ export class SandboxFaultInjector {
     };
   }
 
-  /** New objects of a resource, Pods if none is named. */
+  /** Rejects the creation of objects of a resource type. Defaults to Pods. */
   #rejectCreates(plural: string, buildError: (type: ResourceType, name: string) => Error): () => void {
     const resource = plural === '' ? 'pods' : plural;
     const validTypes = this.#api.registry.all().map(({ type }) => qualifiedResourceName(type));
@@ -176,7 +176,7 @@ export class SandboxFaultInjector {
     return () => void this.#api.admissionHooks.delete(hook);
   }
 
-  /** Returns what brings the volume back, where the claim is still the same. */
+  /** Marks a PVC as `Lost`. The returned function marks it as `Bound` again, unless the PVC has been recreated. */
   #loseVolume(claim: string): () => void {
     const all = this.#api.store.list(Builtin.PersistentVolumeClaim);
     const matching = all.filter(
@@ -213,7 +213,7 @@ export class SandboxFaultInjector {
   }
 }
 
-/** As the server says it of a webhook whose Pods are gone. */
+/** The error message that the API server returns for a webhook that has no running Pods. */
 const WEBHOOK_UNREACHABLE_MESSAGE =
   'Internal error occurred: failed calling webhook "dead.sandbox.example": failed to call webhook: Post ' +
   '"https://dead.sandbox.svc:443/validate?timeout=10s": dial tcp 10.96.0.99:443: connect: connection refused';

@@ -5,8 +5,10 @@ import { resourceNotServedError, StatusError } from '../refusal.ts';
 const FAULTS_PATH = '/sandbox/faults';
 
 /**
- * The sandbox's own API, which no cluster has. `GET /sandbox/faults` tells what goes on and what could;
- * `PUT /sandbox/faults/job-fail:db-sync,times=2` begins a fault, `DELETE` ends it, or all of them.
+ * Serves the sandbox-only fault injection API. Returns undefined for any other path.
+ *
+ * `GET /sandbox/faults` lists the active and the available faults. `PUT /sandbox/faults/job-fail:db-sync,times=2`
+ * starts a fault. `DELETE` stops the named fault, or all faults if the path has no name.
  */
 export function handleFaultApiRequest(faults: SandboxFaultInjector, method: string, path: string): object | undefined {
   if (path !== FAULTS_PATH && !path.startsWith(`${FAULTS_PATH}/`)) return undefined;

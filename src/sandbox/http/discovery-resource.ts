@@ -3,7 +3,7 @@ import type { ResourceType } from '../../kube/object.ts';
 import { isRecord, recordAt, recordsAt } from '../json.ts';
 import type { DiscoverableType } from './unserved.ts';
 
-/** A type and its subresources, as the document of its group and version lists them. */
+/** Returns the `APIResourceList` entries for a type and its subresources. */
 export function legacyDiscoveryResources(served: DiscoverableType): object[] {
   const { type, names } = served;
   const resource = {
@@ -25,10 +25,10 @@ export function legacyDiscoveryResources(served: DiscoverableType): object[] {
   return [resource, ...subresources];
 }
 
-/** The same, as the document of all groups lists it. */
+/** Returns the aggregated discovery (`APIGroupDiscoveryList`) entry for a type and its subresources. */
 export function aggregatedDiscoveryResource(served: DiscoverableType): object {
   const { type, names, custom } = served;
-  // A real server leaves the group and version of its own kinds empty here.
+  // The real API server leaves the group and version empty for built-in kinds.
   const responseKind = { group: custom ? type.group : '', version: custom ? type.version : '', kind: type.kind };
   const subresources = subresourcesOf(served).map((name) => ({
     subresource: name,
@@ -63,7 +63,7 @@ function verbsOf({ type, custom, verbs }: DiscoverableType): readonly string[] {
 
 type Subresource = 'eviction' | 'scale' | 'status';
 
-/** What is read or written there, where that is no object of the type itself. */
+/** The kind that a subresource accepts or returns, if it differs from the parent resource's kind. */
 const SUBRESOURCE_KINDS: Readonly<Partial<Record<Subresource, object>>> = {
   eviction: { group: 'policy', version: 'v1', kind: 'Eviction' },
   scale: { group: 'autoscaling', version: 'v1', kind: 'Scale' },
@@ -73,7 +73,7 @@ function subresourceVerbs(name: Subresource): readonly string[] {
   return name === 'eviction' ? ['create'] : ['get', 'patch', 'update'];
 }
 
-/** In the order of a real server. */
+/** Returns the subresources of a type, in the order that the real API server lists them. */
 export function subresourcesOf({ type, custom, hasStatus, definition }: DiscoverableType): Subresource[] {
   const [version] = recordsAt(definition, 'spec', 'versions');
   const isScalable = custom ? isRecord(recordAt(version, 'subresources')['scale']) : SCALABLE_KINDS.has(type.kind);
@@ -83,13 +83,13 @@ export function subresourcesOf({ type, custom, hasStatus, definition }: Discover
   return [...(type.kind === 'Pod' ? (['eviction'] as const) : []), ...scale, ...status];
 }
 
-/** Tells a storage migration whether objects lie in another version than before. */
+/** Computes `storageVersionHash`, which storage migration tools use to detect a change of the storage version. */
 function storageHash({ group, version, kind }: ResourceType): string {
   const stored = STORAGE_VERSIONS[kind] ?? `${group}/${version}/${kind}`;
   return createHash('sha256').update(stored).digest().subarray(0, 8).toString('base64');
 }
 
-/** Kinds whose version in storage is not the one they are served in. */
+/** Kinds whose storage version differs from their served version. */
 const STORAGE_VERSIONS: Readonly<Record<string, string>> = {
   Event: '/v1/Event',
   CustomResourceDefinition: 'apiextensions.k8s.io/v1beta1/CustomResourceDefinition',

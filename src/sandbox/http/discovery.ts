@@ -10,8 +10,8 @@ export interface DiscoveryResponse {
 }
 
 /**
- * What the documents that tell which types there are say about those `served`; undefined for a path that is none of
- * them, and for a group or version nobody serves.
+ * Returns the discovery document at `path` for the `served` types. Returns undefined if the path is not a discovery
+ * path, or if its group or version is not served.
  */
 export function buildDiscoveryResponse(
   path: string,
@@ -65,7 +65,8 @@ const CORE_VERSIONS = {
 
 const AGGREGATED_CONTENT_TYPE = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList';
 
-// A real server gives this form whenever it is acceptable at all, whatever stands before it.
+// The real API server returns aggregated discovery whenever the Accept header allows it, regardless of its position in
+// the header.
 function acceptsAggregatedDiscovery(accept: string): boolean {
   return accept.split(',').some((clause) => {
     const [type, ...parameters] = clause.split(';').map((part) => part.trim());
@@ -91,7 +92,7 @@ function resourceList(types: readonly DiscoverableType[], group: string, version
   if (first === undefined) return undefined;
   return {
     kind: 'APIResourceList',
-    // The core list says no version of its own on a real server either.
+    // The real API server also omits `apiVersion` from the core group's list.
     ...(group === '' ? {} : { apiVersion: 'v1' }),
     groupVersion: apiVersionOf(first.type),
     resources: found.flatMap(legacyDiscoveryResources),

@@ -5,10 +5,10 @@ import type { SandboxFaultInjector } from '../faults/faults.ts';
 import { StatusError } from '../refusal.ts';
 import type { ResourceRequest, ResourceResponse } from './resources.ts';
 
-/** Clients whose User-Agent begins so suffer from the faults of the API; a person with kubectl does not. */
+/** API faults affect only clients whose User-Agent has this prefix, so kubectl keeps working. */
 const FAULT_TARGET_USER_AGENT = 'openstack-operator/';
 
-/** Answers a call, or what the faults make of it. */
+/** Handles a request and injects the active API faults: errors, timeouts and broken watches. */
 export async function handleWithApiFaults(
   api: SandboxApi,
   faults: SandboxFaultInjector,
@@ -56,7 +56,7 @@ async function* injectWatchFaults(
     for (;;) {
       const next = await Promise.race([iterator.next(), dropped]);
       if (next === 'cut' || next.done === true) return;
-      // Silent until the client has had enough: what it missed is not said later either.
+      // Send nothing until the client disconnects. The missed events are never delivered.
       if (faults.rateOf('watch-stop') > 0) return void (await hangUntilDisconnect({ signal }));
       yield next.value as object;
       if (faults.rateOf('watch-repeat') > 0) yield next.value as object;
@@ -67,7 +67,7 @@ async function* injectWatchFaults(
   }
 }
 
-/** Until The client disconnected. */
+/** Stays pending until the client disconnects, and then rejects. */
 function hangUntilDisconnect({ signal }: Pick<ResourceRequest, 'signal'>): Promise<never> {
   return new Promise((_, reject) => {
     const onDisconnect = (): void => reject(new StatusError('Timeout', 'The client disconnected', 504));

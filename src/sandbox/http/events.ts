@@ -2,7 +2,7 @@ import type { KubeObject, ResourceType } from '../../kube/object.ts';
 import { recordAt } from '../json.ts';
 import { badRequestError } from '../refusal.ts';
 
-/** The older form in which the API serves Events; kubectl reads this one only. */
+/** The legacy core/v1 Event type. kubectl reads Events only through this API. */
 export const CoreV1EventType: ResourceType = {
   group: '',
   version: 'v1',
@@ -11,7 +11,7 @@ export const CoreV1EventType: ResourceType = {
   namespaced: true,
 };
 
-/** The core form of an Event of events.k8s.io/v1. */
+/** Converts an events.k8s.io/v1 Event to a core/v1 Event. */
 export function toCoreV1Event(event: KubeObject): KubeObject {
   const {
     metadata,
@@ -51,7 +51,10 @@ export function toCoreV1Event(event: KubeObject): KubeObject {
   });
 }
 
-/** The form of events.k8s.io/v1 of a core Event. What the one cannot say is in its `deprecated…` fields. */
+/**
+ * Converts a core/v1 Event to an events.k8s.io/v1 Event. Fields without a direct equivalent go into the `deprecated…`
+ * fields.
+ */
 export function toEventsV1Event(event: KubeObject): KubeObject {
   const { metadata, involvedObject, reason, message, source, firstTimestamp, lastTimestamp, count, type } = event;
   const { eventTime, series, action, related, reportingComponent, reportingInstance } = event;
@@ -76,7 +79,10 @@ export function toEventsV1Event(event: KubeObject): KubeObject {
   });
 }
 
-/** The fields that a selector on an Event may name, in either form; the metadata's are those of every object. */
+/**
+ * Returns the values that a field selector can match on an Event, under the names of both Event APIs. The metadata
+ * fields that all kinds support are not included.
+ */
 export function eventSelectableFields(event: KubeObject): Readonly<Record<string, string>> {
   const { involvedObject, reason, source, reportingComponent, type } = toCoreV1Event(event);
   const involved = recordAt(involvedObject);
@@ -97,7 +103,10 @@ export function eventSelectableFields(event: KubeObject): Readonly<Record<string
   };
 }
 
-/** Each of the two forms selects by fields of its own; throws the server's words for one of the other. */
+/**
+ * Throws the API server's error if the selector uses a field that this Event API group does not support. Each of the
+ * two groups has its own field names.
+ */
 export function validateEventFieldSelector(group: string, fieldSelector: string): void {
   for (const term of fieldSelector.split(',')) {
     const field = /^[\w.]+/.exec(term)?.[0];

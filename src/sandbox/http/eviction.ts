@@ -7,7 +7,7 @@ import { recordAt, recordsAt } from '../json.ts';
 import { internalServerError, StatusError, type StatusDetails } from '../refusal.ts';
 import type { DeleteParameters } from './options.ts';
 
-/** What is sent to `pods/eviction`. */
+/** The type of the request body for `pods/eviction`. */
 export const EVICTION_TYPE: ResourceType = {
   group: 'policy',
   version: 'v1',
@@ -16,7 +16,7 @@ export const EVICTION_TYPE: ResourceType = {
   namespaced: true,
 };
 
-/** Deletes a Pod where its budget lets it go. */
+/** Deletes a Pod if its PodDisruptionBudget allows it. Throws a 429 error otherwise. */
 export function evictPod(api: SandboxApi, ref: ObjectRef, options: DeleteParameters): void {
   const pod = api.get(Builtin.Pod, ref);
   if (getPodPhase(pod) === 'Running' && !isTerminating(pod)) checkDisruptionBudget(api, pod);
@@ -46,7 +46,7 @@ function checkDisruptionBudget(api: SandboxApi, pod: KubeObject): void {
       'This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.',
     );
   }
-  // Counted now, so that nobody relies on a Pod that was evicted a moment ago.
+  // Recompute the status now, so that a Pod that was just evicted does not count as healthy.
   const budget = updatePdbStatus(api, firstBudget);
   const { currentHealthy, desiredHealthy, disruptionsAllowed, observedGeneration } = budget[
     'status'

@@ -3,7 +3,7 @@ import { CoreV1EventType } from './events.ts';
 
 type HasResourceType = Pick<ServedResourceType, 'type'>;
 
-/** Events are one kind of object under two groups. */
+/** Adds the core/v1 alias for Events, which two API groups serve, and sorts the types by plural name. */
 export function withCoreEvents<T extends HasResourceType>(served: readonly T[]): T[] {
   const event = served.find(({ type }) => type.kind === 'Event' && type.group === 'events.k8s.io');
   const hasCoreEvents = served.some(({ type }) => type.group === '' && type.plural === CoreV1EventType.plural);
@@ -11,7 +11,7 @@ export function withCoreEvents<T extends HasResourceType>(served: readonly T[]):
   return all.sort((a, b) => (a.type.plural < b.type.plural ? -1 : 1));
 }
 
-/** The named groups, in the order of a real server. */
+/** Returns the named (non-core) API groups, in the order that the real API server lists them. */
 export function listApiGroups(types: readonly HasResourceType[]): string[] {
   const groups = new Set(types.map(({ type }) => type.group).filter((group) => group !== ''));
   const others = [...groups].filter((group) => !GROUP_PRIORITY.includes(group)).sort();
@@ -30,7 +30,7 @@ export function filterByGroupVersion<T extends HasResourceType>(
   return types.filter(({ type }) => type.group === group && type.version === version);
 }
 
-/** Where two groups have a kind of the same name, kubectl takes the one that is listed first. */
+/** The order matters: if two groups have a kind with the same name, kubectl uses the group that is listed first. */
 const GROUP_PRIORITY = [
   'apps',
   'events.k8s.io',

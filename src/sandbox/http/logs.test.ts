@@ -12,7 +12,7 @@ it.each([
     query: 'container=api&previous=true',
     expected: 'no room',
   },
-])('tells of a container with $state, asked for "$query": $expected', ({ query, expected, ...status }) => {
+])('returns "$expected" for container state $state and query "$query"', ({ query, expected, ...status }) => {
   expect(simulatedContainerLog(podWith(status), new URLSearchParams(query))).toContain(expected);
 });
 
@@ -20,7 +20,7 @@ it.each([
   { query: 'container=other', expected: 'container other is not valid for pod a' },
   { query: 'previous=true', expected: 'previous terminated container "api" in pod "a" not found' },
   { query: '', expected: 'container "api" in pod "a" is waiting to start' },
-])('refuses "$query": $expected', ({ query, expected }) => {
+])('rejects query "$query" with: $expected', ({ query, expected }) => {
   expect(() => simulatedContainerLog(podWith({ state: { waiting: {} } }), new URLSearchParams(query))).toThrow(
     expected,
   );

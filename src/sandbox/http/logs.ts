@@ -2,7 +2,10 @@ import type { KubeObject } from '../../kube/object.ts';
 import { recordsAt, type JsonObject } from '../json.ts';
 import { badRequestError } from '../refusal.ts';
 
-/** What the program of a container said, as far as its status tells: nothing runs here that could say more. */
+/**
+ * Returns the response for `pods/log`. The sandbox runs no containers, so the log is the container's termination
+ * message or a fixed notice.
+ */
 export function simulatedContainerLog(pod: KubeObject, query: URLSearchParams): string {
   const { name } = pod.metadata;
   const statuses = ['initContainerStatuses', 'containerStatuses'].flatMap((field) => recordsAt(pod, 'status', field));

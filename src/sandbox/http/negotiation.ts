@@ -1,9 +1,9 @@
 import { StatusError } from '../refusal.ts';
 
-/** What form of an object, a list or an event a client asks for. */
+/** The representation that a client requests: the full object, a Table, or PartialObjectMetadata. */
 export type ResponseFormat = 'whole' | 'table' | 'metadata';
 
-/** The first form in the Accept header that we have; a refusal where there is none. */
+/** Returns the first supported format in the Accept header. Throws a 406 error if there is none. */
 export function negotiateResponseFormat(
   accept: string | undefined,
   isList: boolean,
@@ -28,13 +28,16 @@ function notAcceptable(): StatusError {
   return new StatusError('Unsupported', message, 406, undefined, 'NotAcceptable');
 }
 
-/** The same from the router of built-in kinds, which looks first. */
+/**
+ * The 406 error for built-in kinds. Their router checks the Accept header before the handler does and uses a different
+ * message.
+ */
 function builtInNotAcceptable(isList: boolean): StatusError {
   const streams = isList ? ', application/json;stream=watch, application/vnd.kubernetes.protobuf;stream=watch' : '';
   const message = `406: Not Acceptable\n\nAvailable representations: ${ADVERTISED_MEDIA_TYPES}${streams}`;
   return new StatusError('Unsupported', message, 406, {}, 'NotAcceptable');
 }
 
-/** Those of the real server; the sandbox speaks JSON only. */
+/** The media types that the real API server lists in its errors. The sandbox responds only with JSON. */
 const ADVERTISED_MEDIA_TYPES = 'application/json, application/yaml, application/vnd.kubernetes.protobuf';
 const JSON_TYPES = new Set(['application/json', '*/*', 'application/*']);

@@ -3,7 +3,7 @@ import type { JsonObject } from '../json.ts';
 import { badRequestError, type StatusCause, internalServerError, invalidOptionsError } from '../refusal.ts';
 import type { FieldValidation } from '../schema/custom.ts';
 
-/** What the parameters of a create, update or patch say. */
+/** The parsed query parameters of a create, update or patch request. */
 export interface WriteParameters {
   readonly manager: string | undefined;
   readonly dryRun: boolean;
@@ -11,7 +11,7 @@ export interface WriteParameters {
   readonly fieldValidation: FieldValidation;
 }
 
-/** `isApply` is only for patches. */
+/** Parses and validates the query parameters of a write. `isApply` is true for a server-side apply patch. */
 export function parseWriteParameters(
   query: URLSearchParams,
   options: WriteOptionsKind,
@@ -48,7 +48,7 @@ export interface DeleteParameters extends DeleteOptions {
   readonly dryRun: boolean;
 }
 
-/** The body of a delete, or its parameters where there is none. */
+/** Parses and validates DeleteOptions from the request body, falling back to the query parameters. */
 export function parseDeleteParameters(body: JsonObject, query: URLSearchParams): DeleteParameters {
   const policy = body['propagationPolicy'] ?? query.get('propagationPolicy') ?? undefined;
   const grace = body['gracePeriodSeconds'] ?? parseIntegerParameter(query, 'gracePeriodSeconds');
@@ -74,13 +74,13 @@ export function parseDeleteParameters(body: JsonObject, query: URLSearchParams):
   };
 }
 
-/** What the parameters of a list or watch say of versions and pages. */
+/** The resourceVersion and pagination parameters of a list or watch request. */
 export interface ListParameters {
   readonly limit: number;
   readonly continue: string | undefined;
-  /** Undefined: the newest. */
+  /** Undefined means the latest version. */
   readonly resourceVersion: string | undefined;
-  /** The list has to be as it was at this version. */
+  /** True if the list must show the state at exactly `resourceVersion`. */
   readonly isExact: boolean;
   readonly sendInitialEvents: boolean | undefined;
 }
@@ -118,7 +118,10 @@ export function parseListParameters(query: URLSearchParams, isWatch: boolean): L
   };
 }
 
-/** Refuses a version that is none. */
+/**
+ * Throws if `version` is not an unsigned integer. The error is a 500 if `isInternalError` is true (get and watch), and
+ * a 400 otherwise (list).
+ */
 export function validateResourceVersion(version: string, isInternalError: boolean): void {
   if (/^\d+$/.test(version)) return;
   const quoted = JSON.stringify(version);

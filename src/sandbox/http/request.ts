@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { StatusError } from '../refusal.ts';
 import { decodeProtobufObject, PROTOBUF_MEDIA_TYPE } from './body/protobuf.ts';
 
-/** What a request asks for, before it is known whether that exists. */
+/** The parts of a resource URL. The type and the object that it refers to may not exist. */
 export interface ResourcePath {
   readonly group: string;
   readonly version: string;
@@ -12,7 +12,7 @@ export interface ResourcePath {
   readonly subresource: string | undefined;
 }
 
-/** The target of a resource's path; undefined for other paths, such as those of discovery. */
+/** Parses a resource URL path. Returns undefined for other paths, such as discovery paths. */
 export function parseResourcePath(path: string): ResourcePath | undefined {
   const parts = path.split('/').slice(1).map(decodeURIComponent);
   const [root] = parts;
@@ -20,7 +20,7 @@ export function parseResourcePath(path: string): ResourcePath | undefined {
   const [group = '', version = ''] = root === 'api' ? ['', parts[1]] : [parts[1], parts[2]];
   const rest = parts.slice(root === 'api' ? 2 : 3);
   if (rest.length === 0 || rest[0] === '') return undefined;
-  // `namespaces/a/pods/b` is a Pod; `namespaces/a` and `namespaces/a/status` are about the Namespace itself.
+  // `namespaces/a/pods/b` refers to a Pod. `namespaces/a` and `namespaces/a/status` refer to the Namespace itself.
   const isNamespaced = rest[0] === 'namespaces' && rest.length > 2 && !NAMESPACE_SUBRESOURCES.has(rest[2] ?? '');
   const [plural = '', name, subresource] = isNamespaced ? rest.slice(2) : rest;
   return { group, version, namespace: isNamespaced ? rest[1] : undefined, plural, name, subresource };
@@ -34,7 +34,9 @@ export interface RequestBody {
 const NAMESPACE_SUBRESOURCES = new Set(['status', 'finalize']);
 const MAX_BODY_BYTES = 3 * 1024 * 1024;
 
-/** The body, of protobuf as JSON; `TooLarge` beyond what the real server takes. */
+/**
+ * Reads the request body and converts protobuf to JSON. Throws a 413 error above the real API server's limit of 3 MiB.
+ */
 export async function readRequestBody(request: IncomingMessage): Promise<RequestBody> {
   const bytes = await readBodyBytes(request);
   const contentType = request.headers['content-type'];

@@ -31,6 +31,7 @@ import { formatListResponse, formatObjectResponse } from './shape.ts';
 import { streamWatchEvents } from './stream.ts';
 import { unsupportedKindError } from './unserved.ts';
 
+/** An HTTP request to a resource URL, with its body already read. */
 export interface ResourceRequest {
   readonly method: string;
   readonly target: ResourcePath;
@@ -39,32 +40,32 @@ export interface ResourceRequest {
   readonly contentType: string | undefined;
   readonly userAgent: string | undefined;
   readonly body: string;
-  /** Aborts when the client has gone. */
+  /** Aborts when the client disconnects. */
   readonly signal: AbortSignal;
-  /** Told what is doubtful, for the Warning headers of the answer. */
+  /** Adds a `Warning` header to the response. */
   readonly warn: (warning: string) => void;
 }
 
 export interface ResourceResponse {
   readonly code: number;
   readonly body: object;
-  /** Of a watch, instead of the body. */
+  /** The event stream of a watch. Replaces `body`. */
   readonly events?: AsyncIterable<object>;
-  /** Of a log, instead of the body. */
+  /** The plain text of a container log. Replaces `body`. */
   readonly text?: string;
 }
 
-/** What is asked for, once it is known to be served. */
+/** A request whose resource type has been resolved to a served type. */
 interface RequestContext {
   readonly api: SandboxApi;
   readonly served: ServedResourceType;
-  /** As the client named it: Events go by two names. */
+  /** The type in the request URL. It differs from `served.type` for core/v1 Events. */
   readonly requestedType: ResourceType;
   readonly call: ResourceRequest;
   readonly form: ResponseFormat;
 }
 
-/** One request about resources. */
+/** Routes a resource request to the handler for its method and subresource. */
 export async function handleResourceRequest(api: SandboxApi, call: ResourceRequest): Promise<ResourceResponse> {
   const { target, method } = call;
   const resolved = resolveServedType(api, target);
@@ -111,7 +112,10 @@ export async function handleResourceRequest(api: SandboxApi, call: ResourceReque
 
 const STREAMING_SUBRESOURCES = new Set(['attach', 'exec', 'portforward']);
 
-/** The paths of custom resources are looked at less closely than those of built-in kinds. */
+/**
+ * Returns true if the method is valid for the URL. The API server checks custom resource URLs less strictly than those
+ * for built-in kinds.
+ */
 function isMethodAllowed({ call: { method, target }, requestedType, served }: RequestContext): boolean {
   const { name, namespace } = target;
   const isAllNamespaces = requestedType.namespaced && namespace === undefined;
@@ -254,7 +258,7 @@ async function handleDelete(context: RequestContext, ref: ObjectRef): Promise<Re
     return objectResponse(context, remaining);
   }
   if (KINDS_RETURNED_ON_DELETE.has(served.type.kind)) {
-    // As it was, with the version of its deletion.
+    // Return the object's last state with the resourceVersion of the deletion.
     const resourceVersion = options.dryRun ? before.metadata.resourceVersion : String(api.store.version);
     return objectResponse(context, { ...before, metadata: { ...before.metadata, resourceVersion } } as KubeObject);
   }
@@ -275,14 +279,14 @@ async function handleDelete(context: RequestContext, ref: ObjectRef): Promise<Re
   };
 }
 
-/** Kinds whose deletion is answered with the object. */
+/** Kinds for which a delete returns the object instead of a Status. */
 const KINDS_RETURNED_ON_DELETE = new Set(['Pod', 'Service', 'ServiceAccount', 'PersistentVolumeClaim']);
 
 function handleDeleteCollection(context: RequestContext): ResourceResponse {
   const { api, served, requestedType, call } = context;
   const options = parseDeleteParameters(parseDeleteOptionsBody(requestBodyOf(call)), call.query);
   const list = api.list(served.type, listOptionsFromQuery(call.query, call.target));
-  // The server answers with the objects as they were.
+  // The API server returns the objects as they were before the deletion.
   if (!options.dryRun) for (const { metadata } of list.items) api.delete(served.type, metadata, options);
   return {
     code: 200,
@@ -335,7 +339,7 @@ const SCALE_TYPE: ResourceType = {
   namespaced: true,
 };
 
-/** The object in the body of a create or replace, in the type that is stored. */
+/** Decodes the body of a create or replace request and converts it to the stored type. */
 function decodeRequestObject(
   { requestedType, served, call }: RequestContext,
   { fieldValidation, warn }: SandboxWriteOptions,
@@ -376,7 +380,7 @@ function buildWriteOptions(
   };
 }
 
-/** As the server names a client that does not say who it is. */
+/** Derives the field manager from the User-Agent, as the API server does when `fieldManager` is not set. */
 function managerFromUserAgent(userAgent: string | undefined): string {
   const [name = ''] = (userAgent ?? '').split('/');
   return name === '' ? 'unknown' : name;

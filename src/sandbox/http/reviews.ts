@@ -1,4 +1,7 @@
-/** What a client asks about itself (`kubectl auth can-i`, `whoami`): in the sandbox everybody may do everything. */
+/**
+ * Serves the self-subject reviews behind `kubectl auth can-i` and `kubectl auth whoami`. The sandbox allows every
+ * request. Returns undefined for other requests.
+ */
 export function handleSelfSubjectReview(method: string, path: string): object | undefined {
   const response = REVIEW_RESPONSES.find(({ apiVersion, plural }) => path === `/apis/${apiVersion}/${plural}`);
   if (method !== 'POST' || response === undefined) return undefined;

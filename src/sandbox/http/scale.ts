@@ -2,15 +2,15 @@ import type { KubeObject } from '../../kube/object.ts';
 import { isRecord, type JsonObject, recordAt, recordsAt } from '../json.ts';
 import type { ServedResourceType } from '../store/registry.ts';
 
-/** Where an object keeps its number of replicas, and how it names the Pods it counts. */
+/** The paths of the fields behind the scale subresource: desired replicas, current replicas and the Pod selector. */
 export interface ScaleFieldPaths {
   readonly spec: readonly string[];
   readonly status: readonly string[];
-  /** Of a selector written as text; a workload has it as `spec.selector`. */
+  /** Path of a serialized label selector. Undefined for built-in workloads, which use `spec.selector`. */
   readonly selector: readonly string[] | undefined;
 }
 
-/** Undefined for a type that has no subresource scale. */
+/** Returns undefined if the type has no scale subresource. */
 export function getScaleFieldPaths({ type, definition }: ServedResourceType): ScaleFieldPaths | undefined {
   if (definition === undefined) return WORKLOAD_KINDS.has(type.kind) ? WORKLOAD_SCALE_PATHS : undefined;
   const version = recordsAt(definition, 'spec', 'versions').find(({ name }) => name === type.version);
@@ -24,7 +24,7 @@ export function getScaleFieldPaths({ type, definition }: ServedResourceType): Sc
   };
 }
 
-/** autoscaling/v1 Scale. */
+/** Returns the autoscaling/v1 Scale representation of an object. */
 export function toScaleObject(object: KubeObject, paths: ScaleFieldPaths): JsonObject {
   const { name, namespace, uid, resourceVersion, creationTimestamp } = object.metadata;
   const selector =
@@ -42,7 +42,7 @@ export function toScaleObject(object: KubeObject, paths: ScaleFieldPaths): JsonO
   };
 }
 
-/** The object with the replicas that a Scale asks for. */
+/** Returns the object with its replica count set to `spec.replicas` of the Scale. */
 export function withReplicasFromScale(object: KubeObject, scale: JsonObject, { spec }: ScaleFieldPaths): KubeObject {
   return setAtPath(object, spec, recordAt(scale, 'spec')['replicas'] ?? 0) as KubeObject;
 }
@@ -54,7 +54,7 @@ const WORKLOAD_SCALE_PATHS: ScaleFieldPaths = {
   selector: undefined,
 };
 
-/** `.spec.replicas`: nothing else is allowed there. */
+/** Splits a path such as `.spec.replicas`. CRDs allow only dot notation in scale paths. */
 function splitFieldPath(path: unknown): string[] {
   return String(path).split('.').slice(1);
 }

@@ -11,7 +11,10 @@ beforeEach(async () => {
 });
 afterEach(() => api.close());
 
-/** As a browser sends it: `fetch` sets these headers itself. */
+/**
+ * Sends a request with browser headers and returns the status code. Uses `node:http`, because `fetch` sets these
+ * headers itself.
+ */
 function sendFaultRequest(method: string, headers: Record<string, string>): Promise<number | undefined> {
   return new Promise((resolve, reject) => {
     request(`${api.url}/sandbox/faults/slow:2`, { method, headers }, (response) => {
@@ -24,7 +27,7 @@ function sendFaultRequest(method: string, headers: Record<string, string>): Prom
 }
 
 it.each([{ Origin: 'https://elsewhere.example' }, { Host: 'elsewhere.example' }])(
-  'a page of another site begins no fault: %j',
+  'rejects a cross-site request to start a fault: %j',
   async (headers) => {
     expect(await sendFaultRequest('POST', headers)).toBe(403);
     expect(world.faults.list).toEqual([]);

@@ -15,14 +15,17 @@ import { unsupportedKindError } from './unserved.ts';
 
 export interface SandboxHttpOptions {
   readonly world: SimulatedCluster;
-  /** 0: any that is free. */
+  /** Defaults to 0, which selects a free port. */
   readonly port?: number;
 }
 
-/** The API of a world on loopback, for kubectl and the like. Whoever can reach the port may do everything, but for pages of other sites. */
+/**
+ * Serves the simulated cluster's Kubernetes API on loopback, for kubectl and other clients. There is no authentication,
+ * but cross-site browser requests are rejected.
+ */
 export interface SandboxHttpServer {
   readonly url: string;
-  /** Ends every connection, watches too. */
+  /** Stops the server and closes all connections, including watches. */
   close(): Promise<void>;
 }
 
@@ -34,9 +37,10 @@ export async function startSandboxHttpServer({ world, port = 0 }: SandboxHttpOpt
   const server = createServer((request, response) => {
     routeRequest(world, request, response).catch((error: unknown) => sendError(response, error));
   });
-  // A watch may be silent for long.
+  // Disable the timeout, because a watch can be idle for a long time.
   server.requestTimeout = 0;
-  // A kept connection is given up by the client first, or a request on its way is lost.
+  // The client must close an idle keep-alive connection before the server does. Otherwise a request in flight can be
+  // lost.
   server.keepAliveTimeout = 90_000;
   await listen(server, port);
   const { port: boundPort } = server.address() as AddressInfo;
@@ -66,12 +70,13 @@ async function routeRequest(
   const discovery = isRead ? buildDiscoveryResponse(path, accept ?? '', registry.all()) : undefined;
   if (discovery !== undefined) return sendJson(response, 200, discovery.body, discovery.contentType);
   if (isRead && path === '/openapi/v2') {
-    // kubectl reads it for the items of a List only, and leaves to the server what is not in it: an empty document.
+    // Serve an empty document. kubectl reads OpenAPI v2 only to validate the items of a List, and leaves validation to
+    // the server for kinds that are missing from it.
     response.writeHead(200, { 'content-type': 'application/com.github.proto-openapi.spec.v2.v1.0+protobuf' }).end();
     return;
   }
   if (isRead && path.startsWith('/openapi/')) {
-    // Reads the shapes of built-in kinds from a large library.
+    // Imported lazily, because it reads the schemas of built-in kinds from a large library.
     const { getOpenApiDocument } = await import('./openapi/openapi.ts');
     const document = await getOpenApiDocument(path, registry.all());
     if (document !== undefined) return sendJson(response, 200, document);
@@ -110,7 +115,7 @@ async function routeRequest(
     addWarningHeaders(response, warnings);
     await sendResponse(response, reply);
   } catch (error) {
-    // What cannot be done is doubtful in other ways, too.
+    // Error responses also include the warnings.
     if (!response.headersSent) addWarningHeaders(response, warnings);
     throw error;
   }

@@ -4,7 +4,7 @@ import type { ServedResourceType } from '../store/registry.ts';
 import type { ResponseFormat } from './negotiation.ts';
 import { type IncludeObject, buildKubectlTable } from './tables/table.ts';
 
-/** An object as the client asked for it. */
+/** Converts an object to the format that the client requested. */
 export function formatObjectResponse(
   served: ServedResourceType,
   object: KubeObject,
@@ -21,7 +21,10 @@ export function formatObjectResponse(
   return format === 'metadata' ? toPartialObjectMetadata(object) : object;
 }
 
-/** A list as the client asked for it. The server leaves out what kind the items of built-in types are. */
+/**
+ * Converts a list to the format that the client requested. Like the real API server, it omits `kind` and `apiVersion`
+ * from items of built-in types.
+ */
 export function formatListResponse(
   served: ServedResourceType,
   requestedType: ResourceType,

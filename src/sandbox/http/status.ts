@@ -7,7 +7,7 @@ const STATUS_REASONS: Readonly<Partial<Record<ApiErrorReason, string>>> = {
   Unsupported: 'UnsupportedMediaType',
 };
 
-/** metav1.Status of a failure. */
+/** Converts an error to an HTTP status code and a metav1.Status body. Unknown errors become a 500. */
 export function errorToStatusResponse(error: unknown): { readonly code: number; readonly body: JsonObject } {
   const apiError =
     error instanceof ApiError

@@ -21,9 +21,11 @@ export interface WatchRequestOptions {
 }
 
 /**
- * A watch as it goes over the wire. Without a version, or with `0`, it begins with what there is; with
- * `sendInitialEvents` a bookmark tells where that ends. Throws for what is asked in a wrong way; a later failure is the
- * last event.
+ * Returns the events of a watch in wire format.
+ *
+ * If the resourceVersion is unset or `0`, the stream starts with the existing objects. With `sendInitialEvents`, a
+ * bookmark marks the end of these initial events. Invalid parameters throw immediately. A later failure ends the stream
+ * with an ERROR event.
  */
 export function streamWatchEvents(options: WatchRequestOptions): AsyncGenerator<object, void> {
   const { served, query } = options;

@@ -4,21 +4,24 @@ import { builtInTypeNames } from '../store/names.ts';
 import type { ServedResourceType } from '../store/registry.ts';
 import type { ResourcePath } from './request.ts';
 
-/** What discovery tells of a kind. */
+/** The information about a resource type that API discovery reports. */
 export type DiscoverableType = Pick<ServedResourceType, 'type' | 'names' | 'custom' | 'hasStatus' | 'definition'> & {
   readonly verbs?: readonly string[];
 };
 
 /**
- * With the kinds that every cluster has and the sandbox has not. Were they not told of, kubectl would ask whoever applies
- * a CronJob to install CRDs first.
+ * Adds the standard kinds that the sandbox does not implement. If discovery omitted them, applying a CronJob would fail
+ * with kubectl's misleading advice to install CRDs first.
  */
 export function withUnsupportedKinds(served: readonly DiscoverableType[]): DiscoverableType[] {
   const names = new Set(served.map(({ type }) => qualifiedResourceName(type)));
   return [...served, ...UNSUPPORTED_TYPES.filter(({ type }) => !names.has(qualifiedResourceName(type)))];
 }
 
-/** The refusal of a request about such a kind. */
+/**
+ * Returns the error for a request to a standard kind that the sandbox does not implement, or undefined for any other
+ * kind.
+ */
 export function unsupportedKindError({ group, version, plural }: ResourcePath): StatusError | undefined {
   const found = UNSUPPORTED_TYPES.find(
     ({ type }) => type.plural === plural && type.group === group && type.version === version,

@@ -3,32 +3,39 @@ import { recordAt, recordsAt } from '../json.ts';
 
 type Annotations = Readonly<Record<string, string>>;
 
-/** What the containers of a Pod do. All times in milliseconds; what is absent is up to the world's delays. */
+/**
+ * The simulated behavior of a Pod's containers. Times are in milliseconds. Omitted times default to the cluster's
+ * delays.
+ */
 export interface PodBehavior {
   pullMs?: number;
   readyAfterMs?: number;
-  /** How long it runs before it exits; absent: a Job's Pod for the usual time, any other for ever. */
+  /**
+   * The time until the container exits. By default, a Job's container uses the `run` delay and other containers run
+   * forever.
+   */
   runMs?: number;
   exitCode?: number;
-  /** What it printed; its end is the termination message where the policy falls back to logs. */
+  /** The container's log. With `FallbackToLogsOnError`, the end of the log becomes the termination message. */
   log?: string;
   terminationMessage?: string;
-  /** Exits with an error soon after each start. */
+  /** The container exits with an error shortly after each start. */
   crash?: boolean;
-  /** Is killed, not ended by itself, where it ends with an error. */
+  /** A non-zero exit is reported with the reason `OOMKilled`. */
   outOfMemory?: boolean;
-  /** Its node throws it out soon. */
+  /** The node evicts the Pod shortly after it starts. */
   evicted?: boolean;
   neverReady?: boolean;
-  /** Never exits. */
+  /** The container never exits. */
   hang?: boolean;
-  /** No registry has its images. */
+  /** Image pulls fail because the image does not exist. */
   imageMissing?: boolean;
 }
 
 /**
- * Reads the `sim/…` annotations of a Pod, and those that its namespace has for it: `sim/hang` for every Pod,
- * `db-sync.sim/hang` for a component, `keystone-db-sync.sim/hang` for that of one instance; the most particular wins.
+ * Reads a Pod's behavior from the `sim/…` annotations on the Pod and its namespace. On a namespace, `sim/hang` applies
+ * to every Pod, `db-sync.sim/hang` to a component, and `keystone-db-sync.sim/hang` to the component of one instance.
+ * The most specific annotation takes precedence.
  */
 export function behaviorFromAnnotations(pod: KubeObject, namespaceAnnotations: Annotations = {}): PodBehavior {
   const { labels = {}, annotations: podAnnotations = {} } = pod.metadata;
@@ -60,13 +67,13 @@ export function behaviorFromAnnotations(pod: KubeObject, namespaceAnnotations: A
   };
 }
 
-/** As the kernel ends what wants more memory than it may have. */
+/** The behavior of a container that the kernel kills for exceeding its memory limit. */
 export const OOM_KILL_BEHAVIOR: PodBehavior = { crash: true, exitCode: 137, outOfMemory: true };
 
-/** As a node does with what it has no memory for. */
+/** The behavior of a Pod that is evicted from a node under memory pressure. */
 export const EVICTION_BEHAVIOR: PodBehavior = { evicted: true, exitCode: 137 };
 
-/** A Go duration such as `1m30s`, `200ms`; undefined when it is none. */
+/** Parses a Go duration such as `1m30s` or `200ms`. Returns undefined for invalid input. */
 function parseDurationMs(text: string | undefined): number | undefined {
   if (text === undefined || !/^(\d+(\.\d+)?(ms|s|m|h))+$/.test(text)) return undefined;
   let total = 0;

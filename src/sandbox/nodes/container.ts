@@ -3,7 +3,7 @@ import { formatTimestamp } from '../api/deletion.ts';
 import type { JsonObject } from '../json.ts';
 import type { PodBehavior } from './behaviour.ts';
 
-/** How a container ended. */
+/** The result of a container that has exited. */
 interface ContainerExit {
   readonly exitCode: number;
   readonly reason: string;
@@ -12,7 +12,7 @@ interface ContainerExit {
   readonly finishedAt: number;
 }
 
-/** One container on the node. `due` is when the next thing happens to it, if anything does by itself. */
+/** The state of one simulated container. `nextTransitionAt` is the time of its next scheduled state change, if any. */
 export interface SimulatedContainer {
   readonly spec: JsonObject;
   readonly name: string;
@@ -47,7 +47,7 @@ export function newSimulatedContainer(spec: JsonObject): SimulatedContainer {
   };
 }
 
-/** No registry has it. */
+/** Returns true for the tag `missing`, which simulates an image that does not exist. */
 export function isImageMissing(image: unknown): boolean {
   return String(image).endsWith(':missing');
 }
@@ -74,7 +74,7 @@ export function isContainerTransitionDue(container: SimulatedContainer, now: num
   return container.nextTransitionAt !== undefined && container.nextTransitionAt <= now;
 }
 
-/** When the next thing happens to it by itself. */
+/** Returns the times of the container's scheduled state changes, in epoch milliseconds. */
 export function upcomingTransitionTimes(container: SimulatedContainer): number[] {
   if (container.state === 'created') return [];
   if (container.state !== 'running')
@@ -83,14 +83,17 @@ export function upcomingTransitionTimes(container: SimulatedContainer): number[]
   return container.exitsAt === undefined ? ready : [...ready, container.exitsAt];
 }
 
-/** By SIGTERM; one that did not run ends as unknown. */
+/**
+ * Stops a container. A running container exits with 143 (SIGTERM). Any other gets 137, which the kubelet uses for an
+ * unknown status.
+ */
 export function stopContainer(container: SimulatedContainer, now: number): void {
   if (container.state === 'ended') return;
   if (container.state !== 'running') container.startedAt = now;
   exitContainer(container, now, container.state === 'running' ? 143 : 137);
 }
 
-/** The entry of `containerStatuses`. */
+/** Returns the container's entry in `status.containerStatuses`. */
 export function buildContainerStatus(container: SimulatedContainer, pod: KubeObject): JsonObject {
   const hasRun = container.state === 'running' || container.exit !== undefined;
   const containerID = `containerd://${pod.metadata.uid ?? ''}-${container.name}-${container.restarts}`;
@@ -126,7 +129,7 @@ function terminatedState(exit: ContainerExit, containerID: string): JsonObject {
   };
 }
 
-/** The last 80 lines, and of them the last 2048 bytes. */
+/** Returns the last 80 lines of a log, truncated to the last 2048 bytes. */
 function logTail(log: string): string {
   return Buffer.from(log.split('\n').slice(-80).join('\n')).subarray(-2048).toString();
 }

@@ -1,35 +1,36 @@
 import type { Random } from '../../kube/ports.ts';
 
-/** How long things take in a world, in milliseconds, each between two bounds. */
+/** The minimum and maximum duration of each simulated operation, in milliseconds. */
 export type SimulationDelays = Readonly<Record<DelayName, readonly [number, number]>>;
 
 type DelayName =
-  /** from an event to the controller acting on it */
+  /** The time until a controller reacts to an event. */
   | 'controller'
-  /** from a Pod's creation to its binding, and from a claim's to its volume */
+  /** The time until a new Pod is scheduled (`schedule`) or a new PVC is bound (`bind`). */
   | 'schedule'
   | 'bind'
-  /** from an event to the kubelet acting on it */
+  /** The time until the kubelet reacts to an event. */
   | 'retry'
   | 'pull'
-  /** from ErrImagePull to ImagePullBackOff */
+  /** The time from ErrImagePull to ImagePullBackOff. */
   | 'pullRetry'
   | 'init'
-  /** from start to ready, of a container with a probe */
+  /** The time until a started container with a probe becomes ready. */
   | 'ready'
-  /** of a Job's container */
+  /** The run time of a Job's container. */
   | 'run'
-  /** from start to exit of a crashing container, and the unit of its back-off */
+  /** The run time of a crashing container (`crash`) and the base delay between its restarts (`backOff`). */
   | 'crash'
   | 'backOff'
-  /** from SIGTERM to the end */
+  /** The time from SIGTERM until the container exits. */
   | 'stop'
-  /** a second of those that a Pod stays on a node that is lost */
+  /** The simulated length of one second of `tolerationSeconds`. */
   | 'second';
 
+/** Returns a random duration in milliseconds for the named operation. */
 export type DelaySampler = (name: DelayName) => number;
 
-/** Everything within a few milliseconds: for interleavings. */
+/** Delays of a few milliseconds, which keep tests fast but still vary the order of events. */
 export const INSTANT_DELAYS: SimulationDelays = {
   controller: [0, 2],
   schedule: [0, 1],
@@ -46,7 +47,7 @@ export const INSTANT_DELAYS: SimulationDelays = {
   second: [1000, 1000],
 };
 
-/** Slow enough to watch. */
+/** Delays that are slow enough to follow in the UI or with kubectl. */
 export const REALISTIC_DELAYS: SimulationDelays = {
   controller: [5, 20],
   schedule: [10, 50],
@@ -60,7 +61,7 @@ export const REALISTIC_DELAYS: SimulationDelays = {
   crash: [500, 1_500],
   backOff: [10_000, 10_000],
   stop: [200, 800],
-  // Nobody wants to watch for five minutes.
+  // Shortens the five-minute wait before eviction from a lost node to 30 seconds.
   second: [100, 100],
 };
 

@@ -22,7 +22,7 @@ const config = (data: Record<string, string>) => buildObject(Builtin.ConfigMap, 
 const volume = (source: object) => ({ volumes: [{ name: 'v', ...source }] });
 
 describe('kubelet', () => {
-  it('runs a Pod and reports it', async () => {
+  it('runs a Pod and reports its status', async () => {
     const { clock, getPod, mainStatus } = createClusterWithPod(
       pod({}, { readinessProbe: { exec: { command: ['true'] } } }, { 'sim/ready-delay': '2s' }),
     );
@@ -40,7 +40,7 @@ describe('kubelet', () => {
     }
   });
 
-  it('gives a Pod on the network of its node the address of the node', async () => {
+  it('gives a host-network Pod the IP address of its node', async () => {
     const { clock, getPod } = createClusterWithPod(pod({ hostNetwork: true }));
     await clock.advance(1000);
     expect(getStatus(getPod())).toMatchObject({
@@ -77,7 +77,7 @@ describe('kubelet', () => {
       missingObject: config({}),
     },
   ])(
-    '$what waits with CreateContainerConfigError until it appears',
+    '$description waits with CreateContainerConfigError until the object exists',
     async ({ container, errorMessage, missingObject }) => {
       const { api, clock, getPod, mainStatus } = createClusterWithPod(pod({}, container));
       await clock.advance(1000);
@@ -111,7 +111,7 @@ describe('kubelet', () => {
       missingObject: buildSecret('thing'),
     },
   ])(
-    '$what waits with ContainerCreating and FailedMount until it appears',
+    '$description waits with ContainerCreating and FailedMount until the object exists',
     async ({ source, errorMessage, missingObject }) => {
       const { api, clock, getPod, mainStatus } = createClusterWithPod(pod(volume(source)));
       await clock.advance(1000);
@@ -124,7 +124,7 @@ describe('kubelet', () => {
     },
   );
 
-  it('waits for a key that is missing, as env and as an item of a volume', async () => {
+  it('waits for a missing key in an environment variable or a volume item', async () => {
     const env = createClusterWithPod(pod({}, { env: [{ name: 'A', valueFrom: { secretKeyRef } }] }));
     const mounted = createClusterWithPod(
       pod(volume({ secret: { secretName: 'thing', items: [{ key: 'password', path: 'p' }] } })),
@@ -146,7 +146,7 @@ describe('kubelet', () => {
     }
   });
 
-  it('does not wait for what is optional', async () => {
+  it('does not wait for optional references', async () => {
     const optional = { ...secretKeyRef, optional: true };
     const manifest = pod(volume({ secret: { secretName: 'none', optional: true } }), {
       env: [{ name: 'A', valueFrom: { secretKeyRef: optional } }],
@@ -157,7 +157,7 @@ describe('kubelet', () => {
     expect(getStatus(getPod())['phase']).toBe('Running');
   });
 
-  it('refuses a subPath that the Secret does not have', async () => {
+  it('fails to start a container whose subPath is not a key of the Secret', async () => {
     const mount = { volumeMounts: [{ name: 'v', mountPath: '/x', subPath: 'missing.conf' }] };
     const { api, clock, mainStatus } = createClusterWithPod(pod(volume({ secret: { secretName: 'thing' } }), mount));
     api.create(Builtin.Secret, buildSecret('thing'));
@@ -172,7 +172,7 @@ describe('kubelet', () => {
     });
   });
 
-  it('leaves a Pod unscheduled whose claim or node is missing', async () => {
+  it('leaves a Pod unscheduled if its PVC is missing or no node matches', async () => {
     const unbound = createClusterWithPod(pod(volume({ persistentVolumeClaim: { claimName: 'data' } })));
     const unmatched = createClusterWithPod(pod({ nodeSelector: { gpu: 'yes' } }));
     await unbound.clock.advance(1000);
@@ -190,7 +190,7 @@ describe('kubelet', () => {
     expect(getStatus(unbound.getPod())['phase']).toBe('Running');
   });
 
-  it('is never asked about a Pod whose ServiceAccount does not exist', () => {
+  it('rejects a Pod whose ServiceAccount does not exist at admission', () => {
     const { api } = createTestCluster();
     expect(() => api.create(Builtin.Pod, pod({ serviceAccountName: 'robot' }))).toThrow(
       'pods "pod" is forbidden: error looking up service account default/robot: serviceaccount "robot" not found',
@@ -214,7 +214,7 @@ describe('kubelet', () => {
     expect(getStatus(getPod())['phase']).toBe('Pending');
   });
 
-  it('restarts a crashing container, at once and then with growing pauses', async () => {
+  it('restarts a crashing container immediately and then with exponential back-off', async () => {
     const { clock, getPod, mainStatus } = createClusterWithPod(
       pod({}, { terminationMessagePolicy: 'FallbackToLogsOnError' }, { 'sim/crash': 'true', 'sim/log': 'boom' }),
     );
@@ -233,7 +233,7 @@ describe('kubelet', () => {
     expect(getStatus(getPod())['phase']).toBe('Running');
   });
 
-  it('puts the end of the log into the message only where the policy says so', async () => {
+  it('uses the log as the termination message only with FallbackToLogsOnError', async () => {
     for (const { policy, message } of [
       { policy: 'FallbackToLogsOnError', message: 'the end' },
       { policy: 'File', message: undefined },
@@ -252,7 +252,7 @@ describe('kubelet', () => {
     }
   });
 
-  it('lets a deleted Pod end first', async () => {
+  it('stops the containers of a deleted Pod before removing it', async () => {
     const { api, clock, getPod } = createClusterWithPod(pod());
     await clock.advance(1000);
     const phases: unknown[] = [];

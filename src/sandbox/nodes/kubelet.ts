@@ -25,7 +25,7 @@ import { NODE_HOST_IP, buildPodStatus } from './pod-status.ts';
 import { isMemberCountSecret, emulateComponentBehavior } from './programs.ts';
 import { findContainerConfigError, findVolumeMountError } from './references.ts';
 
-/** A Pod on the node. */
+/** The kubelet's state for one Pod. */
 interface SimulatedPod {
   readonly uid: string;
   readonly init: readonly SimulatedContainer[];
@@ -34,19 +34,20 @@ interface SimulatedPod {
   stopAt: number | undefined;
 }
 
-/** The containers of all nodes at one moment. Contains no faults and no rules from `behave`. */
+/** A point-in-time copy of the containers on all nodes. Faults and behavior overrides are not included. */
 export interface KubeletSnapshot {
   readonly pods: ReadonlyMap<string, SimulatedPod>;
   readonly allocatedIpCount: number;
 }
 
 type BehaviorOverride = (pod: KubeObject) => PodBehavior | undefined;
-/** What a Pod does by itself, and by the annotations of its namespace. */
+/** Returns a Pod's default behavior, given the annotations of its namespace. */
 type BehaviorResolver = (pod: KubeObject, namespaceAnnotations?: Readonly<Record<string, string>>) => PodBehavior;
 
 /**
- * The kubelet of every node: mounts, pulls, starts, probes, restarts and stops the containers of Pods that are bound
- * to one. What a Pod refers to is resolved as the real one does; until then the Pod waits, and says for what.
+ * Simulates the kubelet of every node. It mounts volumes, pulls images, and starts, probes, restarts and stops
+ * containers. If a referenced Secret or ConfigMap is missing, the Pod waits and reports the same error as with a real
+ * kubelet.
  */
 export class Kubelet {
   readonly #api: SandboxApi;
@@ -55,7 +56,7 @@ export class Kubelet {
   readonly #pods = new Map<string, SimulatedPod>();
   readonly #blockedPods = new Set<string>();
   readonly #overrides: BehaviorOverride[] = [];
-  /** Nodes that are out of reach: nothing is done there, and nothing told. */
+  /** The nodes that are unreachable. Their Pods are not processed, and their status is not updated. */
   readonly #unreachableNodes = new Set<string>();
   readonly #controller: SimulatedController;
   #allocatedIpCount = 0;
@@ -81,7 +82,10 @@ export class Kubelet {
       });
   }
 
-  /** Makes Pods that `match` behave so, running ones too, until the returned function is called. The newest rule wins. */
+  /**
+   * Overrides the behavior of matching Pods, including running ones, until the returned function is called. The newest
+   * override takes precedence.
+   */
   overridePodBehavior(match: (pod: KubeObject) => boolean, behavior: PodBehavior): () => void {
     const override: BehaviorOverride = (pod) => (match(pod) ? behavior : undefined);
     this.#overrides.unshift(override);
@@ -92,7 +96,7 @@ export class Kubelet {
     };
   }
 
-  /** Nobody hears of the node, nor it of anybody, until the returned function is called. */
+  /** Disconnects a node from the API server until the returned function is called. */
   disconnectNode(node: string): () => void {
     this.#unreachableNodes.add(node);
     return () => {
@@ -187,7 +191,7 @@ export class Kubelet {
     for (const container of main) this.#advanceContainer(pod, container, now, false);
   }
 
-  /** Lets everything happen to a container that is due. */
+  /** Performs all state transitions of a container that are due. */
   #advanceContainer(pod: KubeObject, container: SimulatedContainer, now: number, isInit: boolean): void {
     if (container.state === 'created') {
       container.behavior = this.#resolveBehavior(pod);
@@ -244,7 +248,7 @@ export class Kubelet {
     this.#scheduleTransitions(pod, container, isInit, now);
   }
 
-  /** When a running container becomes ready and when it ends, by its behaviour. */
+  /** Sets the times at which a running container becomes ready and exits, based on its behavior. */
   #scheduleTransitions(pod: KubeObject, container: SimulatedContainer, isInit: boolean, now: number): void {
     const { readyAfterMs, runMs, neverReady, hang, crash, evicted } = container.behavior;
     if (isInit) {
@@ -281,7 +285,8 @@ export class Kubelet {
   }
 
   #backOff(pod: KubeObject, container: SimulatedContainer, now: number): void {
-    // The first restart comes at once; then 10 s, 20 s, … up to 5 minutes, as the delays scale it.
+    // The first restart is immediate. The delay then doubles from 10 seconds up to 5 minutes, scaled by the cluster's
+    // speed.
     const backOffMs =
       container.restarts === 0 ? 0 : Math.min(2 ** (container.restarts - 1), 30) * this.#delay('backOff');
     container.state = 'backOff';
@@ -320,7 +325,10 @@ export class Kubelet {
     this.#api.update(Builtin.Pod, pod.metadata, (live) => ({ ...live, status }), { subresource: 'status' });
   }
 
-  /** Running containers follow a change of the rules at once; those that keep their behaviour notice nothing. */
+  /**
+   * Applies changed behaviors to existing containers immediately. Containers whose behavior is unchanged are not
+   * affected.
+   */
   #refreshBehaviors(): void {
     const now = this.#api.clock.now();
     for (const [key, { main }] of this.#pods) {
@@ -349,7 +357,10 @@ const EVICTED_STATUS = {
   message: 'The node was low on resource: memory. Threshold quantity: 100Mi, available: 52Mi. ',
 };
 
-/** A Pod that has just come to the node, or is to go. Its status is our own work. */
+/**
+ * Returns true if a Pod was just bound to a node or marked for deletion. Status updates are ignored because the kubelet
+ * writes them.
+ */
 function isBindingOrDeletion({ object, previous }: { object: KubeObject; previous?: KubeObject }): boolean {
   const hasNodeChanged = recordAt(object, 'spec')['nodeName'] !== recordAt(previous, 'spec')['nodeName'];
   return hasNodeChanged || object.metadata.deletionTimestamp !== previous?.metadata.deletionTimestamp;

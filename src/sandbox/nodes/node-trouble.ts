@@ -7,8 +7,8 @@ import { type JsonObject, recordAt, recordsAt } from '../json.ts';
 import { markNodeReady } from './nodes.ts';
 
 /**
- * What the control plane makes of a node that it no longer hears of. Returns what it does when the node is back: also where
- * somebody has deleted it meanwhile.
+ * Marks a node as unreachable and its Pods as not ready, like the node lifecycle controller. The returned function
+ * makes the node ready again, and recreates it if it was deleted in the meantime.
  */
 export function markNodeUnreachable(api: SandboxApi, node: KubeObject): () => void {
   const { name } = node.metadata;
@@ -32,7 +32,7 @@ export function markNodeUnreachable(api: SandboxApi, node: KubeObject): () => vo
   };
 }
 
-/** A node short of memory takes no new Pods, until the returned function is called. */
+/** Puts a node under memory pressure, so it accepts no new Pods until the returned function is called. */
 export function applyMemoryPressure(api: SandboxApi, name: string): () => void {
   const setPressure = (status: string, reason: string): void => {
     setConditions(api, name, (type) => (type === 'MemoryPressure' ? { type, status, reason } : undefined));

@@ -4,14 +4,17 @@ import { formatTimestamp } from '../api/deletion.ts';
 import { SimulatedController, enqueueObject, objectRefFromKey } from '../controllers/controller.ts';
 import { isJsonEqual, type JsonObject, recordAt, recordsAt } from '../json.ts';
 
-/** A machine that Pods can run on. */
+/** The definition of a node in the simulated cluster. */
 export interface SimulatedNode {
   readonly name: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly taints?: readonly { readonly key: string; readonly value?: string; readonly effect: 'NoSchedule' }[];
 }
 
-/** Runs every Node there is, also one that somebody adds later: it becomes ready, and takes its Pods with it. */
+/**
+ * Creates the initial nodes and starts the node controller. Nodes that are added later also become ready. Deleting a
+ * node deletes its Pods.
+ */
 export function startNodeController(
   api: SandboxApi,
   nodes: readonly SimulatedNode[],
@@ -33,13 +36,13 @@ export function startNodeController(
       metadata: { name, labels: { ...defaultLabels, ...labels } },
       spec: taints === undefined ? {} : { taints },
     });
-    // The world begins with nodes that are up.
+    // The initial nodes are ready from the start.
     markNodeReady(api, created);
   }
   return controller;
 }
 
-/** Whether a node is such as the scheduler looks at. */
+/** Returns true if two versions of a node have the same labels, spec and allocatable resources. */
 export function hasSameSchedulingProperties(a: KubeObject | undefined, b: KubeObject | undefined): boolean {
   const allocatableOf = (node: KubeObject | undefined): unknown => recordAt(node, 'status')['allocatable'];
   return (
@@ -49,7 +52,7 @@ export function hasSameSchedulingProperties(a: KubeObject | undefined, b: KubeOb
   );
 }
 
-/** Whether somebody keeps new Pods off the node that do not put up with it. */
+/** Returns true if the node is cordoned and the tolerations do not cover the unschedulable taint. */
 export function isBlockedByCordon(node: KubeObject, tolerations: readonly JsonObject[]): boolean {
   return (
     recordAt(node, 'spec')['unschedulable'] === true &&
@@ -57,7 +60,7 @@ export function isBlockedByCordon(node: KubeObject, tolerations: readonly JsonOb
   );
 }
 
-/** Whether a Pod of this spec asks for the node: by its labels, or by name. */
+/** Returns true if the node matches the Pod's node selector and its node name affinity. */
 export function matchesNodeSelection(podSpec: JsonObject, node: KubeObject): boolean {
   const selector = Object.entries(recordAt(podSpec, 'nodeSelector'));
   if (!selector.every(([key, value]) => node.metadata.labels?.[key] === value)) return false;
@@ -65,7 +68,7 @@ export function matchesNodeSelection(podSpec: JsonObject, node: KubeObject): boo
   return nodeNames === undefined || nodeNames.includes(node.metadata.name);
 }
 
-/** The nodes that a Pod may run on by their names; undefined where it does not name any. */
+/** Returns the node names in the Pod's required node affinity, or undefined if it has no such affinity. */
 export function requiredNodeNames(podSpec: JsonObject): readonly unknown[] | undefined {
   const required = recordAt(podSpec, 'affinity', 'nodeAffinity')['requiredDuringSchedulingIgnoredDuringExecution'];
   if (required === undefined) return undefined;
@@ -74,7 +77,7 @@ export function requiredNodeNames(podSpec: JsonObject): readonly unknown[] | und
     .flatMap(({ values }) => (Array.isArray(values) ? (values as unknown[]) : []));
 }
 
-/** Whether a Pod with these tolerations may be put on the node. */
+/** Returns true if the tolerations cover all `NoSchedule` and `NoExecute` taints of the node. */
 export function toleratesNodeTaints(node: KubeObject, tolerations: readonly JsonObject[]): boolean {
   return recordsAt(node, 'spec', 'taints')
     .filter(({ effect }) => effect === 'NoSchedule' || effect === 'NoExecute')
@@ -113,7 +116,7 @@ function reconcile(api: SandboxApi, key: string): void {
 
 const UNSCHEDULABLE_TAINT = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
 
-/** As a kubelet says it that has come up. */
+/** Writes the node status that a healthy kubelet reports after it starts. */
 export function markNodeReady(api: SandboxApi, node: KubeObject): void {
   const now = formatTimestamp(api.clock.now());
   const condition = (type: string, status: string, reason: string, message: string): JsonObject => ({

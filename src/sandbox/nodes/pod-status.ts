@@ -4,10 +4,10 @@ import { upsertCondition } from '../controllers/pods.ts';
 import { type JsonObject, recordAt, recordsAt } from '../json.ts';
 import { type SimulatedContainer, buildContainerStatus } from './container.ts';
 
-/** Of every node. */
+/** The IP address of every simulated node. */
 export const NODE_HOST_IP = '127.0.0.1';
 
-/** The status of a Pod from what its containers do, as the kubelet writes it. */
+/** Builds a Pod's status from the state of its containers, as the kubelet does. */
 export function buildPodStatus(
   pod: KubeObject,
   init: readonly SimulatedContainer[],
@@ -61,7 +61,7 @@ export function buildPodStatus(
   };
 }
 
-/** The kubelet's getPhase. */
+/** Mirrors the kubelet's `getPhase` function. */
 function computePhase(
   pod: KubeObject,
   init: readonly SimulatedContainer[],

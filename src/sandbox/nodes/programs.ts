@@ -2,28 +2,31 @@ import type { KubeObject } from '../../kube/object.ts';
 import { recordAt } from '../json.ts';
 import type { PodBehavior } from './behaviour.ts';
 
-/** What programs say as they end well, by the component whose Pods run them: images have no programs here. */
+/**
+ * The termination messages of successful containers, by component. The sandbox does not run images, so their output is
+ * emulated.
+ */
 const terminationMessages: Readonly<Record<string, (pod: KubeObject) => string>> = {
   'cell-setup': ({ metadata: { uid = '' } }) => uid,
   'forget-hosts': () => 'none',
 };
 
-/** The end of the name of a Secret that tells the Pods of a StatefulSet how many they are to be. */
+/** The name suffix of the Secret that holds the desired member count of a StatefulSet. */
 const membersSecretSuffix = '-members';
 
-/** Whether programs that run go by what this Secret says. */
+/** Returns true if the Secret holds a member count, which affects the behavior of running Pods. */
 export function isMemberCountSecret({ metadata }: KubeObject): boolean {
   return metadata.name.endsWith(membersSecretSuffix);
 }
 
-/** What a Pod does because of the program in it; `secret`: one of its namespace. */
+/** Returns the behavior that emulates the process in a Pod. `getSecret` reads a Secret from the Pod's namespace. */
 export function emulateComponentBehavior(
   pod: KubeObject,
   getSecret: (name: string) => KubeObject | undefined,
 ): PodBehavior {
   const [, statefulSetName = '', ordinal] = /^(.*)-(\d+)$/.exec(pod.metadata.name) ?? [];
   const count = recordAt(getSecret(`${statefulSetName}${membersSecretSuffix}`), 'data')['count'];
-  // Who is one too many leaves its cluster, and answers nobody from then on.
+  // A member whose ordinal is outside the desired count leaves its cluster and stops being ready.
   if (count !== undefined && Number(ordinal) >= Number(atob(String(count)))) return { neverReady: true };
   const component = pod.metadata.labels?.['app.kubernetes.io/component'] ?? '';
   const terminationMessage = Object.hasOwn(terminationMessages, component)

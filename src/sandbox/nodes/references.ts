@@ -2,7 +2,7 @@ import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.t
 import type { SandboxApi } from '../api/api.ts';
 import { type JsonObject, isRecord, recordAt, recordsAt } from '../json.ts';
 
-/** Why the volumes of a Pod cannot be mounted, in the kubelet's words; undefined when they can. */
+/** Returns the kubelet's error message if a Pod's volumes cannot be mounted, or undefined if they can. */
 export function findVolumeMountError(api: SandboxApi, pod: KubeObject): string | undefined {
   const { namespace = '' } = pod.metadata;
   for (const volume of recordsAt(pod, 'spec', 'volumes')) {
@@ -18,7 +18,7 @@ export function findVolumeMountError(api: SandboxApi, pod: KubeObject): string |
   return undefined;
 }
 
-/** Why a container cannot be configured, in the kubelet's words. */
+/** Returns the kubelet's error message if a container references a missing Secret, ConfigMap, key or subPath. */
 export function findContainerConfigError(api: SandboxApi, pod: KubeObject, container: JsonObject): string | undefined {
   const { namespace = '' } = pod.metadata;
   for (const source of recordsAt(container, 'envFrom')) {
@@ -86,7 +86,7 @@ function findMissingKeyError(
     : `couldn't find key ${key} in ${type.kind} ${namespace}/${name}`;
 }
 
-/** A file of a read-only volume that a mount names and nobody writes. */
+/** Returns an error message if a mount's `subPath` does not exist in its read-only Secret or ConfigMap volume. */
 function findSubPathError(api: SandboxApi, pod: KubeObject, container: JsonObject): string | undefined {
   const { namespace = '' } = pod.metadata;
   for (const mount of recordsAt(container, 'volumeMounts')) {

@@ -3,14 +3,14 @@ import { notEmulatedError } from '../refusal.ts';
 import { isGoInt64 } from './go-text.ts';
 import type { SchemaNode } from './node.ts';
 
-/** What CEL knows of a value: the type that the schema gives it. */
+/** The CEL type of a value, derived from its schema. */
 export type CelType =
   | { readonly kind: 'bool' | 'int' | 'double' | 'string' | 'int or string' | 'quantity' }
   | { readonly kind: 'list'; readonly items: CelType }
   | { readonly kind: 'map'; readonly values: SchemaNode }
   | { readonly kind: 'object'; readonly node: SchemaNode; readonly isRoot: boolean };
 
-/** Throws `Unsupported` for values whose type the schema leaves open, and for those that may be null. */
+/** Returns the CEL type of a schema node. Throws `Unsupported` for untyped and nullable values. */
 export function celTypeOf(node: SchemaNode, isRoot = false): CelType {
   if (node.nullable) throw notEmulatedError('CEL rules on values that may be null');
   if (node.types.length === 2) return { kind: 'int or string' };
@@ -19,7 +19,7 @@ export function celTypeOf(node: SchemaNode, isRoot = false): CelType {
   switch (type) {
     case 'object':
       if (node.values === undefined) return { kind: 'object', node, isRoot };
-      // The server has no type for a map of values without one, and refuses rules around it.
+      // Throws if the map's values are untyped. The API server has no CEL type for such a map and rejects rules on it.
       celTypeOf(node.values);
       return { kind: 'map', values: node.values };
     case 'array':
@@ -31,13 +31,13 @@ export function celTypeOf(node: SchemaNode, isRoot = false): CelType {
     case 'boolean':
       return { kind: 'bool' };
     case 'string':
-      // Dates are values of their own in CEL.
+      // CEL represents dates as timestamps, which the sandbox does not implement.
       if (/date/.test(node.format)) throw notEmulatedError(`CEL rules on strings with the format ${node.format}`);
       return { kind: 'string' };
   }
 }
 
-/** The type of a field; undefined where there is none. */
+/** Returns the CEL type of a field, or undefined if a rule cannot access that field. */
 export function celFieldType(type: CelType, field: string): CelType | undefined {
   if (field.includes('__') || RESERVED_WORDS.has(field)) return undefined;
   if (type.kind === 'map') return celTypeOf(type.values);
@@ -54,12 +54,15 @@ export function isSameCelType(a: CelType, b: CelType): boolean {
   return a.kind !== 'list' || b.kind !== 'list' || isSameCelType(a.items, b.items);
 }
 
-/** Texts have an order too, but another one than JavaScript's. */
+/**
+ * Returns true if the sandbox supports `<` and `>` on the type. Strings are excluded, because CEL orders them
+ * differently from JavaScript.
+ */
 export function isOrderedCelType({ kind }: CelType): boolean {
   return kind === 'int' || kind === 'double';
 }
 
-/** How a value is not of a type, in the server's words. */
+/** Returns the API server's message for a value that does not match the type, or undefined if it matches. */
 export function describeCelTypeMismatch(value: unknown, { kind }: CelType): string | undefined {
   if (value === null) return 'got null for schema with nullable=false';
   switch (kind) {
@@ -113,7 +116,7 @@ const STRING_NODE: SchemaNode = {
   isClosed: true,
 };
 
-/** What rules on a whole object may read of its metadata. */
+/** The metadata fields that a rule on the root object can read. */
 const METADATA_NODE: SchemaNode = {
   ...STRING_NODE,
   types: ['object'],
@@ -123,7 +126,7 @@ const METADATA_NODE: SchemaNode = {
   ]),
 };
 
-/** A field with such a name is written otherwise in CEL. */
+/** Field names that must be escaped in CEL. */
 const RESERVED_WORDS = new Set(
   `true false null in as break const continue else for function if import let loop package namespace return var void
   while`.split(/\s+/),

@@ -14,21 +14,21 @@ import type { SchemaNode } from './node.ts';
 import { parseQuantity, type QuantityParseError } from './quantity.ts';
 import { compileGoRegExp } from './re2.ts';
 
-/** A rule that can be asked of a value. Throws `CelError` where the server's evaluation fails. */
+/** A compiled CEL validation rule. `run` throws `CelError` if the evaluation would fail on the API server. */
 export interface CelProgram {
-  /** It compares with the value before: asked on updates only. */
+  /** True for a transition rule, which references `oldSelf` and runs only on updates. */
   readonly usesOldSelf: boolean;
   run(self: unknown, oldSelf: unknown): boolean;
 }
 
-/** An expression that has no value, in the words of the server: `no such key: …`. */
+/** A CEL evaluation error with the API server's message, such as `no such key: …`. */
 export class CelError extends Error {
   override readonly name = 'CelError';
 }
 
 /**
- * Compiles a rule of a schema's place. The types are those of the schema, as on the server; whatever is not emulated
- * exactly (functions, types, conversions) is refused here rather than when it is run.
+ * Compiles a CEL rule for a schema node, with types taken from the schema as on the API server. Functions, types and
+ * conversions that the sandbox cannot emulate exactly are rejected at compile time, not at run time.
  */
 export function compileCelRule(rule: string, node: SchemaNode, isRoot: boolean): CelProgram {
   const { type, run, usesOldSelf } = compileExpression(rule, node, isRoot);
@@ -36,7 +36,10 @@ export function compileCelRule(rule: string, node: SchemaNode, isRoot: boolean):
   return { usesOldSelf, run: (current, previous) => run({ self: current, oldSelf: previous }) as boolean };
 }
 
-/** Compiles a `messageExpression`; it answers undefined where the server takes `message` instead. */
+/**
+ * Compiles a `messageExpression`. The returned function yields undefined if the API server would fall back to
+ * `message`.
+ */
 export function compileCelMessageExpression(
   expression: string,
   node: SchemaNode,
@@ -343,7 +346,7 @@ class Compiler {
   }
 }
 
-/** The shapes that are compiled; the parser has more. */
+/** The AST nodes that the compiler supports. The parser can produce others. */
 type Ast =
   | { op: 'value'; args: unknown }
   | { op: 'id'; args: string }
@@ -368,7 +371,10 @@ function logicalOperator(decisive: boolean, runs: readonly Evaluator[]): Evaluat
   return (env) => evaluateShortCircuit(decisive, runs, (run) => run(env));
 }
 
-/** `||` (decisive true) or `&&` (false) over all: one that decides makes up for others that fail. */
+/**
+ * Evaluates `||` (`decisive` is true) or `&&` (`decisive` is false) over all operands. As in CEL, an operand that
+ * determines the result overrides errors in other operands.
+ */
 function evaluateShortCircuit<T>(
   decisive: boolean,
   collection: readonly T[],
@@ -387,13 +393,13 @@ function evaluateShortCircuit<T>(
   return !decisive;
 }
 
-/** A null of an object counts as left out, one of a map does not. */
+/** A null field of an object counts as absent, but a null map entry counts as present. */
 function hasField(container: unknown, field: string, type: CelType): container is JsonObject {
   if (!isRecord(container) || !Object.hasOwn(container, field)) return false;
   return type.kind === 'map' || container[field] !== null;
 }
 
-/** Values that were let pass though they break the schema have no value in CEL. */
+/** Throws `CelError` if the value does not match its schema type. Validation ratcheting can admit such values. */
 function assertType(value: unknown, type: CelType): unknown {
   const mismatch = describeCelTypeMismatch(value, type);
   if (mismatch !== undefined) throw new CelError(`invalid data, ${mismatch}`);

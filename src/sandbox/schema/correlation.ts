@@ -3,15 +3,18 @@ import { childSchemaNode } from './decoding.ts';
 import { formatGoNumber, quoteGoString } from './go-text.ts';
 import type { SchemaNode } from './node.ts';
 
-/** There is no old value that this one could be held against: a new object, field or item. */
+/** Marks a new object, field or list item, which has no previous value to compare with. */
 export const NO_OLD_VALUE = Symbol('no old value');
 
-/** The old value of a field, where there is one. */
+/** Returns the previous value of a field, or `NO_OLD_VALUE`. */
 export function correlateOldField(old: unknown, key: string): unknown {
   return isRecord(old) && Object.hasOwn(old, key) ? old[key] : NO_OLD_VALUE;
 }
 
-/** The old item that is the same one: lists that are maps know, all others are compared as a whole. */
+/**
+ * Returns the item of the old list that has the same keys, or `NO_OLD_VALUE`. Only list maps can be correlated by item.
+ * Other lists are compared as a whole.
+ */
 export function correlateOldListItem(old: unknown, item: unknown, node: SchemaNode): unknown {
   if (node.listType !== 'map' || !Array.isArray(old)) return NO_OLD_VALUE;
   const key = listMapKey(item, node);
@@ -20,8 +23,9 @@ export function correlateOldListItem(old: unknown, item: unknown, node: SchemaNo
 }
 
 /**
- * Whether a value is the old one, so that its mistakes are let pass. Not the same as being equal: the items of a map
- * may have changed places, and what has a field without a schema is never the same.
+ * Returns true if a value is unchanged, so that validation ratcheting ignores its errors. This differs from deep
+ * equality: the items of a list map may be reordered, and an object with a field that has no schema always counts as
+ * changed.
  */
 export function isUnchangedForRatcheting(value: unknown, old: unknown, node: SchemaNode): boolean {
   if (old === NO_OLD_VALUE) return false;

@@ -35,16 +35,16 @@ function rejectionMessage(run: () => unknown): string {
     if (error instanceof ApiError) return error.message;
     throw error;
   }
-  throw new Error('it was admitted');
+  throw new Error('expected the object to be rejected');
 }
 
-describe('what is read', () => {
+describe('decoding', () => {
   const schema = {
     type: 'object',
     properties: { a: shortString, b: { ...shortString, default: 'x' }, c: { ...shortString, nullable: true } },
   };
 
-  it('drops unknown fields with a warning, and refuses them where asked to be strict', () => {
+  it('drops unknown fields with a warning, and rejects them with strict field validation', () => {
     const input = widget({ z: 1, a: 'a', y: { z: 2 } });
     const { object, warnings } = admitCustomResource(definition(schema), type, input, undefined);
     expect(object['spec']).toEqual({ a: 'a', b: 'x' });
@@ -54,11 +54,11 @@ describe('what is read', () => {
     );
   });
 
-  it('drops a null that may not be, unless there is a default for it', () => {
+  it('drops a non-nullable null, or replaces it with the default', () => {
     expect(admit(schema, { a: null, b: null, c: null })['spec']).toEqual({ b: 'x', c: null });
   });
 
-  it('takes a field `__proto__` for any other', () => {
+  it('treats `__proto__` like any other field', () => {
     const spec: unknown = JSON.parse('{"__proto__":{"a":1}}');
     expect(rejectionMessage(() => admit(schema, spec, { fieldValidation: 'Strict' }))).toContain(
       'unknown field "spec.__proto__"',
@@ -66,7 +66,7 @@ describe('what is read', () => {
   });
 });
 
-describe('what is refused', () => {
+describe('schema validation', () => {
   it.each([
     {
       schema: { type: 'integer', maximum: 3 },
@@ -103,7 +103,7 @@ describe('what is refused', () => {
     expect(rejectionMessage(() => admit(schema, spec))).toBe(`Widget.example.com "w" is invalid: ${expected}`);
   });
 
-  it('asks no rule of what breaks the schema', () => {
+  it('skips CEL rules if the object violates the schema', () => {
     const failingRules = [{ rule: 'has(self.b)' }];
     const schema = {
       type: 'object',
@@ -116,20 +116,20 @@ describe('what is refused', () => {
   });
 });
 
-describe('rules', () => {
+describe('CEL rules', () => {
   const quantity = {
     ...shortString,
     'x-kubernetes-validations': [{ rule: "quantity(self).compareTo(quantity('1Ki')) >= 0", message: 'too small' }],
   };
 
-  it('tells of a rule that is broken and of one that has no answer', () => {
+  it('reports a failed rule and a rule that cannot be evaluated', () => {
     expect(rejectionMessage(() => admit(quantity, '1k'))).toContain('spec: Invalid value: "1k": too small');
     expect(rejectionMessage(() => admit(quantity, '1e'))).toContain(
       `spec: Invalid value: "string": unable to parse quantity's suffix evaluating rule: too small`,
     );
   });
 
-  it('finds what stands in a list and in a map by its place', () => {
+  it('supports indexing into lists and maps', () => {
     const schema = {
       type: 'object',
       properties: {
@@ -149,7 +149,7 @@ describe('rules', () => {
     { messageExpression: "''", expected: 'bad' },
     { messageExpression: "self + '\\n'  + self", expected: 'bad' },
   ])(
-    'says what $messageExpression has for a value, and the message where it has none',
+    'uses the result of $messageExpression, or falls back to message if the result is unusable',
     ({ messageExpression, expected }) => {
       const schema = {
         ...shortString,
@@ -161,7 +161,7 @@ describe('rules', () => {
     },
   );
 
-  it('reads a whole number or a text as what it is, where both may stand', () => {
+  it('evaluates an int-or-string value as either an integer or a string', () => {
     const rule = "quantity(string(self)).compareTo(quantity('1k')) >= 0";
     const intOrString = {
       'x-kubernetes-int-or-string': true,
@@ -172,7 +172,7 @@ describe('rules', () => {
     expect(rejectionMessage(() => admit(intOrString, 0.5))).toContain('must be of type integer,string: "number"');
   });
 
-  it('asks a rule with oldSelf only where there is an old value', () => {
+  it('evaluates a rule with oldSelf only if there is an old value', () => {
     const immutable = { ...shortString, 'x-kubernetes-validations': [{ rule: 'self == oldSelf' }] };
     const old = admit(immutable, 'a');
     expect(rejectionMessage(() => admit(immutable, 'b', {}, old))).toContain('failed rule: self == oldSelf');
@@ -190,7 +190,7 @@ describe('rules', () => {
   });
 });
 
-describe('a value that was let in before', () => {
+describe('validation ratcheting', () => {
   const strict = {
     type: 'object',
     properties: {
@@ -199,7 +199,7 @@ describe('a value that was let in before', () => {
     },
   };
 
-  it('may stay as it is, with a warning for a rule, and may not become another mistake', () => {
+  it('allows an unchanged invalid value, warns about a failed rule, and rejects a new invalid value', () => {
     const old = widget({ a: 'b', n: 9 });
     const next = widget({ a: 'b', n: 9 }, { metadata: { ...old.metadata, labels: { x: 'y' } } });
     expect(admitCustomResource(definition(strict), type, next, old).warnings).toEqual([
@@ -209,16 +209,16 @@ describe('a value that was let in before', () => {
   });
 });
 
-describe('the status', () => {
+describe('the status subresource', () => {
   const status = { type: 'object', default: { n: 1 }, properties: { n: { type: 'integer' } } };
   const crd = definition(shortString, { status });
 
-  it('is not taken from a new object, and comes with its default', () => {
+  it('is ignored on create and set to its default', () => {
     const created = admitCustomResource(crd, type, widget('a', { status: { n: 7 } }), undefined).object;
     expect(created['status']).toEqual({ n: 1 });
   });
 
-  it('is all that a write of it changes, and is named from there in messages', () => {
+  it('changes only the status, and reports errors with paths relative to it', () => {
     const old = admitCustomResource(crd, type, widget('a'), undefined).object;
     const options: AdmitOptions = { subresource: 'status' };
     expect(admitCustomResource(crd, type, widget('b', { status: { n: 2 } }), old, options).object).toMatchObject({

@@ -16,17 +16,20 @@ import { evaluateCelRules } from './rules.ts';
 import { validateScaleReplicas } from './scaling.ts';
 import { validateStructuralSchema } from './structure.ts';
 
-/** What becomes of a field without a schema: refused, or dropped with or without a warning. `Warn` is the server's. */
+/**
+ * How unknown fields are handled: `Strict` rejects them, `Warn` drops them with a warning, and `Ignore` drops them
+ * silently. The API server defaults to `Warn`.
+ */
 export type FieldValidation = 'Strict' | 'Warn' | 'Ignore';
 
 export interface AdmissionResult {
-  /** What is stored; parts that are as they were are those of `old`. */
+  /** The object to store. Unchanged subtrees are shared with `old`. */
   readonly object: KubeObject;
-  /** The texts of the answer's Warning headers. */
+  /** Messages for the response's Warning headers. */
   readonly warnings: readonly string[];
 }
 
-/** Reads and checks it: what becomes of a custom resource that is written. */
+/** Decodes and validates a custom resource, as the API server does on every write. */
 export function admitCustomResource(
   definition: KubeObject,
   type: ResourceType,
@@ -40,8 +43,9 @@ export function admitCustomResource(
 }
 
 /**
- * A custom resource as the API server reads it with the schema of its CustomResourceDefinition: what is unknown is
- * dropped, defaults are filled in. `Unreadable` where that cannot be. `old` was read before.
+ * Decodes a custom resource with its CRD schema: prunes unknown fields and applies defaults. `old` must already be
+ * decoded.
+ * @throws `DecodeError` if the object cannot be decoded.
  */
 export function decodeCustomResource(
   definition: KubeObject,
@@ -73,8 +77,9 @@ export function decodeCustomResource(
 }
 
 /**
- * Keeps what this write may not change of a custom resource that was read, and refuses (`Invalid`) what breaks the
- * schema. `old` was checked before; it is absent for a new object.
+ * Validates a decoded custom resource, after resetting the fields that this write may not change. `old` is the stored
+ * object, or undefined on create.
+ * @throws An `Invalid` error if the object violates the schema.
  */
 export function validateCustomResource(
   definition: KubeObject,
@@ -91,7 +96,7 @@ export function validateCustomResource(
   const finalizerMessages =
     subresource === undefined ? finalizerWarnings(next.metadata.finalizers, old?.metadata.finalizers) : [];
   return {
-    // The status that a new object loses comes back with its defaults when it is read.
+    // A create drops the status. Decode again to apply the status defaults, as a read would.
     object: old === undefined ? (pruneAndApplyDefaults(next, undefined, schema.root, []) as KubeObject) : next,
     warnings: [...finalizerMessages, ...ratcheted.map(({ field, message }) => `${field}: ${message}`)],
   };
@@ -127,7 +132,10 @@ function knownMetadata(metadata: KubeObject['metadata']): KubeObject['metadata']
   ) as KubeObject['metadata'];
 }
 
-/** Without what this write has no say in. */
+/**
+ * A write to the status subresource changes only the status. Any other write keeps the old status if the type has that
+ * subresource.
+ */
 function keepWritableFields(
   object: KubeObject,
   old: KubeObject | undefined,
@@ -154,7 +162,7 @@ function collectValidationErrors(
   const errors: FieldError[] = [];
   if (subresource === 'status') {
     const node = root.properties.get('status');
-    // A status that was not there is held against nothing.
+    // If the old object had no status, there is no old value for ratcheting.
     const oldStatus = old !== undefined && Object.hasOwn(old, 'status') ? old['status'] : NO_OLD_VALUE;
     if (node !== undefined && next['status'] !== undefined) {
       errors.push(...validateStructuralSchema(next['status'], oldStatus, node, 'status'));
@@ -180,7 +188,10 @@ function collectValidationErrors(
   return { errors: [...errors, ...ruleResult.errors], ratcheted: ruleResult.warnings };
 }
 
-/** After one of these the rules are not asked: they could not rely on the schema. */
+/**
+ * CEL rules are skipped after an error with one of these reasons, because the rules assume that the value matches the
+ * schema.
+ */
 const BLOCKING_REASONS = new Set<string>([
   'FieldValueNotSupported',
   'FieldValueRequired',

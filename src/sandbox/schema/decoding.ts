@@ -2,9 +2,11 @@ import { isRecord, type JsonObject } from '../json.ts';
 import type { SchemaNode } from './node.ts';
 
 /**
- * What the server makes of an object that it reads: fields without a schema and nulls that may not be are taken out,
- * then defaults are filled in. Shares with both arguments: a part that is the same object in `old`, which was decoded
- * before, is taken as it is. `keepsNulls`: only defaults take their place.
+ * Decodes a value like the API server: removes unknown fields and non-nullable nulls, then applies defaults. The paths
+ * of unknown fields are appended to `unknownFields`.
+ *
+ * The result shares subtrees with its inputs. A subtree that is identical to the one in `old` is skipped, because `old`
+ * is already decoded. If `keepsNulls` is true, a null is kept unless a default replaces it.
  */
 export function pruneAndApplyDefaults(
   value: unknown,
@@ -22,7 +24,7 @@ interface PruneContext {
   readonly keepsNulls?: true;
 }
 
-/** The fields that every object has, whatever its schema says. */
+/** Root fields that every object has, regardless of its schema. */
 const ROOT_FIELDS = new Set(['apiVersion', 'kind', 'metadata']);
 
 function prune(value: unknown, old: unknown, node: SchemaNode, path: string, context: PruneContext): unknown {
@@ -91,7 +93,7 @@ function orDefault(value: unknown, node: SchemaNode): unknown {
   return isDisallowedNull(value, node) ? (node.default ?? null) : value;
 }
 
-/** The schema of a member; undefined for a field without one. */
+/** Returns the schema of an object's field or map entry, or undefined for an unknown field. */
 export function childSchemaNode(node: SchemaNode, key: string): SchemaNode | undefined {
   return node.properties.get(key) ?? node.values;
 }
@@ -108,7 +110,7 @@ function getOwnProperty(record: JsonObject, key: string): unknown {
   return Object.hasOwn(record, key) ? record[key] : undefined;
 }
 
-/** A record that is copied when it is changed. */
+/** A record that is copied on the first write. */
 class CopyOnWriteRecord {
   readonly #origin: JsonObject;
   result: JsonObject;
@@ -118,7 +120,7 @@ class CopyOnWriteRecord {
     this.result = origin;
   }
 
-  /** `__proto__` is a key like any other. */
+  /** Uses `defineProperty`, so that `__proto__` is treated as an ordinary key. */
   set(key: string, value: unknown): void {
     Object.defineProperty(this.#copy(), key, { value, writable: true, enumerable: true, configurable: true });
   }
@@ -133,7 +135,7 @@ class CopyOnWriteRecord {
   }
 }
 
-/** Of the items of what should be no list: nothing in them is known. */
+/** Used for the items of an array whose schema is not an array. All of their fields are unknown. */
 const EMPTY_NODE: SchemaNode = {
   types: [],
   nullable: false,

@@ -8,7 +8,7 @@ import { evaluateCelRules, type CelRuleTree, compileCelRuleTree } from './rules.
 import { type CrdScalePaths, getCrdScalePaths } from './scaling.ts';
 import { validateStructuralSchema } from './structure.ts';
 
-/** What a version of a CustomResourceDefinition demands of its objects. */
+/** The compiled schema, CEL rules and subresources of one CustomResourceDefinition version. */
 export interface CompiledCrdSchema {
   readonly root: SchemaNode;
   readonly rules: CelRuleTree | undefined;
@@ -17,8 +17,8 @@ export interface CompiledCrdSchema {
 }
 
 /**
- * The schema of a version, compiled once for all worlds that have the same. Throws `Unsupported` where the sandbox
- * could not treat objects exactly as the API server does.
+ * Returns the compiled schema of a CRD version. The cache is keyed by content, so simulated clusters share it. Throws
+ * `Unsupported` if the sandbox cannot emulate the schema exactly.
  */
 export function getCompiledCrdSchema(definition: KubeObject, version: string): CompiledCrdSchema {
   const cached = schemasByCrd.get(definition);
@@ -32,7 +32,10 @@ export function getCompiledCrdSchema(definition: KubeObject, version: string): C
   return schema;
 }
 
-/** Refuses a definition with a schema that is not emulated exactly, before there are objects of it. */
+/**
+ * Throws if the sandbox cannot emulate one of the CRD's schemas exactly. This rejects the CRD before any object of that
+ * type exists.
+ */
 export function assertCrdSchemasSupported(definition: KubeObject): void {
   for (const { name } of recordsAt(definition, 'spec', 'versions')) getCompiledCrdSchema(definition, String(name));
 }
@@ -53,7 +56,10 @@ function compile(version: JsonObject): CompiledCrdSchema {
   return { root, rules: compileCelRuleTree(root), hasStatus, scale: getCrdScalePaths(version) };
 }
 
-/** The server refuses a default that its own schema refuses, before inner defaults are filled in. */
+/**
+ * The API server rejects a default that violates its own schema. It validates the default before applying nested
+ * defaults.
+ */
 function checkDefaults(node: SchemaNode, path: string): void {
   if (node.default !== undefined) {
     const rules = compileCelRuleTree(node, false);

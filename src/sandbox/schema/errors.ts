@@ -1,6 +1,6 @@
 import { type FieldError, invalidValueError } from './field-error.ts';
 
-/** Mistakes in the order in which they are found, each once. */
+/** Collects validation errors in the order they are found, without duplicates. */
 export class FieldErrorCollector {
   readonly items: FieldError[] = [];
   readonly #messages: string[] = [];
@@ -11,7 +11,10 @@ export class FieldErrorCollector {
     this.#prefix = prefix;
   }
 
-  /** `text` is what the validator itself says of the place `name`. */
+  /**
+   * Adds an error for the path `name`. `text` is the schema validator's own message, which is used to detect
+   * duplicates.
+   */
   add(name: string, text: string, buildError: (field: string) => FieldError): void {
     if (this.#seenMessages.has(text)) return;
     this.#seenMessages.add(text);
@@ -24,12 +27,12 @@ export class FieldErrorCollector {
     this.add(name, text, (field) => invalidValueError(field, value, text));
   }
 
-  /** A mistake of which the validator does not say where it is. */
+  /** Adds an error for which the API server's validator reports no field path. */
   addWithoutPath(text: string): void {
     this.add('', text, () => invalidValueError(this.#prefix || '<nil>', '', text));
   }
 
-  /** Forgets what was found since there were so many. */
+  /** Discards all errors except the first `count`. */
   truncate(count: number): void {
     this.items.length = count;
     for (const text of this.#messages.splice(count)) this.#seenMessages.delete(text);

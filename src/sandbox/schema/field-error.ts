@@ -2,12 +2,12 @@ import type { ResourceType } from '../../kube/object.ts';
 import { invalidFieldsError, type StatusCause, type StatusError } from '../refusal.ts';
 import { formatValueForError } from './go-text.ts';
 
-/** One mistake in an object, as the API server tells it. */
+/** One validation error, in the format of the API server's `field.Error`. */
 export interface FieldError extends StatusCause {
   readonly reason: `FieldValue${'Invalid' | 'Required' | 'NotSupported' | 'TooLong' | 'TooMany' | 'TypeInvalid' | 'Duplicate' | 'Forbidden'}`;
 }
 
-/** A value that a message does not show. */
+/** Pass this as the value to leave it out of the error message. */
 export const OMITTED_ERROR_VALUE = Symbol('omitted');
 
 export function invalidValueError(field: string, value: unknown, detail: string): FieldError {
@@ -45,7 +45,10 @@ export function duplicateValueError(field: string, value: unknown): FieldError {
   return { reason: 'FieldValueDuplicate', field, message: formatMessage('Duplicate value', value, '') };
 }
 
-/** The Status of an object with these mistakes; the same mistake is told once, and listed as often as it was found. */
+/**
+ * Builds the `Invalid` API error for an object. A repeated error appears once in the message, but every occurrence is
+ * listed in the causes.
+ */
 export function fieldErrorsToApiError(type: ResourceType, name: string, errors: readonly FieldError[]): StatusError {
   const distinct = new Map(errors.map((error) => [`${error.field}: ${error.message}`, error]));
   return invalidFieldsError(type, name, errors, [...distinct.values()]);

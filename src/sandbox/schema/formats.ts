@@ -2,7 +2,10 @@ import { notEmulatedError } from '../refusal.ts';
 
 export type SchemaType = 'object' | 'array' | 'string' | 'integer' | 'number' | 'boolean';
 
-/** Whether the server checks values of this type against the format; it overlooks those it does not know. */
+/**
+ * Returns true if the API server validates this format for the type. The API server ignores unknown formats. Throws
+ * `Unsupported` for a format that only the real API server validates.
+ */
 export function isValidatedSchemaFormat(format: string, type: SchemaType, path: string): boolean {
   if (type === 'integer') return format === 'int32' || format === 'int64';
   if (type === 'number') return format === 'float' || format === 'double';
@@ -13,7 +16,7 @@ export function isValidatedSchemaFormat(format: string, type: SchemaType, path: 
   throw notEmulatedError(`the format ${format} at ${path}`);
 }
 
-/** Of a text; a format that is not one of texts has nothing against it. */
+/** Returns true if the string matches the format, or if the format has no string validator. */
 export function matchesStringFormat(text: string, format: string): boolean {
   return FORMAT_VALIDATORS.get(format.replaceAll('-', ''))?.(text) ?? true;
 }
@@ -25,13 +28,13 @@ const FORMAT_VALIDATORS = new Map<string, (text: string) => boolean>([
   ['uuid', (text) => /^[0-9a-f]{8}-?([0-9a-f]{4}-?){3}[0-9a-f]{12}$/i.test(text)],
 ]);
 
-/** Known to the server, and not done here. */
+/** Formats that the API server validates but the sandbox does not implement. */
 const UNSUPPORTED_FORMATS = new Set(
   `bsonobjectid uri email hostname ipv4 ipv6 cidr mac uuid3 uuid4 uuid5 isbn isbn10 isbn13 creditcard ssn hexcolor
   rgbcolor byte duration k8sshortname k8slongname`.split(/\s+/),
 );
 
-/** Looser than RFC 3339: only what lies between the first two T counts as the time. */
+/** More lenient than RFC 3339, like the API server: the time is the text between the first T and a second T, if any. */
 function isDateTime(text: string): boolean {
   const [date = '', time] = text.toLowerCase().split('t');
   if (text.length < 4 || time === undefined || !isDate(date)) return false;

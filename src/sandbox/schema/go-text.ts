@@ -1,8 +1,11 @@
-/** Values written as Go writes them: what the API server's messages show of an object. */
+/** Formats values the way Go does, so that error messages match those of the API server. */
 
 import { isRecord } from '../json.ts';
 
-/** A wrong value in a message: text in quotes, numbers and booleans plain, everything else as JSON. */
+/**
+ * Formats an invalid value for an error message. Strings are quoted, numbers and booleans are printed as is, and other
+ * values are printed as JSON.
+ */
 export function formatValueForError(value: unknown): string {
   if (typeof value === 'string') return quoteGoString(value);
   if (typeof value === 'number') return formatGoNumber(value);
@@ -10,7 +13,7 @@ export function formatValueForError(value: unknown): string {
   return stringifyGoJson(value);
 }
 
-/** `%q`: what cannot be printed is escaped. */
+/** Implements Go's `%q`: quotes a string and escapes non-printable characters. */
 export function quoteGoString(text: string): string {
   let out = '"';
   for (const char of text) {
@@ -24,12 +27,14 @@ export function quoteGoString(text: string): string {
   return `${out}"`;
 }
 
-/** `%v` of an int64 or a float64: JSON numbers without a fraction are int64 where they fit. */
+/**
+ * Implements Go's `%v` for a JSON number. A number without a fraction is an int64 if it fits, and a float64 otherwise.
+ */
 export function formatGoNumber(value: number): string {
   return isGoInt64(value) ? BigInt(value).toString() : formatGoFloat(value);
 }
 
-/** `%v` of a float64. */
+/** Implements Go's `%v` for a float64. */
 export function formatGoFloat(value: number): string {
   const [digits = '', power = '0'] = value.toExponential().split('e');
   const exponent = Number(power);
@@ -37,12 +42,12 @@ export function formatGoFloat(value: number): string {
   return `${digits}e${exponent < 0 ? '-' : '+'}${Math.abs(exponent).toString().padStart(2, '0')}`;
 }
 
-/** Whether Go reads this JSON number as an int64. */
+/** Returns true if Go decodes this JSON number as an int64. */
 export function isGoInt64(value: number): boolean {
   return Number.isInteger(value) && value >= -(2 ** 63) && value < 2 ** 63;
 }
 
-/** As `encoding/json` writes it: keys in order, and nothing that HTML could take for markup. */
+/** Serializes like Go's `encoding/json`, with sorted keys and escaped HTML characters. */
 export function stringifyGoJson(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(stringifyGoJson).join(',')}]`;
   if (isRecord(value)) {
@@ -53,12 +58,12 @@ export function stringifyGoJson(value: unknown): string {
   return JSON.stringify(value ?? null).replace(MARKUP, (char) => `\\u${hex(char.charCodeAt(0), 4)}`);
 }
 
-/** The order of UTF-8 bytes, in which Go sorts. */
+/** Compares strings by their UTF-8 bytes, which is Go's sort order. */
 export function compareByCodePoint(a: string, b: string): number {
   return Buffer.compare(Buffer.from(a), Buffer.from(b));
 }
 
-/** How many characters Go counts in a text. */
+/** Returns the number of Unicode code points (Go runes) in a string. */
 export function countCodePoints(text: string): number {
   let count = 0;
   for (const _ of text) count++;

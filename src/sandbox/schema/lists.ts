@@ -4,7 +4,7 @@ import { duplicateValueError, type FieldError, invalidValueError } from './field
 import { stringifyGoJson } from './go-text.ts';
 import type { SchemaNode } from './node.ts';
 
-/** The items that lists of type set or map hold twice. */
+/** Returns an error for each duplicate item in a list of type set or map. */
 export function validateListUniqueness(value: unknown, node: SchemaNode, path: string): FieldError[] {
   if (!node.hasUniqueLists) return [];
   if (Array.isArray(value)) return [...checkList(value, node, path), ...checkItems(value, node, path)];
@@ -17,7 +17,7 @@ export function validateListUniqueness(value: unknown, node: SchemaNode, path: s
   });
 }
 
-/** The path of a member as the API server writes it: the free keys of a map are in brackets. */
+/** Returns the path of a child in the API server's notation: `a.b` for a property and `a[b]` for a map key. */
 export function childFieldPath(path: string, key: string, node: SchemaNode): string {
   if (!node.properties.has(key)) return `${path}[${key}]`;
   return path === '' ? key : `${path}.${key}`;
@@ -40,7 +40,7 @@ function checkList(list: readonly unknown[], node: SchemaNode, path: string): Fi
   return duplicateIndexes(keys).map((i) => duplicateValueError(`${path}[${i}]`, keys[i]));
 }
 
-/** Where something stands for the second time; the third is not told. */
+/** Returns the index of the second occurrence of each item. Later occurrences are not reported. */
 function duplicateIndexes(list: readonly unknown[]): number[] {
   const counts = new Map<string, number>();
   return list.flatMap((item, i) => {

@@ -2,7 +2,7 @@ import type { KubeObject } from '../../kube/object.ts';
 import { isRecord } from '../json.ts';
 import { type FieldError, invalidValueError } from './field-error.ts';
 
-/** What is wrong with the metadata of a new custom resource. Its namespace is checked where it is looked up. */
+/** Validates the metadata of a new custom resource. The namespace is checked separately, when it is looked up. */
 export function validateMetadataOnCreate(metadata: KubeObject['metadata']): FieldError[] {
   const { name, generateName } = metadata as KubeObject['metadata'] & { generateName?: string };
   return [
@@ -15,7 +15,10 @@ export function validateMetadataOnCreate(metadata: KubeObject['metadata']): Fiel
   ];
 }
 
-/** The same of a built-in kind, whose finalizers have to be qualified; the server looks more than once at a change. */
+/**
+ * Validates the metadata of a built-in kind, whose finalizers must be standard or fully qualified. On update the errors
+ * repeat, because the API server validates the metadata several times.
+ */
 export function validateBuiltInMetadata(metadata: KubeObject['metadata'], old?: KubeObject['metadata']): FieldError[] {
   if (metadata === old) return [];
   const finalizers = (metadata.finalizers ?? []).flatMap((text, i) =>
@@ -39,11 +42,11 @@ export function validateBuiltInMetadata(metadata: KubeObject['metadata'], old?: 
   return [...common, ...finalizers, ...common, ...common, ...common, ...finalizers];
 }
 
-/** What is wrong with the metadata that a write leaves. */
+/** Validates the metadata of an updated custom resource. */
 export function validateMetadataOnUpdate(metadata: KubeObject['metadata'], old: KubeObject['metadata']): FieldError[] {
   if (metadata === old) return [];
   const common = checkCommon(metadata);
-  // The server looks three times, and tells each time.
+  // The API server runs these checks three times and reports the errors each time.
   return [...common, ...checkFinalizers(metadata), ...common, ...common];
 }
 
@@ -53,7 +56,7 @@ function checkFinalizers({ finalizers = [] }: KubeObject['metadata']): FieldErro
   );
 }
 
-/** Labels and annotations that are no texts: the server cannot even read them. */
+/** Returns the API server's decoding error if a label or annotation value is not a string. */
 export function findMetadataDecodeError({ labels, annotations }: KubeObject['metadata']): string | undefined {
   for (const [field, map] of Object.entries({ labels, annotations })) {
     for (const value of Object.values((map ?? {}) as Record<string, unknown>)) {
@@ -65,7 +68,7 @@ export function findMetadataDecodeError({ labels, annotations }: KubeObject['met
   return undefined;
 }
 
-/** What the server warns of, and lets pass, in finalizers that were not there before. */
+/** Returns the API server's warnings for newly added finalizers. They do not block the write. */
 export function finalizerWarnings(current: readonly string[] = [], previous: readonly string[] = []): string[] {
   const added = [...new Set(current)].filter((text) => !previous.includes(text)).sort();
   return added.flatMap((text) => {
@@ -112,7 +115,7 @@ function multipleControllerErrors(owners: NonNullable<KubeObject['metadata']['ow
   if (first === undefined || second === undefined) return [];
   const [a, b] = [first, second].map(({ kind, name }) => `${kind}/${name}`);
   const detail = `Only one reference can have Controller set to true. Found "true" in references for ${a} and ${b}`;
-  // In the order in which the server declares their fields.
+  // The keys follow the field order of the API server's OwnerReference struct.
   const reportedValue = owners.map(({ apiVersion, kind, name, uid, controller, blockOwnerDeletion }) => {
     return { apiVersion, kind, name, uid, controller, blockOwnerDeletion };
   });
@@ -137,7 +140,7 @@ function subdomainErrors(text: string): string[] {
   ];
 }
 
-/** Of a name that is one label of a domain name; a Service's begins with a letter. */
+/** Validates a name that must be a single DNS label. A Service name must also start with a letter (DNS-1035). */
 export function validateDnsLabelName(name: string, isService: boolean): FieldError[] {
   const pattern = isService ? '[a-z]([-a-z0-9]*[a-z0-9])?' : LABEL;
   const description = isService

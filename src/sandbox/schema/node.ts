@@ -3,14 +3,16 @@ import { notEmulatedError } from '../refusal.ts';
 import { isValidatedSchemaFormat, type SchemaType } from './formats.ts';
 import { compileGoRegExp } from './re2.ts';
 
-/** One place of a structural schema, made ready for objects to be held against it. */
+/** One node of a CRD's structural schema, parsed for validation. */
 export interface SchemaNode {
-  /** As the server names it in messages; two for int-or-string, none where any value may stand. */
+  /**
+   * The allowed types, named as in the API server's messages. Two for int-or-string, and empty if any value is allowed.
+   */
   readonly types: readonly SchemaType[];
   readonly nullable: boolean;
   readonly default: unknown;
   readonly properties: ReadonlyMap<string, SchemaNode>;
-  /** Of a map with free keys. */
+  /** Schema of the values of a map (`additionalProperties`). */
   readonly values: SchemaNode | undefined;
   readonly items: SchemaNode | undefined;
   readonly required: readonly string[];
@@ -20,14 +22,17 @@ export interface SchemaNode {
   readonly bounds: SchemaBounds;
   readonly enum: readonly unknown[];
   readonly pattern: { readonly source: string; readonly regExp: RegExp } | undefined;
-  /** Only one that the server checks. */
+  /** Empty unless the API server validates the format. */
   readonly format: string;
   readonly rules: readonly CelValidationRule[];
-  /** Some list here or below must not hold an item twice. */
+  /** True if this node or a descendant is a list that requires unique items. */
   readonly hasUniqueLists: boolean;
-  /** Some rule is here or below. */
+  /** True if this node or a descendant has a CEL rule. */
   readonly hasRules: boolean;
-  /** Every field here and below is known: the same value again is then never refused. */
+  /**
+   * True if neither this node nor a descendant preserves unknown fields. An unchanged value then always passes
+   * validation.
+   */
   readonly isClosed: boolean;
 }
 
@@ -45,7 +50,7 @@ export interface SchemaBounds {
   readonly maxProperties?: number;
 }
 
-/** One of `x-kubernetes-validations`. */
+/** One entry of `x-kubernetes-validations`. */
 export interface CelValidationRule {
   readonly rule: string;
   readonly message?: string;
@@ -54,7 +59,7 @@ export interface CelValidationRule {
   readonly fieldPath?: string;
 }
 
-/** Reads a schema; throws `Unsupported` for whatever is not emulated exactly. */
+/** Parses an OpenAPI v3 schema. Throws `Unsupported` for any feature that the sandbox does not emulate exactly. */
 export function parseSchemaNode(schema: unknown, path: string): SchemaNode {
   if (!isRecord(schema)) throw notEmulatedError(`the schema at ${path}`);
   for (const key of Object.keys(schema)) {

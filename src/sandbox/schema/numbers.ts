@@ -2,7 +2,9 @@ import type { FieldErrorCollector } from './errors.ts';
 import { formatGoFloat, formatGoNumber, isGoInt64 } from './go-text.ts';
 import type { SchemaNode } from './node.ts';
 
-/** What a number breaks of its format and bounds. A whole number is held against bounds without their fraction. */
+/**
+ * Validates a number against its format and bounds. For an integer value, the bounds are truncated to integers first.
+ */
 export function validateSchemaNumber(
   value: number,
   { types, format, bounds }: SchemaNode,
@@ -48,10 +50,10 @@ export function validateSchemaNumber(
   }
 }
 
-/** From minus this to just below it. */
+/** A value of each format must satisfy `-limit <= value < limit`. */
 const FORMAT_LIMITS: Readonly<Record<string, number>> = {
   int32: 2 ** 31,
-  // What rounds to more than the greatest number of 32 bits.
+  // Values at or above this limit round to more than the largest float32.
   float: 3.4028235677973366e38,
 };
 
@@ -60,7 +62,7 @@ function isMultiple(value: number, factor: number): boolean {
   return isApproximatelyInteger(factor < 1 ? (1 / factor) * value : value / factor);
 }
 
-/** What the server takes for a whole number. */
+/** Returns true if the API server accepts the value as an integer, which allows a relative error of 1e-9. */
 export function isApproximatelyInteger(value: number): boolean {
   if (!(Math.abs(value) <= Number.MAX_SAFE_INTEGER)) return false;
   const integerPart = Math.trunc(value);

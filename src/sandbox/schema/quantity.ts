@@ -1,8 +1,8 @@
 import { notEmulatedError } from '../refusal.ts';
 
 /**
- * The value of a Kubernetes quantity in billionths, exactly as the API server reckons it: less than a billionth
- * counts as one, binary units end at 2^63-1. The message that the server has for it where it is none.
+ * Parses a Kubernetes quantity into units of 1e-9, exactly like the API server. Smaller fractions round up, and
+ * quantities with a binary suffix are capped at 2^63-1. Returns the API server's error for an invalid quantity.
  */
 export function parseQuantity(text: string): bigint | QuantityParseError {
   if (text === '') return FORMAT_ERROR;
@@ -41,7 +41,7 @@ export function canonicalQuantity(text: string): string {
   return `${value}${[...DECIMAL_SUFFIXES].find(([, power]) => power === exponent)?.[0] ?? ''}`;
 }
 
-/** What is wrong with it, in the server's words. */
+/** The API server's error message for an invalid quantity. */
 export type QuantityParseError = { readonly message: string };
 
 const FORMAT_ERROR: QuantityParseError = {

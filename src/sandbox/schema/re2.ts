@@ -1,8 +1,8 @@
 import { notEmulatedError } from '../refusal.ts';
 
 /**
- * A regular expression of Go as one of JavaScript that matches the same texts. What the two could understand
- * differently is refused.
+ * Translates a Go (RE2) regular expression into an equivalent JavaScript one. Throws `Unsupported` for syntax that the
+ * two engines could interpret differently.
  */
 export function compileGoRegExp(source: string): RegExp {
   const cached = cache.get(source);
@@ -41,7 +41,7 @@ function translate(source: string): RegExp {
       const repeat = consume(/^\{\d+(,\d*)?\}/);
       if (opening !== undefined) {
         inClass = true;
-        // A bracket that closes right away is a member in Go, the end in JavaScript.
+        // A `]` directly after the opening bracket is a literal in Go, but closes the class in JavaScript.
         out += opening.replace(']', '\\]');
       } else if (repeat !== undefined) {
         if ((repeat.match(/\d+/g) ?? []).some((count) => Number(count) > 1000)) throwUnsupported(repeat);
@@ -61,7 +61,7 @@ function translate(source: string): RegExp {
   }
 }
 
-/** An escape of Go in JavaScript; undefined where it is refused. */
+/** Translates a Go escape sequence to JavaScript. Returns undefined if it is not supported. */
 function translateEscape(escape: string, inClass: boolean): string | undefined {
   const code = /^\\x\{?([0-9a-fA-F]+)/.exec(escape)?.[1];
   if (code !== undefined) return Number.parseInt(code, 16) > 0x10ffff ? undefined : `\\u{${code}}`;
@@ -75,7 +75,7 @@ function translateEscape(escape: string, inClass: boolean): string | undefined {
   if (!inClass && (char === 'b' || char === 'B')) return escape;
   if (!inClass && char === 'z') return '$';
   if (!inClass && char === 'A') return '^';
-  // Go lets any punctuation of ASCII be escaped; by its number it means itself everywhere.
+  // Go allows escaping any ASCII punctuation. A code point escape is a literal in every JavaScript context.
   if (/^[!-/:-@[-`{-~]$/.test(char)) return `\\u{${char.charCodeAt(0).toString(16)}}`;
   return undefined;
 }

@@ -13,14 +13,14 @@ import {
 import { childFieldPath } from './lists.ts';
 import type { SchemaNode, CelValidationRule } from './node.ts';
 
-/** The rules of a schema's place and of those below, compiled. */
+/** The compiled CEL rules of a schema node and its descendants. */
 export interface CelRuleTree {
   readonly node: SchemaNode;
   readonly rules: readonly CompiledRule[];
   readonly properties: ReadonlyMap<string, CelRuleTree>;
   readonly values: CelRuleTree | undefined;
   readonly items: CelRuleTree | undefined;
-  /** Values that kept all rules against themselves: asked no more while nothing changes. */
+  /** Values that passed all rules with `oldSelf` equal to `self`. They are skipped while they stay unchanged. */
   readonly knownValid: WeakSet<object>;
 }
 
@@ -32,11 +32,14 @@ interface CompiledRule {
 
 export interface CelValidationResult {
   readonly errors: FieldError[];
-  /** What is wrong and was wrong before: let pass with a warning. */
+  /** Rule failures on unchanged values, which validation ratcheting downgrades to warnings. */
   readonly warnings: FieldError[];
 }
 
-/** Undefined where there is no rule. `hasOld`: an old value can be told here; the items of plain lists have none. */
+/**
+ * Compiles the rules of a schema node and its descendants. Returns undefined if there are none. `canCorrelate` is false
+ * inside a list without map keys, whose items have no `oldSelf`.
+ */
 export function compileCelRuleTree(node: SchemaNode, isRoot = true, canCorrelate = true): CelRuleTree | undefined {
   if (!node.hasRules) return undefined;
   const properties = [...node.properties].flatMap(([name, inner]) => {
@@ -64,14 +67,14 @@ export function compileCelRuleTree(node: SchemaNode, isRoot = true, canCorrelate
   };
 }
 
-/** Asks every rule of a value that keeps its schema. `old` is `NONE` for a new one. */
+/** Evaluates all CEL rules on a value that matches its schema. `old` is `NO_OLD_VALUE` on create. */
 export function evaluateCelRules(value: unknown, old: unknown, tree: CelRuleTree): CelValidationResult {
   const result: CelValidationResult = { errors: [], warnings: [] };
   evaluateTree(value, old, tree, '', () => false, result);
   return result;
 }
 
-/** `wasSame` tells of the nearest value around that has an old one. */
+/** `isAncestorUnchanged` returns true if the nearest enclosing value that has an old value is unchanged. */
 function evaluateTree(
   value: unknown,
   old: unknown,
@@ -150,7 +153,7 @@ function errorFor(reason: string | undefined, field: string, value: unknown, det
   return reason === 'FieldValueDuplicate' ? duplicateValueError(field, value) : invalidValueError(field, value, detail);
 }
 
-/** Refuses what a rule has beyond messages, a reason and a plain path. */
+/** Throws `Unsupported` if a rule has an unknown key, or a `fieldPath` that is not in simple dot notation. */
 function assertRuleSupported(source: CelValidationRule): CelValidationRule {
   const unsupportedKey = Object.keys(source).find(
     (key) => !['rule', 'message', 'messageExpression', 'reason', 'fieldPath'].includes(key),

@@ -1,20 +1,20 @@
 import { isRecord, type JsonObject, recordAt } from '../json.ts';
 import { type FieldError, invalidValueError } from './field-error.ts';
 
-/** Where a custom resource keeps its replicas: what it wants as the spec, what it has in the status. */
+/** The paths of a custom resource's desired (`spec`) and current (`status`) replica counts. */
 export interface CrdScalePaths {
   readonly spec: string;
   readonly status: string;
 }
 
-/** Of a version of a definition; undefined where it has no subresource scale. */
+/** Returns the scale paths of a CRD version, or undefined if it has no scale subresource. */
 export function getCrdScalePaths(version: JsonObject): CrdScalePaths | undefined {
   const scale = recordAt(version, 'subresources')['scale'];
   if (!isRecord(scale)) return undefined;
   return { spec: String(scale['specReplicasPath']), status: String(scale['statusReplicasPath']) };
 }
 
-/** What is wrong with the replicas at `path`, such as `.spec.replicas`. */
+/** Validates the replica count at `path`, such as `.spec.replicas`. */
 export function validateScaleReplicas(object: JsonObject, path: string): FieldError[] {
   const steps = path.split('.').slice(1);
   let value: unknown = object;

@@ -16,8 +16,9 @@ import type { SchemaNode } from './node.ts';
 import { validateSchemaNumber, isApproximatelyInteger } from './numbers.ts';
 
 /**
- * Every way in which a value breaks its schema, rules and unique lists apart. A value that is the old one is let pass.
- * `name` is the path as the server's schema validator writes it, `prefix` that of the object it is given.
+ * Returns all schema violations of a value, except for CEL rules and list uniqueness. Errors in values that are
+ * unchanged from `old` are ignored (validation ratcheting). `prefix` is the path of `value` in the object. It is added
+ * to each error's field, but not to the path inside the message.
  */
 export function validateStructuralSchema(value: unknown, old: unknown, node: SchemaNode, prefix: string): FieldError[] {
   const errors = new FieldErrorCollector(prefix);
@@ -57,7 +58,7 @@ function checkType(value: unknown, node: SchemaNode, name: string, errors: Field
       fail(format, valueFormat);
       return;
     }
-    // The server takes a list for a text that has a format.
+    // The API server does not report a type error for an array in place of a string that has a format.
     if (!isNumber && (typeof value === 'string' || Array.isArray(value))) return;
   }
   if (!matchesType) fail(types.join(','), type);
@@ -70,7 +71,7 @@ function typeOf(value: unknown): [type: string, format: string] {
   return [typeof value, ''];
 }
 
-/** The first of them only; the format is apart. */
+/** Reports only the first length or pattern violation. The format is checked independently. */
 function checkString(
   value: string,
   { bounds, pattern, format }: SchemaNode,
@@ -123,7 +124,7 @@ function checkEnum(value: unknown, node: SchemaNode, name: string, errors: Field
   errors.add(name, text, (field) => unsupportedValueError(field, value, allowed));
 }
 
-/** A fraction counts as a whole number that is allowed: the server converts it before it compares. */
+/** The API server truncates a fractional number before comparing it with an integer enum value. */
 function matchesEnumValue(value: unknown, allowed: unknown): boolean {
   if (typeof value === 'number' && typeof allowed === 'number' && isGoInt64(allowed)) {
     return Math.trunc(value) === allowed;
@@ -150,7 +151,7 @@ function checkFields(
   for (const key of keys) {
     const inner = childSchemaNode(node, key);
     if (inner === undefined) continue;
-    // Both versions were made to be of this type.
+    // Do not ratchet `apiVersion` and `kind`, because the old and the new object were both converted to this type.
     const oldValue =
       name === '' && (key === 'apiVersion' || key === 'kind') ? NO_OLD_VALUE : correlateOldField(old, key);
     const isProperty = node.properties.has(key);

@@ -3,23 +3,26 @@ import { isRecord, type JsonObject } from '../json.ts';
 import { DecodeError } from '../refusal.ts';
 import type { SchemaType } from '../schema/formats.ts';
 
-/** What a part of a built-in kind is made of. */
+/** Describes the Go type of a built-in kind or of one of its fields. */
 export interface BuiltInTypeShape {
-  /** The type as the server names it: `int32`, `map[string]string`, `v1.PodSpec`. */
+  /** The Go type name in the API server's messages, such as `int32`, `map[string]string` or `v1.PodSpec`. */
   readonly name: string;
-  /** None where more than one sort of value may stand: quantities, times, ports by name or number. */
+  /** Empty if the JSON type is not checked, as for quantities, times and int-or-string ports. */
   readonly types: readonly SchemaType[];
   readonly properties: ReadonlyMap<string, BuiltInTypeShape>;
-  /** Of a map with free keys. */
+  /** Shape of the values of a map. */
   readonly values: BuiltInTypeShape | undefined;
   readonly items: BuiltInTypeShape | undefined;
-  /** Any field may stand there. */
+  /** True if any field is allowed. */
   readonly preservesUnknownFields: boolean;
-  /** What a null stands for in a map or a list. */
+  /** The Go zero value, which replaces a null in a map or list. */
   readonly zeroValue: unknown;
 }
 
-/** An object of a built-in kind as the server reads it: unknown fields and nulls are dropped. */
+/**
+ * Decodes an object of a built-in kind like the API server, dropping unknown fields and nulls. Also returns the paths
+ * of the unknown fields.
+ */
 export function decodeBuiltInObject(
   type: ResourceType,
   object: KubeObject,
@@ -38,7 +41,10 @@ class Decoder {
     this.#type = type;
   }
 
-  /** Shares with `value`, and takes what is the same in `old`, which was read before, as it is. */
+  /**
+   * The result shares subtrees with `value`. Subtrees that are identical in `old` are skipped, because `old` is already
+   * decoded.
+   */
   decodeRecord(value: JsonObject, old: unknown, shape: BuiltInTypeShape, path: string): JsonObject {
     const before = isRecord(old) ? old : {};
     let changed: JsonObject | undefined;
@@ -88,7 +94,7 @@ class Decoder {
   }
 }
 
-/** What is sent in base64. */
+/** Values of this Go type are base64-encoded in JSON. */
 const GO_BYTES_TYPE = '[]uint8';
 const TYPE_META_FIELDS = new Set(['apiVersion', 'kind']);
 
@@ -107,7 +113,7 @@ function isOfType(value: unknown, expectedType: SchemaType, { name }: BuiltInTyp
   }
 }
 
-/** As Go's decoder names what it found. */
+/** Describes a JSON value the way Go's decoder does in its errors. */
 function goJsonTypeName(value: unknown): string {
   if (Array.isArray(value)) return 'array';
   if (typeof value === 'boolean') return 'bool';
@@ -115,7 +121,7 @@ function goJsonTypeName(value: unknown): string {
   return typeof value;
 }
 
-/** Without the package. */
+/** Removes the package from a Go type name. */
 function stripPackage(name: string): string {
   return name.slice(name.lastIndexOf('.') + 1);
 }

@@ -2,7 +2,10 @@ import type { KubeObject } from '../../kube/object.ts';
 import { eventSelectableFields } from '../http/events.ts';
 import { recordAt } from '../json.ts';
 
-/** The fields that a selector may name, besides the name and the namespace, as the server has them by kind. */
+/**
+ * Returns the value of a kind-specific field for field selectors, or undefined if the kind does not support the field.
+ * The name and namespace are handled by the caller.
+ */
 export function getSelectableFieldValue(object: KubeObject, field: string): string | undefined {
   const kindFields = SELECTABLE_FIELDS[object.kind];
   if (kindFields === undefined) return undefined;
@@ -14,7 +17,7 @@ export function getSelectableFieldValue(object: KubeObject, field: string): stri
   return value === undefined || value === null ? '' : typeof value === 'string' ? value : JSON.stringify(value);
 }
 
-/** Whether a selector on objects of this kind may name the field. */
+/** Returns true if field selectors support this kind-specific field. */
 export function isSelectableField(kind: string, field: string): boolean {
   const kindFields = SELECTABLE_FIELDS[kind];
   if (kindFields === undefined) return false;

@@ -1,7 +1,7 @@
 import type { ResourceType } from '../../kube/object.ts';
 import { recordAt } from '../json.ts';
 
-/** What else than its plural a person may call a type by. */
+/** The names that kubectl accepts for a type in addition to its plural. */
 export interface ResourceTypeNames {
   readonly singular: string;
   readonly shortNames: readonly string[];
@@ -12,7 +12,7 @@ export function builtInTypeNames({ kind }: ResourceType): ResourceTypeNames {
   return { singular: kind.toLowerCase(), shortNames: SHORT_NAMES[kind] ?? [], categories: CATEGORIES[kind] ?? [] };
 }
 
-/** From the definition's `spec.names`. */
+/** Reads the names from the CRD's `spec.names`. */
 export function crdTypeNames(definition: object): ResourceTypeNames {
   const names = recordAt(definition, 'spec', 'names');
   return {

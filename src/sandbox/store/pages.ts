@@ -5,11 +5,11 @@ import { parseListSelectors } from './selector.ts';
 import { objectStoreKey, type ObjectStore } from './store.ts';
 
 export interface ListPageOptions extends ListOptions {
-  /** The list has to be as it was at this version. */
+  /** Lists the objects as they were at exactly this resourceVersion. */
   readonly exactResourceVersion?: string;
 }
 
-/** One page of a list. Later pages show the objects as they were when the first was taken. */
+/** Returns one page of a list. All pages show the objects at the resourceVersion of the first page. */
 export function listObjectsPage(store: ObjectStore, type: ResourceType, options: ListPageOptions): KubeList {
   const selector = parseListSelectors(type.kind, options);
   const cursor = options.continue === undefined || options.continue === '' ? undefined : decodeToken(options.continue);
@@ -27,7 +27,7 @@ export function listObjectsPage(store: ObjectStore, type: ResourceType, options:
   const last = items.at(-1);
   const metadata = { resourceVersion: String(version) };
   if (last === undefined || items.length === matching.length) return { metadata, items };
-  // With a selector, the server does not know how many are left.
+  // The API server omits `remainingItemCount` if the request has a selector.
   const remaining = selector === undefined ? { remainingItemCount: matching.length - items.length } : {};
   return {
     metadata: { ...metadata, continue: encodeToken({ version, after: objectStoreKey(last) }), ...remaining },

@@ -5,33 +5,39 @@ import { resourceNotServedError } from '../refusal.ts';
 import type { BuiltInTypeShape } from './built-in.ts';
 import { type ResourceTypeNames, crdTypeNames, builtInTypeNames } from './names.ts';
 
-/** What the API knows about a type it serves. */
+/** A resource type that the simulated API server serves, and how it handles objects of that type. */
 export interface ServedResourceType {
   readonly type: ResourceType;
   readonly custom: boolean;
-  /** There is a status subresource: a plain write leaves the status alone. */
+  /** True if the type has a status subresource, so that other writes do not change the status. */
   readonly hasStatus: boolean;
   readonly hasGeneration: boolean;
-  /** A PUT has to say which version it replaces. */
+  /** True if a PUT must specify `metadata.resourceVersion`. */
   readonly requiresResourceVersion: boolean;
-  /** A PUT makes what is not there. */
+  /** True if a PUT creates an object that does not exist. */
   readonly isCreatedByPut: boolean;
   readonly topology: MergeTopology;
   readonly names: ResourceTypeNames;
-  /** What the server has for an object that sets nothing: parts that are always there, and so are never set. */
+  /**
+   * The API server's representation of an object with no fields set. These parts always exist, so a write does not
+   * count as setting them.
+   */
   readonly emptyObject: JsonObject;
-  /** What a built-in kind is made of, where that is known: whoever serves HTTP tells it. */
+  /** The field types of a built-in kind. Set only after the HTTP server has loaded them. */
   readonly shape?: BuiltInTypeShape;
   /** The CustomResourceDefinition that adds the type. */
   readonly definition?: KubeObject;
-  /** No older watch can begin: the type was not there. 0 for what is built in. */
+  /**
+   * The resourceVersion at which the type was registered, or 0 for built-in types. A watch cannot start from an older
+   * version.
+   */
   readonly registeredAtVersion: number;
 }
 
-/** The types served: the built-in ones, and those that a CustomResourceDefinition adds. */
+/** The served resource types: the built-in types and those that CustomResourceDefinitions add. */
 export class ResourceTypeRegistry {
   readonly #served = new Map<string, ServedResourceType>();
-  /** What `find` has found; forgotten when a definition changes. */
+  /** Cache for `find`. It is cleared when a type changes. */
   #byType = new WeakMap<ResourceType, ServedResourceType>();
 
   constructor() {
@@ -51,7 +57,7 @@ export class ResourceTypeRegistry {
     }
   }
 
-  /** `NotFound` for a type nobody serves. */
+  /** Throws `NotFound` if the type is not served. */
   find(type: ResourceType): ServedResourceType {
     const cached = this.#byType.get(type);
     if (cached !== undefined) return cached;
@@ -63,12 +69,12 @@ export class ResourceTypeRegistry {
     return served;
   }
 
-  /** Everything that is served. */
+  /** Returns all served types. */
   all(): ServedResourceType[] {
     return [...this.#served.values()];
   }
 
-  /** From now on, objects of these built-in kinds are read as the real server reads them. */
+  /** Registers the shapes of built-in kinds. From then on, their objects are decoded as on the real API server. */
   setBuiltInShapes(shapes: ReadonlyMap<ResourceType, BuiltInTypeShape>): void {
     this.#byType = new WeakMap();
     for (const [type, shape] of shapes) {
@@ -78,7 +84,7 @@ export class ResourceTypeRegistry {
     this.#byType = new WeakMap();
   }
 
-  /** The type an owner reference means. */
+  /** Resolves the `apiVersion` and `kind` of an owner reference to a type. */
   byKind(apiVersion: string, kind: string): ResourceType | undefined {
     const [version = '', group = ''] = apiVersion.split('/').reverse();
     for (const { type } of this.#served.values()) {
@@ -113,7 +119,7 @@ export class ResourceTypeRegistry {
   }
 }
 
-/** The type that a CustomResourceDefinition defines. */
+/** Returns the resource type that a CustomResourceDefinition defines. */
 export function resourceTypeFromCrd(definition: KubeObject): ResourceType {
   const spec = recordAt(definition, 'spec');
   const names = recordAt(spec, 'names');

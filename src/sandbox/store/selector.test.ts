@@ -31,7 +31,7 @@ it.each([
   expect(parseListSelectors('Secret', { fieldSelector })?.(apiPod)).toBe(matches);
 });
 
-it('refuses what it cannot read, and fields it does not index', () => {
+it('rejects invalid syntax and unsupported fields', () => {
   expect(() => parseListSelectors('Secret', { labelSelector: 'a=b=c' })).toThrow('unable to parse requirement');
   expect(() => parseListSelectors('Secret', { fieldSelector: 'spec.nodeName=x' })).toThrow(
     'field label not supported: spec.nodeName',

@@ -5,7 +5,9 @@ import { getSelectableFieldValue, isSelectableField } from './field-labels.ts';
 export type ObjectPredicate = (object: KubeObject) => boolean;
 type Labels = Readonly<Record<string, string>>;
 
-/** Label and field selector of a list or watch as one predicate; undefined when everything matches. */
+/**
+ * Combines the label and field selectors of a list or watch into one predicate. Returns undefined if both are empty.
+ */
 export function parseListSelectors(
   kind: string,
   options: { labelSelector?: string; fieldSelector?: string },
@@ -18,7 +20,7 @@ export function parseListSelectors(
     fields.every((matches) => matches(object));
 }
 
-/** The `matchLabels` and `matchExpressions` of a workload's selector. */
+/** Returns true if the object's labels satisfy the `matchLabels` and `matchExpressions` of a LabelSelector. */
 export function matchesLabelSelector(object: KubeObject, selector: unknown): boolean {
   const { matchLabels, matchExpressions } = (selector ?? {}) as {
     matchLabels?: Labels;
@@ -36,7 +38,7 @@ export function matchesLabelSelector(object: KubeObject, selector: unknown): boo
 }
 
 const NO_LABELS: Labels = {};
-/** One requirement, or the server's words for why it is none. */
+/** Parses a label selector into one predicate per requirement. Throws the API server's error for invalid syntax. */
 function parseLabelSelector(text: string): ((labels: Labels) => boolean)[] {
   const tokens = [...text.matchAll(TOKEN)].map(([, token = '']) => token);
   const requirements: ((labels: Labels) => boolean)[] = [];
@@ -133,7 +135,10 @@ function unknownFieldMessage(kind: string, field: string): string {
   return `"${field}" is not a known field selector: only "metadata.name", "metadata.namespace"`;
 }
 
-/** Kinds without fields of their own to select by, as the server words it for them. */
+/**
+ * Kinds that support field selectors only on name and namespace. The API server uses a different error message for
+ * them.
+ */
 const METADATA_ONLY_KINDS = new Set([
   'ConfigMap',
   'DaemonSet',

@@ -2,7 +2,10 @@ import { type KubeObject, type ResourceType, qualifiedResourceName } from '../..
 import { deepFreeze } from '../json.ts';
 import { resourceVersionExpiredError } from '../refusal.ts';
 
-/** One change. `previous` is absent for ADDED; a DELETED `object` is the last state with the version of the deletion. */
+/**
+ * One change to the store. `previous` is absent for ADDED. For DELETED, `object` is the final state with the
+ * resourceVersion of the deletion.
+ */
 export interface StoreEvent {
   readonly version: number;
   readonly type: 'ADDED' | 'MODIFIED' | 'DELETED';
@@ -11,7 +14,7 @@ export interface StoreEvent {
   readonly previous?: KubeObject;
 }
 
-/** Everything there was at one moment. */
+/** All objects in the store at one resourceVersion. */
 export interface StoreSnapshot {
   readonly version: number;
   readonly objects: readonly { readonly resource: ResourceType; readonly object: KubeObject }[];
@@ -26,15 +29,18 @@ interface Table {
 }
 
 /**
- * Objects by resource type under one growing version, with the last `historyLength` changes for watches.
- * What it holds is deep-frozen and handed out as it is. Listeners hear of a change at once, in order.
+ * The simulated etcd. Stores objects by resource type under one increasing resourceVersion, and keeps at least the last
+ * `historyLength` changes for watches.
+ *
+ * Stored objects are deep-frozen and returned without copying. Listeners are called synchronously, in the order of the
+ * changes.
  */
 export class ObjectStore {
   #version = 1;
   #compactedVersion = 0;
   readonly #history: StoreEvent[] = [];
   readonly #tables = new Map<string, Table>();
-  /** The same, for those who keep the type at hand: joining names shows in profiles. */
+  /** Caches `#tables` by type object, because building the resource name on every call showed up in CPU profiles. */
   readonly #tablesByType = new WeakMap<ResourceType, Table>();
   readonly #globalListeners = new Set<(event: StoreEvent) => void>();
   readonly #restoreListeners = new Set<() => void>();
@@ -55,7 +61,7 @@ export class ObjectStore {
     return this.#table(resource).objects.get(key);
   }
 
-  /** Everything of a type, in the order of keys. */
+  /** Returns all objects of a type, sorted by key. */
   list(resource: ResourceType, namespace?: string): KubeObject[] {
     const table = this.#table(resource);
     table.sortedKeys ??= [...table.objects.keys()].sort();
@@ -69,7 +75,7 @@ export class ObjectStore {
     return found;
   }
 
-  /** As `list` was at an earlier version. */
+  /** Returns what `list` would have returned at an earlier version. */
   listAt(resource: ResourceType, version: number, namespace?: string): KubeObject[] {
     const objects = new Map(this.list(resource, namespace).map((object) => [objectStoreKey(object), object]));
     for (const event of this.eventsSince(version).reverse()) {
@@ -82,7 +88,7 @@ export class ObjectStore {
     return [...objects.keys()].sort().flatMap((key) => objects.get(key) ?? []);
   }
 
-  /** The changes after `version`; `Expired` when they are no longer all known. */
+  /** Returns the changes after `version`. Throws `Expired` if some of them have been compacted. */
   eventsSince(version: number): StoreEvent[] {
     if (version < this.#compactedVersion) {
       throw resourceVersionExpiredError(version, this.#compactedVersion);
@@ -96,12 +102,12 @@ export class ObjectStore {
     return this.#byUid.get(uid);
   }
 
-  /** The objects that name `uid` among their owners. */
+  /** Returns the objects that have an owner reference to `uid`. */
   dependents(uid: string): KubeObject[] {
     return [...(this.#byOwner.get(uid)?.values() ?? [])];
   }
 
-  /** The objects of a type in a namespace that have no controller. */
+  /** Returns the objects of a type in a namespace that have no controller owner reference. */
   uncontrolled(resource: ResourceType, namespace: string): KubeObject[] {
     const found = this.#table(resource).uncontrolled.get(namespace);
     return found === undefined ? [] : [...found.values()];
@@ -111,7 +117,7 @@ export class ObjectStore {
     return [...(this.#byNamespace.get(namespace)?.values() ?? [])];
   }
 
-  /** Adds or changes one object and returns it as stored, with its new version. */
+  /** Creates or updates an object and returns the stored object with its new resourceVersion. */
   put(resource: ResourceType, object: KubeObject): KubeObject {
     const table = this.#table(resource);
     const key = objectStoreKey(object);
@@ -131,7 +137,7 @@ export class ObjectStore {
     return stored;
   }
 
-  /** Removes `previous`; `last` is the state that watches see go. */
+  /** Removes `previous`. Watches receive `finalState` in the DELETED event. */
   remove(resource: ResourceType, previous: KubeObject, finalState = previous): void {
     const table = this.#table(resource);
     if (!table.objects.delete(objectStoreKey(previous))) return;
@@ -149,8 +155,9 @@ export class ObjectStore {
   }
 
   /**
-   * As etcd does that is put back to a snapshot: all that came after the copy never was, and the next change has the
-   * version after it. Nobody is told of a change; `onPutBack` is called, and the history is empty.
+   * Simulates an etcd restore. All changes after the snapshot are lost, the resourceVersion continues from the
+   * snapshot's, and the history is cleared. No change events are sent. Only the `onSnapshotRestored` listeners are
+   * called.
    */
   restoreSnapshot(snapshot: StoreSnapshot): void {
     for (const map of [this.#byUid, this.#byOwner, this.#byNamespace]) map.clear();
@@ -169,7 +176,7 @@ export class ObjectStore {
     for (const listener of this.#restoreListeners) listener();
   }
 
-  /** Tells every listener of all there is, as a list does whoever starts. */
+  /** Sends an ADDED event for every object to its listeners, like the initial list of an informer. */
   replayAllObjects(): void {
     for (const { resource, object } of this.snapshot().objects) {
       const event: StoreEvent = { version: Number(object.metadata.resourceVersion), type: 'ADDED', resource, object };
@@ -182,13 +189,16 @@ export class ObjectStore {
     return () => this.#restoreListeners.delete(listener);
   }
 
-  /** Forgets the history: a watch or a page of an older version is `Expired`. */
+  /** Discards the history, so that a watch or list page at an older version fails with `Expired`. */
   compact(): void {
     this.#compactedVersion = this.#version;
     this.#history.length = 0;
   }
 
-  /** Hears every change of a type, or of all types; the returned function ends it. */
+  /**
+   * Subscribes to the changes of one type, or of all types if `resource` is undefined. Returns a function that
+   * unsubscribes.
+   */
   subscribe(resource: ResourceType | undefined, listener: (event: StoreEvent) => void): () => void {
     const listeners = resource === undefined ? this.#globalListeners : this.#table(resource).listeners;
     listeners.add(listener);
@@ -242,7 +252,7 @@ export class ObjectStore {
   }
 }
 
-/** `namespace/name`, or `/name` for what is cluster-scoped. */
+/** Returns `namespace/name`, or `/name` for a cluster-scoped object. */
 export function objectStoreKey(object: KubeObject): string {
   return `${object.metadata.namespace ?? ''}/${object.metadata.name}`;
 }

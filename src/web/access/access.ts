@@ -4,27 +4,39 @@ import { validateLoopbackHeaders } from '../../kube/loopback.ts';
 import { Builtin, type KubeObject, type ObjectRef, type ResourceType } from '../../kube/object.ts';
 import { HttpProblemError } from '../api/problem.ts';
 
-/** What somebody may see. Whatever they may not see does not exist for them: not in a list, a count, a stream or an error. */
+/**
+ * The read permissions of one user. A resource that the user may not view must not appear in any list, count, stream or
+ * error.
+ */
 export interface Authorizer {
-  /** Resources of ours. */
+  /** Returns true if the user may list custom resources of this kind in the namespace. */
   canView(kind: string, namespace: string): boolean;
-  /** Of what belongs to them, Pods, Secrets and Events for instance; of that it is told which kinds are left out. */
+  /**
+   * Returns true if the user may list a built-in type, such as Pods, Secrets or Events. Responses name the built-in
+   * kinds that they omit.
+   */
   canList(type: ResourceType, namespace: string): Promise<boolean>;
-  /** Who it is, where that is asked. */
+  /** The username. Undefined if authentication is disabled. */
   readonly name?: string;
-  /** Ask again after so long; undefined: it stays so. */
+  /** Time after which the permissions must be checked again. Undefined if they never expire. */
   readonly validForMs?: number;
 }
 
-/** The bearer token of a request. That of a browser is put there when its session is known. */
+/** Returns the bearer token of a request. For a browser session, the sign-in middleware has already set the header. */
 export function getBearerToken(request: Request): string | undefined {
   return /^Bearer +(\S+)$/i.exec(request.get('Authorization') ?? '')?.[1];
 }
 
-/** Who asks; rejects with a `Problem` where that is not known. */
+/**
+ * Authenticates a request and returns the user's permissions. Rejects with a `HttpProblemError` if authentication
+ * fails.
+ */
 export type RequestAuthenticator = (request: Request) => Promise<Authorizer>;
 
-/** What the API server would make of a patch, by the rules and with the rights that hold for who asks. Nothing is stored. */
+/**
+ * Sends a merge patch as a server-side dry run with the user's permissions, and returns the object that would be
+ * stored.
+ */
 export type DryRunPatch = (
   type: ResourceType,
   ref: ObjectRef,
@@ -38,7 +50,10 @@ export function createDryRunPatch(client: KubeClient): DryRunPatch {
 
 export const allowAllAuthorizer: Authorizer = { canView: () => true, canList: () => Promise.resolve(true) };
 
-/** Where nobody else can come: the sandbox, on loopback. */
+/**
+ * Grants full access to any request that passes the loopback header checks. Use it only for a server that listens on
+ * loopback, such as the sandbox.
+ */
 export const loopbackAuthenticator: RequestAuthenticator = (request) => {
   const rejection = validateLoopbackHeaders(request.headers);
   return rejection === undefined
@@ -46,10 +61,10 @@ export const loopbackAuthenticator: RequestAuthenticator = (request) => {
     : Promise.reject(new HttpProblemError(403, 'Forbidden', rejection));
 };
 
-/** The same objects under their older name: what `kubectl get events` asks for, and what roles speak of. */
+/** The core/v1 Event type. `kubectl get events` and most Roles use this API group instead of events.k8s.io. */
 const coreEvent: ResourceType = { ...Builtin.Event, group: '', version: 'v1' };
 
-/** Of these kinds, built-in ones, those that somebody may not list. */
+/** Returns those of the given built-in kinds that the user may not list in the namespace, sorted by name. */
 export async function findForbiddenKinds(
   authorizer: Authorizer,
   kinds: Iterable<string>,

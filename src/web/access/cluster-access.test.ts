@@ -10,7 +10,7 @@ import { createClusterAuthenticator } from './cluster-access.ts';
 let clock: VirtualClock;
 let reviewRequests: { kind: string; spec: Record<string, never> }[];
 let isDown: boolean;
-/** Who may list what: `resource` everywhere, or `resource in namespace`. */
+/** List permissions by user. An entry is `resource` for all namespaces, or `resource in namespace`. */
 let permissions: Record<string, string[]>;
 let authenticate: ReturnType<typeof createClusterAuthenticator>;
 
@@ -54,23 +54,23 @@ function request(headers: Record<string, string>): Request {
 const bearer = (name: string) => request({ Authorization: `Bearer token-of-${name}` });
 const countReviews = (kind: string) => reviewRequests.filter((each) => each.kind === kind).length;
 
-describe('access in a cluster', () => {
+describe('createClusterAuthenticator', () => {
   it.each([
     {},
     { Authorization: 'Basic eDp5' },
     { Cookie: 'openstack-operator-token=token-of-admin' },
     { Authorization: 'Bearer wrong' },
-  ])('refuses %j', async (headers) => {
+  ])('rejects a request with the headers %j', async (headers) => {
     await expect(authenticate(request(headers))).rejects.toMatchObject({ status: 401 });
   });
 
-  it('lets see everything whom the server lets list it everywhere', async () => {
+  it('allows all namespaces for a user with a cluster-wide list permission', async () => {
     const authorizer = await authenticate(bearer('admin'));
     expect(authorizer.canView('Keystone', 'anywhere')).toBe(true);
     expect(authorizer.canView('Cinder', 'anywhere')).toBe(false);
   });
 
-  it('lets see a namespace, and nothing beside it', async () => {
+  it('allows only the permitted kind and namespace', async () => {
     const authorizer = await authenticate(bearer('tenant'));
     expect([
       authorizer.canView('Keystone', 'one'),
@@ -80,7 +80,7 @@ describe('access in a cluster', () => {
     expect(authorizer.validForMs).toBeLessThan(300_000);
   });
 
-  it('asks of what belongs to resources by kind and namespace, when somebody wants to know', async () => {
+  it('checks built-in kinds on demand, once per kind and namespace', async () => {
     const authorizer = await authenticate(bearer('tenant'));
     const before = reviewRequests.length;
     expect(await authorizer.canList(Builtin.Pod, 'one')).toBe(true);
@@ -94,7 +94,7 @@ describe('access in a cluster', () => {
     ]);
   });
 
-  it('asks as the user, with the groups', async () => {
+  it('sends the username and groups in the SubjectAccessReview', async () => {
     await authenticate(bearer('tenant'));
     expect(reviewRequests.find(({ kind }) => kind === 'SubjectAccessReview')?.spec).toEqual({
       user: 'tenant',
@@ -103,7 +103,7 @@ describe('access in a cluster', () => {
     });
   });
 
-  it('believes an answer for a while: who it is for a minute, a yes for five, a no for half of one', async () => {
+  it('caches an identity for 1 minute, an approval for 5 minutes and a denial for 30 seconds', async () => {
     await authenticate(bearer('tenant'));
     const first = reviewRequests.length;
     await Promise.all([authenticate(bearer('tenant')), authenticate(bearer('tenant'))]);
@@ -120,14 +120,14 @@ describe('access in a cluster', () => {
     expect((await authenticate(bearer('tenant'))).canView('Keystone', 'one')).toBe(false);
   });
 
-  it('takes no answer for no answer, and asks again', async () => {
+  it('does not cache a failed review', async () => {
     isDown = true;
     await expect(authenticate(bearer('admin'))).rejects.toMatchObject({ reason: 'Timeout' });
     isDown = false;
     expect((await authenticate(bearer('admin'))).canView('Keystone', 'one')).toBe(true);
   });
 
-  it('shows the token to nobody but the API server that is to know it', async () => {
+  it('sends the token only in the TokenReview', async () => {
     await authenticate(bearer('admin'));
     expect(
       reviewRequests

@@ -6,9 +6,11 @@ import type { OperatorView } from '../../runtime/serving/view.ts';
 import { HttpProblemError } from '../api/problem.ts';
 import { getBearerToken, type RequestAuthenticator, type Authorizer } from './access.ts';
 
-/** How long an answer of the API server is believed, as controller-runtime does it for metrics. */
+/** How long review results are cached. controller-runtime uses the same values for its metrics endpoint. */
 const cacheTtlMs = { identity: 60_000, allowed: 300_000, denied: 30_000 } as const;
-/** A stream ends before its rights get old; the page begins it again where it was, and is asked anew. */
+/**
+ * An event stream is closed before its cached permissions expire. The browser then resumes it and is authorized again.
+ */
 const maxStreamDurationMs = 240_000;
 const maxCacheEntries = 10_000;
 
@@ -26,8 +28,8 @@ interface User {
 }
 
 /**
- * Who asks is whom the API server takes the token for (TokenReview), and sees the resources that they may list
- * (SubjectAccessReview), by kind and namespace; the same for what belongs to a resource. Nobody is anonymous.
+ * Returns an authenticator that identifies the user with a TokenReview and checks the `list` permission per kind and
+ * namespace with SubjectAccessReviews. Anonymous requests are rejected.
  */
 export function createClusterAuthenticator({ client, clock, view }: ClusterAuthenticatorOptions): RequestAuthenticator {
   const users = new TtlCache<User | undefined>(clock);
@@ -92,7 +94,7 @@ export function createClusterAuthenticator({ client, clock, view }: ClusterAuthe
   };
 }
 
-/** Answers that are believed for a while; whoever asks for the same meanwhile waits for the one answer. */
+/** A cache with a time to live per entry. Concurrent lookups of the same key share one request. */
 class TtlCache<T> {
   readonly #clock: Clock;
   readonly #entries = new Map<string, { readonly expiresAt: number; readonly result: Promise<CachedValue<T>> }>();
@@ -105,7 +107,7 @@ class TtlCache<T> {
     const cached = this.#entries.get(key);
     if (cached !== undefined && cached.expiresAt > this.#clock.monotonic()) return (await cached.result).value;
     const result = load();
-    // Until it is there it is for everybody who asks; a failure is remembered by nobody.
+    // Store the pending promise so that concurrent callers share it. Failures are not cached.
     this.#entries.set(key, { expiresAt: Number.POSITIVE_INFINITY, result });
     try {
       const { value, ttlMs } = await result;
@@ -141,7 +143,7 @@ const SubjectAccessReview: ResourceType = {
   namespaced: false,
 };
 
-/** Reviews have no name and are kept nowhere. */
+/** Builds a review object. Reviews have no name because the API server does not store them. */
 function buildReview({ group, version, kind }: ResourceType, spec: object): KubeObject {
   return { apiVersion: `${group}/${version}`, kind, metadata: {} as KubeObject['metadata'], spec };
 }

@@ -4,7 +4,7 @@ import { Builtin } from '../../kube/object.ts';
 import type { HttpKubeClient } from '../../runtime/client/client.ts';
 import { dryRunAsRequestUser } from './in-cluster.ts';
 
-it('a dry run has the token of who asks, stores nothing, and leaves no connection behind when it is refused', async () => {
+it('sends a dry run with the token of the request and closes the client if the request is rejected', async () => {
   const calls: unknown[] = [];
   const client = {
     as: (token: string) => ({

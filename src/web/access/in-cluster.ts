@@ -8,7 +8,7 @@ import { mountWebUiAndApi } from '../web.ts';
 import { createDryRunPatch, getBearerToken, type DryRunPatch } from './access.ts';
 import { createClusterAuthenticator } from './cluster-access.ts';
 
-/** With the token of the request, and nothing of the operator's own. */
+/** Returns a factory for dry runs that use the request's bearer token and never the operator's credentials. */
 export function dryRunAsRequestUser(client: HttpKubeClient): (request: Request) => DryRunPatch {
   return (request) =>
     async (...args) => {
@@ -21,7 +21,10 @@ export function dryRunAsRequestUser(client: HttpKubeClient): (request: Request) 
     };
 }
 
-/** The pages of an operator in a cluster: for those whom the API server knows, as far as they may list the resources. */
+/**
+ * Configures the web UI for an operator in a cluster. The API server authenticates users, and RBAC determines which
+ * resources they see.
+ */
 export function createInClusterWebUi(at: { readonly host: string; readonly port: number }): WebUiOptions {
   return {
     address: at,

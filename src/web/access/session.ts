@@ -3,7 +3,7 @@ import type { Clock } from '../../kube/ports.ts';
 
 const sessionHours = 8;
 export const sessionLifetimeMs = sessionHours * 3_600_000;
-/** Of one user, and of all: of more the oldest end. */
+/** Session limits. When a limit is reached, the oldest session is removed. */
 const maxSessions = { perUser: 10, total: 500 } as const;
 
 interface Session {
@@ -13,8 +13,8 @@ interface Session {
 }
 
 /**
- * Who has signed in. A browser sends its cookies to whatever listens on the same host, on any port: so the token stays in
- * this process, and the browser gets a name for it that means nothing elsewhere, nor after this process has ended.
+ * In-memory store of browser sessions. Browsers send cookies to every port of a host, so the cookie must not contain
+ * the token. It holds a random session ID that is valid only in this process.
  */
 export class SessionStore {
   readonly #clock: Clock;
@@ -33,7 +33,7 @@ export class SessionStore {
     return id;
   }
 
-  /** Undefined: it is over, or never was. */
+  /** Returns the token of a session, or undefined if the session is unknown or has expired. */
   getToken(id: string | undefined): string | undefined {
     const session = this.#sessions.get(id ?? '');
     if (session === undefined || session.expiresAt > this.#clock.monotonic()) return session?.token;

@@ -29,12 +29,12 @@ beforeEach(async () => {
         clock,
         epoch: 'e',
         folder,
-        dryRunFor: () => () => Promise.reject(new Error('nothing is tried here')),
+        dryRunFor: () => () => Promise.reject(new Error('unexpected dry run')),
         requiresSignIn: true,
         authenticate: (request) =>
           getBearerToken(request) === 'good' && !isExpired
             ? Promise.resolve(allowAllAuthorizer)
-            : Promise.reject(new HttpProblemError(401, 'Who are you?', 'nobody knows')),
+            : Promise.reject(new HttpProblemError(401, 'Unauthorized', 'unknown token')),
       }));
     },
   });
@@ -54,7 +54,7 @@ async function post(path: string, body: string, headers: Record<string, string> 
   });
 }
 
-/** The cookie that signing in gives, as the browser sends it again. */
+/** Signs in and returns the session cookie as `name=value`. */
 async function signIn(headers: Record<string, string> = {}): Promise<string> {
   const response = await post('/sign-in', 'token=good', headers);
   return (response.headers.get('set-cookie') ?? '').split(';')[0] ?? '';
@@ -68,8 +68,8 @@ async function get(path: string, cookie: string) {
 /** The class of the paragraph in which a page reports an error. */
 const errorClass = 'class="message failed"';
 
-describe('signing in', () => {
-  it('is asked of who opens a page, and said to who asks the API', async () => {
+describe('sign-in', () => {
+  it('redirects an unauthenticated page request and returns 401 for an API request', async () => {
     const page = await fetch(`${server.url}/`, { redirect: 'manual' });
     expect([page.status, page.headers.get('location')]).toEqual([303, '/sign-in']);
     const api = await fetch(`${server.url}/api/v1/resources`);
@@ -77,7 +77,7 @@ describe('signing in', () => {
     expect((await fetch(`${server.url}/sign-in`)).status).toBe(200);
   });
 
-  it('gives a cookie that no script reads and no other site sends; with it, and with a header, one is let in', async () => {
+  it('sets an HttpOnly, SameSite cookie and accepts either the cookie or a bearer token', async () => {
     const response = await post('/sign-in', 'token=good');
     expect([response.status, response.headers.get('location')]).toEqual([303, '/']);
     const cookie = response.headers.get('set-cookie') ?? '';
@@ -91,17 +91,17 @@ describe('signing in', () => {
   });
 
   it.each([
-    ['token=bad', {}, 401, 'nobody knows'],
+    ['token=bad', {}, 401, 'unknown token'],
     ['token=', {}, 400, errorClass],
     ['token=a%0d%0aSet-Cookie:x', {}, 400, errorClass],
     ['token=good', { Origin: 'http://elsewhere.example' }, 403, '<!doctype html>'],
-  ])('refuses %s with %j', async (body, headers, status, expectedText) => {
+  ])('rejects %s with the headers %j', async (body, headers, status, expectedText) => {
     const response = await post('/sign-in', body, headers);
     expect([response.status, response.headers.get('set-cookie')]).toEqual([status, null]);
     expect(await response.text()).toContain(expectedText);
   });
 
-  it('gives the browser no token, which it would send to whatever listens on another port of the host', async () => {
+  it('keeps the token out of the cookie, which browsers send to every port of the host', async () => {
     const response = await post('/sign-in', 'token=good');
     const cookie = response.headers.get('set-cookie') ?? '';
     expect(cookie).not.toContain('good');
@@ -111,8 +111,8 @@ describe('signing in', () => {
 
   it.each([
     { what: 'after eight hours', expire: () => clock.advance(8 * 3_600_000) },
-    { what: 'with its token', expire: () => void (isExpired = true) },
-  ])('is asked again $what, and the page says why', async ({ expire }) => {
+    { what: 'when the token expires', expire: () => void (isExpired = true) },
+  ])('is required again $what, with an explanation on the page', async ({ expire }) => {
     const cookie = await signIn();
     expect((await get('/', cookie)).status).toBe(200);
     expect((await get('/sign-in', cookie)).text).not.toContain(errorClass);
@@ -121,14 +121,14 @@ describe('signing in', () => {
     expect((await get('/sign-in', cookie)).text).toContain(errorClass);
   });
 
-  it('more often than ten times ends the oldest session of that user', async () => {
+  it('removes the oldest session when a user has more than ten', async () => {
     const cookies: string[] = [];
     for (let attempt = 0; attempt < 11; attempt += 1) cookies.push(await signIn());
     const statuses = await Promise.all(cookies.map(async (cookie) => (await get('/', cookie)).status));
     expect(statuses).toEqual([303, ...Array.from({ length: 10 }, () => 200)]);
   });
 
-  it('ends by signing out, whoever has kept the cookie', async () => {
+  it('invalidates the session on sign-out, even if the client keeps the cookie', async () => {
     const cookie = await signIn();
     const response = await post('/sign-out', '', { Cookie: cookie });
     expect(response.headers.get('set-cookie')).toMatch(

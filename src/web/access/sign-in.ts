@@ -9,9 +9,9 @@ import { sessionLifetimeMs, SessionStore } from './session.ts';
 type SendPage = (request: Request, response: Response, page: WebPage) => Promise<void>;
 
 /**
- * A page to sign in with a token, which stays here: the browser gets a cookie that no script can read and no other site can
- * send, and that is of no use anywhere else. The token is never in an address. From then on a request with the cookie is
- * one with the token.
+ * Mounts the sign-in and sign-out routes and the session middleware. The token stays on the server and never appears in
+ * a URL. The browser receives an HttpOnly, SameSite session cookie, and the middleware converts that cookie to an
+ * Authorization header.
  */
 export function mountSignIn(app: Express, clock: Clock, authenticate: RequestAuthenticator, send: SendPage): void {
   const sessions = new SessionStore(clock);
@@ -78,7 +78,10 @@ async function isUnauthorized(authenticate: RequestAuthenticator, request: Reque
   }
 }
 
-/** With the port, of which cookies know nothing: pages of two clouds on one machine would sign each other out. */
+/**
+ * The name includes the port because cookies are shared across ports. Otherwise, two web UIs on one host would
+ * overwrite each other's session.
+ */
 function sessionCookieName(request: Request): string {
   const [, port = ''] = /:([0-9]+)$/.exec(request.get('Host') ?? '') ?? [];
   return `${request.secure ? '__Host-' : ''}openstack-operator-session${port}`;
@@ -93,7 +96,7 @@ function cookieOptions(request: Request) {
   return { httpOnly: true, sameSite: 'strict', path: '/', secure: request.secure } as const;
 }
 
-/** A form of another site must not sign anybody in or out. */
+/** Rejects cross-origin form posts, so that another site cannot sign a user in or out. */
 function requireSameOrigin(request: Request, _response: Response, next: NextFunction): void {
   const origin = request.get('Origin');
   const isSameOrigin = origin !== undefined && URL.canParse(origin) && new URL(origin).host === request.get('Host');

@@ -4,7 +4,7 @@ import { ConcurrencyLimiter } from './turns.ts';
 
 const user = (name: string): Authorizer => ({ ...allowAllAuthorizer, name });
 
-/** Questions that are answered when told to; which ones have begun. */
+/** Returns helpers to submit requests and finish them manually. `started` lists the requests that have started. */
 function createLimiterFixture() {
   const limiter = new ConcurrencyLimiter();
   const started: string[] = [];
@@ -18,8 +18,8 @@ function createLimiterFixture() {
   return { submit, started, finish: (id: string) => resolvers.get(id)?.() };
 }
 
-describe('questions of one reader', () => {
-  it('are answered two at a time, in order, and do not keep those of another waiting', async () => {
+describe('requests of one user', () => {
+  it('run two at a time in order and do not delay other users', async () => {
     const { submit, started, finish } = createLimiterFixture();
     const [first] = ['a1', 'a2', 'a3', 'a4'].map((id) => submit(user('a'), id));
     void submit(user('b'), 'b1');
@@ -29,7 +29,7 @@ describe('questions of one reader', () => {
     expect(started).toEqual(['a1', 'a2', 'b1', 'a3']);
   });
 
-  it('are refused where ten wait, and taken again when there is room, also after one that failed', async () => {
+  it('are rejected when ten are queued, and accepted again after the queue drains with failures', async () => {
     const limiter = new ConcurrencyLimiter();
     const { promise, reject } = Promise.withResolvers<void>();
     const all = Array.from({ length: 12 }, () => limiter.run(user('a'), () => promise));

@@ -1,16 +1,16 @@
 import { HttpProblemError } from '../api/problem.ts';
 import type { Authorizer } from './access.ts';
 
-/** Of one reader: questions that are answered at a time, and those that may wait for them. */
+/** Number of requests of one user that are handled concurrently. */
 const maxConcurrentPerUser = 2;
 const maxQueuedPerUser = 10;
 
 /**
- * Answers to people take time from the cloud: who asks a hundred things at once has them answered two by two, and what is
- * too much refused. Readers without a name are not told apart, and have no bound.
+ * Limits concurrent requests per user, because web requests share the process with reconciliation. Excess requests are
+ * queued, and rejected with 429 when the queue is full. Requests without a username are not limited.
  */
 export class ConcurrencyLimiter {
-  /** For each reader who is being answered, who waits for that to end. */
+  /** The running count and the queued requests of each user who has a request in progress. */
   readonly #queuesByUser = new Map<string, { running: number; readonly waiting: (() => void)[] }>();
 
   async run<T>({ name }: Authorizer, handler: () => T | Promise<T>): Promise<T> {
@@ -28,7 +28,7 @@ export class ConcurrencyLimiter {
     try {
       return await handler();
     } finally {
-      // Whoever is next takes this place, or nobody.
+      // Pass the slot to the next queued request, or release it.
       const next = queue.waiting.shift();
       if (next !== undefined) next();
       else if (--queue.running === 0) this.#queuesByUser.delete(name);

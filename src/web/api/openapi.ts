@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { ApiRoute } from './route.ts';
 
-/** The API as OpenAPI 3.1, made of the routes themselves. */
+/** Generates the OpenAPI 3.1 document from the route definitions. */
 export function buildOpenApiDocument(prefix: string, routes: readonly ApiRoute[]): object {
   const paths: Record<string, Record<string, object>> = {};
   for (const { method, path, description, query, body, responseSchema } of routes) {

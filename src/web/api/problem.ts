@@ -1,6 +1,6 @@
 import type { Response } from 'express';
 
-/** An answer that says what is wrong and what to do: RFC 9457. */
+/** An error that is sent to the client in the problem details format of RFC 9457. */
 export class HttpProblemError extends Error {
   readonly status: number;
   readonly title: string;

@@ -3,21 +3,22 @@ import type { z } from 'zod';
 import type { Authorizer } from '../access/access.ts';
 import type { WebContext } from '../context.ts';
 
-/** One thing that can be asked: the OpenAPI document and the checks of what comes in are made of it. */
+/** One endpoint of the HTTP API. The OpenAPI document and the request validation are derived from it. */
 export interface ApiRoute {
   readonly method: 'get' | 'post';
-  /** With `{name}` for its parts. */
+  /** Path template with `{name}` placeholders for parameters. */
   readonly path: string;
   readonly description: string;
   readonly query?: z.ZodObject;
   readonly body?: z.ZodObject;
-  /** JSON of this shape, or the media types of something else. */
+  /** The schema of a JSON response, or the media types of any other response. */
   readonly responseSchema: z.ZodType | readonly string[];
   readonly handle: (apiRequest: ApiRequest) => unknown;
-  /** The caches alone are read for it, so that it is the same until something changes. */
+  /** True if the response depends only on the watch cache. The event stream's version then serves as its ETag. */
   readonly readsOnlyCache?: boolean;
 }
 
+/** The input of a route handler. `query` and `body` have been validated against the route's schemas. */
 export interface ApiRequest {
   readonly context: WebContext;
   readonly authorizer: Authorizer;

@@ -299,7 +299,7 @@ function sendDiagram(
 ): void {
   switch (format) {
     case 'svg':
-      // Alone it brings its colours along; as a document it may do nothing else.
+      // A standalone SVG embeds its style sheet. The CSP allows that and blocks everything else.
       response
         .set('Content-Security-Policy', "default-src 'none'; style-src 'unsafe-inline'")
         .type('image/svg+xml')
@@ -319,7 +319,7 @@ function sendDiagram(
 
 const prefix = '/api/v1';
 
-/** Mounts the API. Whatever comes in is checked; whatever goes wrong is a problem that says so. */
+/** Mounts the HTTP API. All input is validated, and all errors are returned as RFC 9457 problem details. */
 export function mountHttpApi(app: Express, context: WebContext): void {
   const document = buildOpenApiDocument(prefix, apiRoutes);
   app.get(`${prefix}/openapi.json`, (_request, response) => void response.json(document));
@@ -356,10 +356,11 @@ async function handleRoute(
       ? undefined
       : validateInput(route.body, await readJsonBody(request, response), 'request body');
   const params = request.params as Record<string, string>;
-  // What is read of the caches alone changes with the stream; anything else may at any time.
+  // A response that depends only on the cache changes only with the stream version. Other responses can change at any
+  // time.
   if (route.readsOnlyCache === true) {
     response.set('Cache-Control', 'private, no-cache').set('ETag', `W/"${context.stream.version}"`);
-    // Another reader sees other things.
+    // The response depends on the user's permissions.
     response.vary('Cookie').vary('Authorization');
     if (request.fresh) return void response.status(304).end();
   }
@@ -379,7 +380,7 @@ async function handleRoute(
 
 const readJson = json({ limit: '64kb' });
 
-/** Read only when it is known who asks. */
+/** Parses the JSON body. This is not middleware, so that the body is read only after authentication. */
 async function readJsonBody(request: Request, response: Response): Promise<unknown> {
   await new Promise<void>((resolve, reject) =>
     readJson(request, response, (error?: unknown) => (error === undefined ? resolve() : reject(error as Error))),
@@ -396,7 +397,7 @@ function validateInput(schema: z.ZodObject, value: unknown, inputName: string): 
   throw new HttpProblemError(400, 'Bad request', `Invalid ${inputName}: ${issues.join('; ')}`);
 }
 
-/** Our own words for what we know; nothing of the inside for what we do not. */
+/** Converts any error to an HTTP problem. Unexpected errors become a generic 500 that reveals no internal details. */
 export function toHttpProblem(error: unknown): HttpProblemError {
   if (error instanceof HttpProblemError) return error;
   if (error instanceof InvalidPreviewError) return new HttpProblemError(422, 'Preview failed', error.message);

@@ -3,7 +3,7 @@ import { formatDuration } from '../lasting.ts';
 import { renderResourceRow } from '../pages/row.ts';
 import { morphElement, getSelectedBlocks } from './morph.ts';
 
-/** What makes a page live. Everything can be read without it. */
+/** The browser script that adds live updates. All pages are readable without it. */
 
 const liveIndicator = document.querySelector('#live');
 const staleBanner = document.querySelector('#stale');
@@ -14,7 +14,10 @@ setUpThemeToggle();
 setUpKeyboardShortcuts();
 setUpPngDownload();
 
-/** Changes come by the stream: a row of a list at once, all else by reading the page anew, once for many changes. */
+/**
+ * Subscribes to the event stream. A changed table row is updated immediately. Other content is updated by fetching the
+ * page again, batched over several changes.
+ */
 function subscribeToChanges(): void {
   const { follows } = document.body.dataset;
   if (follows === undefined) return;
@@ -30,7 +33,7 @@ function subscribeToChanges(): void {
     source.addEventListener('resource', ({ data }: MessageEvent<string>) => {
       lastEventAt = Date.now();
       const { key, summary } = JSON.parse(data) as { key: string; summary?: ResourceSummary };
-      // A row that is there is right at once; what else its change means for the page can wait a little.
+      // If the row was updated in place, the refresh of the rest of the page can be delayed.
       if (summary !== undefined && updateRow(key, summary)) scheduleRefresh(2_000);
       else scheduleRefresh(0);
     });
@@ -41,7 +44,7 @@ function subscribeToChanges(): void {
     source.addEventListener('error', () => {
       document.body.classList.add('stale');
       if (liveIndicator !== null) liveIndicator.textContent = '○ Disconnected';
-      // A server that answers with an error ends it for good; one that is away is asked again by the browser.
+      // EventSource reconnects after a network failure, but closes permanently after an HTTP error.
       if (source?.readyState === EventSource.CLOSED) setTimeout(connect, 2000);
     });
   };
@@ -51,14 +54,14 @@ function subscribeToChanges(): void {
     if (staleBanner !== null && document.body.classList.contains('stale'))
       staleBanner.textContent = `The connection to the operator was lost. This page was last updated ${seconds} s ago. Reconnecting…`;
   }, 1000);
-  // What was held back for a selection is told when that is gone.
+  // Updates skip selected text, so refresh when the selection is cleared.
   let wasSelecting = false;
   document.addEventListener('selectionchange', () => {
     const isSelecting = getSelectedBlocks().length > 0;
     if (wasSelecting && !isSelecting) scheduleRefresh(0);
     wasSelecting = isSelecting;
   });
-  // A hidden page gives its connection back: a browser has six for a server.
+  // Close the stream while the tab is hidden, because browsers allow only six connections per server.
   document.addEventListener('visibilitychange', () => {
     if (document.hidden) {
       source?.close();
@@ -67,7 +70,7 @@ function subscribeToChanges(): void {
   });
 }
 
-/** False: it is not on this page. */
+/** Updates the table row of a resource. Returns false if the page has no such row. */
 function updateRow(key: string, summary: ResourceSummary): boolean {
   const row = document.querySelector(`tr[data-key="${CSS.escape(key)}"]`);
   if (row === null) return false;
@@ -76,13 +79,13 @@ function updateRow(key: string, summary: ResourceSummary): boolean {
   return true;
 }
 
-/** When the page is to be read anew. */
+/** Time of the next page refresh, in epoch milliseconds. */
 let refreshDueAt = Number.POSITIVE_INFINITY;
 let timer: ReturnType<typeof setTimeout> | undefined;
 let isRefreshing = false;
 let earliestRefreshAt = 0;
 
-/** Reads the page anew after so long at the latest, and at most four times a second. */
+/** Schedules a page refresh within `withinMs`. Refreshes are limited to four per second. */
 function scheduleRefresh(withinMs: number): void {
   refreshDueAt = Math.min(refreshDueAt, Math.max(Date.now() + withinMs, earliestRefreshAt));
   if (isRefreshing) return;
@@ -183,7 +186,7 @@ function setUpKeyboardShortcuts(): void {
   });
 }
 
-/** To the nearest state in the direction of the key. */
+/** Moves the focus to the nearest state in the direction of the arrow key. */
 function moveDiagramFocus(event: KeyboardEvent): void {
   const current = document.activeElement?.closest('[data-state]');
   const states = [...document.querySelectorAll<SVGElement>('.diagram [data-state]')];
@@ -207,7 +210,10 @@ function moveDiagramFocus(event: KeyboardEvent): void {
   distances.sort((a, b) => a.distance - b.distance)[0]?.state.focus();
 }
 
-/** A picture as PNG, twice as large as it is shown. A `data:` URL, for the CSP lets no other in. */
+/**
+ * Enables the buttons that download a diagram as a PNG at twice its size. The SVG is loaded from a `data:` URL because
+ * the CSP blocks `blob:` images.
+ */
 function setUpPngDownload(): void {
   document.documentElement.classList.add('scripted');
   document.addEventListener('click', ({ target }) => {

@@ -1,11 +1,11 @@
 import { Idiomorph } from 'idiomorph';
 
-/** What text is read and copied in. */
+/** Block elements in which a user may select text. */
 const textBlockSelector = 'pre, li, td, p, h1, h2, h3, summary';
 
 /**
- * Takes over what differs, and leaves to the reader what is theirs: what they opened, typed, chose, scrolled or focused.
- * A block with selected text stays as it is until the selection is gone; `morph` has to be called again then.
+ * Updates `old` in place to match `next`. Open details, form input, scroll positions and focus are preserved. Blocks
+ * with selected text are skipped, so call this function again after the selection is cleared.
  */
 export function morphElement(old: Element, next: Element | string): void {
   const selectedBlocks = getSelectedBlocks();
@@ -32,7 +32,9 @@ export function morphElement(old: Element, next: Element | string): void {
     findReplacement(focused)?.focus({ preventScroll: true });
 }
 
-/** The same element, or the one that took its place: with its id, or the link to the same page. */
+/**
+ * Returns the element if it is still in the document. Otherwise, returns the element with the same ID or link target.
+ */
 function findReplacement(element: HTMLElement): HTMLElement | null {
   if (element.isConnected) return element;
   const href = element.getAttribute('href');
@@ -40,7 +42,7 @@ function findReplacement(element: HTMLElement): HTMLElement | null {
   return selector === null ? null : document.querySelector<HTMLElement>(selector);
 }
 
-/** The blocks that hold an end of what is selected. */
+/** Returns the block elements that contain the start or the end of the text selection. */
 export function getSelectedBlocks(): Node[] {
   const selection = getSelection();
   if (selection === null || selection.isCollapsed) return [];
@@ -50,7 +52,10 @@ export function getSelectedBlocks(): Node[] {
   });
 }
 
-/** Its text is counted on by the page itself. */
+/**
+ * Returns true for `<time>` elements with the same timestamp. The browser script updates their text, so morphing must
+ * skip them.
+ */
 function isSameTime(old: Node, next: Node): boolean {
   return (
     old instanceof HTMLTimeElement && next.nodeName === 'TIME' && old.dateTime === (next as HTMLTimeElement).dateTime

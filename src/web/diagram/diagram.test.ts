@@ -17,14 +17,14 @@ const folder = findDiagramDirectory();
 const diagrams = loadDiagrams(kinds, folder);
 
 describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
-  'the drawing of $name',
+  'the diagram of $name',
   ({ name, kind }) => {
     const graph = buildStateMachineGraph(kind);
     const geometry = diagrams.get(name) as DiagramLayout;
     const states = geometry.nodes.filter(({ is }) => is === 'state');
     const frames = geometry.nodes.filter(({ is }) => is !== 'state');
 
-    it('is of the machine that runs', () => expect(geometry.hash).toBe(graph.hash));
+    it('matches the current state machine', () => expect(geometry.hash).toBe(graph.hash));
 
     it('has current model test coverage (update with: npx node test/model/run.ts --arrows --write)', () => {
       const { arrows, byFacts, restored } = loadTransitionCoverage(diagrams, folder).get(name) ?? {
@@ -38,7 +38,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
       expect(byFacts.length).toBeGreaterThan(arrows / 2);
     });
 
-    it('has each arrow of the machine once, and no other', () => {
+    it('contains each transition of the state machine exactly once', () => {
       interface Node {
         path: readonly string[];
         states: Record<string, Node>;
@@ -56,7 +56,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
       expect(new Set(drawn).size).toBe(drawn.length);
     });
 
-    it('keeps everything on the paper, and every state inside its frame', () => {
+    it('keeps every node inside the canvas and inside its parent frame', () => {
       const canvas = { x: 0, y: 0, width: geometry.width, height: geometry.height };
       for (const node of geometry.nodes) {
         expect(isInside(node, canvas), node.id).toBe(true);
@@ -65,7 +65,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
       }
     });
 
-    it('lets no two of its texts lie on one another', () => {
+    it('has no overlapping states or labels', () => {
       const texts = [
         ...states,
         ...geometry.edges.flatMap(({ id, labelBox }) => (labelBox === undefined ? [] : [{ id, ...labelBox }])),
@@ -76,7 +76,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
       }
     });
 
-    it('leads each line from one state to the other', () => {
+    it('connects both ends of each edge to a node', () => {
       for (const { id, points, from } of geometry.edges) {
         expect(points.length, id).toBeGreaterThan(1);
         expect(
@@ -86,13 +86,13 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
           ),
           id,
         ).toBe(true);
-        // Into a frame, or to the state itself.
+        // An edge ends at either a frame or a state.
         const targets = geometry.nodes.filter((node) => touches(points.at(-1)!, node));
         expect(targets.length, id).toBeGreaterThan(0);
       }
     });
 
-    it('has room for each name', () => {
+    it('has state boxes that are wide enough for their names', () => {
       for (const node of states) {
         expect(estimateTextWidth(node.id.split('.').at(-1) ?? '', fontSizesPx.title)).toBeLessThanOrEqual(
           node.width - 16,
@@ -100,7 +100,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
       }
     });
 
-    it('is SVG without a style on any element, so that a strict page can hold it', () => {
+    it('renders SVG without inline styles or scripts, as a strict CSP requires', () => {
       const svg = renderSvg(geometry);
       expect(svg).not.toMatch(/style=|<style|<script|on\w+=/);
       for (const { id } of states) expect(svg.split(`data-state="${id}"`)).toHaveLength(2);
@@ -108,7 +108,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
       expect(renderSvg(geometry, { isStandalone: true })).toContain('<style>');
     });
 
-    it('escapes whatever an overlay says', () => {
+    it('escapes all overlay text', () => {
       const svg = renderSvg(geometry, {
         title: '<img src=x>',
         states: { Ready: { is: 'failed', note: '"><script>', href: '" onclick="x' } },
@@ -116,7 +116,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
       expect(svg).not.toMatch(/<img|<script|" onclick/);
     });
 
-    it('is a Mermaid diagram with every state and arrow', () => {
+    it('renders a Mermaid diagram with every state and edge', () => {
       const lines = renderMermaid(graph, ['Ready']).split('\n');
       expect(lines[0]).toBe('stateDiagram-v2');
       expect(lines.filter((line) => line.includes(' --> ') && !line.includes('[*]'))).toHaveLength(graph.edges.length);

@@ -1,6 +1,9 @@
 import type { StateMachineGraph, GraphEdge, GraphNode } from './graph.ts';
 
-/** A graph with places: what `renderSvg` draws. Pixels from the top left corner; made by `npm run generate`. */
+/**
+ * A state machine graph with coordinates, in pixels from the top left corner. `npm run generate` computes it and
+ * `renderSvg` draws it.
+ */
 export interface DiagramLayout extends Omit<StateMachineGraph, 'nodes' | 'edges'> {
   readonly width: number;
   readonly height: number;
@@ -18,7 +21,7 @@ export interface BoundingBox {
 export interface PositionedNode extends GraphNode, BoundingBox {}
 
 export interface PositionedEdge extends GraphEdge {
-  /** Corners of its line, from its beginning to its tip. */
+  /** The points of the edge's polyline, from source to arrowhead. */
   readonly points: readonly Point[];
   readonly labelBox?: BoundingBox;
 }
@@ -28,10 +31,11 @@ export interface Point {
   readonly y: number;
 }
 
-/** Every monospace font in use is as wide as 0.602 of its size or less. */
+/** Upper bound on the character width of the supported monospace fonts, relative to the font size. */
 export const monospaceCharWidthEm = 0.602;
 export const fontSizesPx = { title: 14, note: 12, label: 12 } as const;
 
+/** Returns an upper bound on the width of monospace text. The font size and the result are in pixels. */
 export function estimateTextWidth(text: string, size: number): number {
   return Math.ceil([...text].length * size * monospaceCharWidthEm);
 }

@@ -4,25 +4,28 @@ import { getCompiledMachine } from '../../machines/engine/machine/decide.ts';
 import type { TakenTransition, MachineEffect } from '../../machines/engine/machine/machine.ts';
 import { formatGuardClause } from '../../machines/engine/machine/terms.ts';
 
-/** A machine as a picture shows it: its states, and its arrows with those that say the same drawn once. */
+/**
+ * The states and transitions of a state machine, prepared for drawing. Transitions with the same target and guard are
+ * bundled into one edge.
+ */
 export interface StateMachineGraph {
   /** Name of the kind. */
   readonly id: string;
   readonly version: number;
-  /** Of everything below: 12 hexadecimal digits of a SHA-256. */
+  /** The first 12 hexadecimal digits of the SHA-256 of the version, nodes and edges. */
   readonly hash: string;
   readonly nodes: readonly GraphNode[];
   readonly edges: readonly GraphEdge[];
 }
 
 export interface GraphNode {
-  /** The state's path, `Deleting.Stopped`; of a frame around states that share a tag, the tag. */
+  /** The state path, such as `Deleting.Stopped`. For a frame around states that share a tag, this is the tag. */
   readonly id: string;
   readonly parent?: string;
   readonly is: 'state' | 'compound' | 'frame';
   readonly isInitial: boolean;
   readonly description: string;
-  /** What the state ensures, as `apply api`. */
+  /** The effects that the state invokes, such as `apply api`. */
   readonly ensures: readonly string[];
 }
 
@@ -30,13 +33,13 @@ export interface GraphEdge {
   readonly id: string;
   readonly from: string;
   readonly to: string;
-  /** Its guard; empty where it always holds. */
+  /** The guard condition. Empty for an unconditional transition. */
   readonly label: string;
-  /** The guard as it is drawn: what the states at both ends say already is left out. */
+  /** The label as drawn. It omits the step name if that is the name of the source or target state. */
   readonly text: string;
-  /** `forward` leads to Ready, `back` to an earlier state; `aside` out of the order. */
+  /** `forward` leads toward Ready, `back` leads to an earlier state, and `aside` leaves the sequence of steps. */
   readonly goes: 'forward' | 'back' | 'aside';
-  /** The machine's own arrows that it stands for. */
+  /** The transitions that this edge represents. */
   readonly arrows: readonly { readonly from: string; readonly to: string }[];
 }
 
@@ -52,7 +55,7 @@ interface StateNode {
 
 const liveFrameId = 'live';
 
-/** The graph of a kind's compiled machine: nothing is drawn that XState does not have. Pure. */
+/** Builds the graph from the kind's compiled XState machine, so the diagram shows exactly what runs. */
 export function buildStateMachineGraph(kind: KindDefinition): StateMachineGraph {
   const root = getCompiledMachine(kind).root as unknown as StateNode;
   const states = descendants(root);
@@ -100,7 +103,10 @@ function toGraphNode(root: StateNode, state: StateNode): GraphNode {
   };
 }
 
-/** Arrows with the same target and guard are one: from the frame if all of its states have it, else from the nearest state. */
+/**
+ * Merges transitions with the same target and guard into one edge. The edge starts at the frame if all states in the
+ * frame have the transition, and otherwise at the state nearest to the target.
+ */
 function bundleTransitions(states: readonly StateNode[], live: readonly string[]): GraphEdge[] {
   const order = states.map(pathOf);
   const bundles = new Map<string, { to: string; label: string; from: string[] }>();
@@ -119,7 +125,7 @@ function bundleTransitions(states: readonly StateNode[], live: readonly string[]
     const sourcesByGroup = Map.groupBy(from, groupOf);
     return [...sourcesByGroup].flatMap(([name, members]) => {
       const coversWholeFrame = name === liveFrameId && members.length === live.length;
-      // States outside of any family stand for themselves.
+      // Top-level states outside the frame are not bundled.
       const groups = name === '' ? members.map((state) => [state]) : [members];
       return groups.map((group): GraphEdge => {
         const source = coversWholeFrame ? liveFrameId : findNearestState(group, to, order);
@@ -140,7 +146,10 @@ function bundleTransitions(states: readonly StateNode[], live: readonly string[]
   });
 }
 
-/** `done(DBSynced)` on the arrow to DBSynced is `done`. */
+/**
+ * Removes a redundant step name from a label. For example, `done(DBSynced)` becomes `done` on an edge to or from
+ * DBSynced.
+ */
 function shortenLabel(label: string, from: string, to: string): string {
   const [, term, step] = /^(\w+)\((\w+)\)$/.exec(label) ?? [];
   return term !== undefined && [from, to].some((state) => state.split('.').at(-1) === step) ? term : label;

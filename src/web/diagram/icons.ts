@@ -1,6 +1,6 @@
 import type { ResourceHealth } from '../health.ts';
 
-/** A line in a box of 16 by 16 for each health: no font has to have it. */
+/** SVG path data for the 16x16 icon of each health value. Paths are used so that the icons do not depend on a font. */
 export const healthIconPaths: Readonly<Record<ResourceHealth, string>> = {
   active: 'M13 8a5 5 0 1 1-1.6-3.7M13.2 2v3h-3',
   done: 'M3.5 8.5l3 3L12.5 5',

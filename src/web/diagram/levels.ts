@@ -5,16 +5,16 @@ export interface DependencyEdge {
   readonly to: string;
 }
 
-/** A line with its way from what uses to what is used, around the boxes between them. */
+/** An edge with its route from the dependent to the dependency. The route avoids the boxes in between. */
 export interface RoutedDependencyEdge extends DependencyEdge {
   readonly points: readonly Point[];
 }
 
 const [width, height, gap, columnGap] = [212, 46, 14, 76];
-/** Where a long line goes through a column. */
+/** Height reserved for an edge that passes through a column. */
 const waypointHeight = 10;
 
-/** Boxes in columns: each is right of all that it uses, and near to it. Pure. */
+/** Arranges the nodes in columns, so that each node is to the right of all its dependencies and close to them. */
 export function layoutDependencyGraph(
   names: readonly string[],
   edges: readonly DependencyEdge[],
@@ -35,7 +35,7 @@ export function layoutDependencyGraph(
   };
   const columns: string[][] = [];
   for (const name of names) (columns[levelOf(name)] ??= []).push(name);
-  // A line over several columns goes through one place in each of them.
+  // An edge that spans several columns gets a waypoint in each column that it crosses.
   const routes = edges.map((edge) => {
     const [start, end] = [levelOf(edge.from), levelOf(edge.to)];
     const route = [edge.from];
@@ -79,7 +79,7 @@ export function layoutDependencyGraph(
   };
 }
 
-/** Puts each column into the order of what it is connected to in the one beside it. */
+/** Sorts each column by the mean position of its neighbors in the adjacent column, which reduces edge crossings. */
 function sortColumnsByNeighbors(
   columns: string[][],
   segments: readonly (readonly [string, string])[],
@@ -105,7 +105,7 @@ function sortColumnsByNeighbors(
   }
 }
 
-/** Without lines that follow from others: who uses a thing that uses another one needs no second line to that. Pure. */
+/** Removes each edge that a longer path implies (transitive reduction), unless `shouldKeep` returns true for it. */
 export function removeTransitiveEdges<T extends DependencyEdge>(
   edges: readonly T[],
   shouldKeep: (edge: T) => boolean,

@@ -1,6 +1,8 @@
 import type { StateMachineGraph, GraphNode } from './graph.ts';
 
-/** The graph as a Mermaid `stateDiagram-v2`, for READMEs and runbooks. `marked` states get a thick border. */
+/**
+ * Renders the graph as a Mermaid `stateDiagram-v2`, for READMEs and runbooks. Highlighted states get a thick border.
+ */
 export function renderMermaid(graph: StateMachineGraph, highlightedStates: readonly string[] = []): string {
   const lines = ['stateDiagram-v2'];
   const writeStates = (parent: string | undefined, indent: string): void => {

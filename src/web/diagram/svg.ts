@@ -12,26 +12,32 @@ import { healthIconPaths } from './icons.ts';
 
 export interface StateAnnotation {
   readonly is?: ResourceHealth;
-  /** A word or a number below its name. */
+  /** A word or number shown below the state name. */
   readonly note?: string;
   readonly href?: string;
-  /** The resource is in this state. */
+  /** True if this is the resource's current state. */
   readonly isHere?: boolean;
 }
 
-/** What a picture says beyond the machine itself. */
+/** Dynamic information that is drawn on top of a state machine diagram. */
 export interface DiagramOverlay {
-  /** State → how it stands, and a word or a number to say below its name. */
+  /** The health and note of each state, keyed by state ID. */
   readonly states?: Readonly<Record<string, StateAnnotation>>;
-  /** Arrow → `taken` lately, `open` as it would be followed next, `held` by its guard. */
+  /**
+   * The marking of each edge, keyed by edge ID: `taken` was recently followed, `open` will be followed next, and `held`
+   * is blocked by its guard.
+   */
   readonly edges?: Readonly<Record<string, 'taken' | 'open' | 'held'>>;
-  /** Said to those who do not see the picture. */
+  /** Accessible title for screen readers. */
   readonly title?: string;
-  /** With its own colours, to be looked at by itself. */
+  /** Whether to embed the style sheet, so that the SVG can be viewed as a separate file. */
   readonly isStandalone?: boolean;
 }
 
-/** The picture as SVG text. Pure: classes only, no styles on elements, so that it may stand in a page with a strict CSP. */
+/**
+ * Renders a state machine diagram as SVG. Elements use CSS classes instead of inline styles, so the SVG can be embedded
+ * in a page with a strict CSP.
+ */
 export function renderSvg(geometry: DiagramLayout, overlay: DiagramOverlay = {}): string {
   const { width, height, nodes, edges } = geometry;
   const title = overlay.title ?? `${geometry.id} state machine`;
@@ -132,7 +138,7 @@ function renderEdgeLabel(edge: PositionedEdge, { edges = {} }: DiagramOverlay): 
   </g>`;
 }
 
-/** Straight lines with round corners. */
+/** Returns SVG path data for a polyline with rounded corners. */
 function roundedPath(points: readonly Point[]): string {
   return points
     .map((point, index) => {
@@ -155,7 +161,7 @@ function formatPoint({ x, y }: Point): string {
   return `${Math.round(x * 10) / 10} ${Math.round(y * 10) / 10}`;
 }
 
-/** The part of the pages' style sheet that a picture needs by itself. */
+/** The CSS rules for diagrams, shared by the web UI and standalone SVG files. */
 export const diagramCss = `
 .diagram text { font-family: ui-monospace, 'DejaVu Sans Mono', 'Liberation Mono', Menlo, Consolas, monospace; fill: var(--text); text-anchor: middle; }
 .diagram rect { fill: var(--box); stroke: var(--line); stroke-width: 1.25; }
@@ -194,7 +200,7 @@ export const diagramCss = `
 
 type ColorPalette = Readonly<Record<string, string>>;
 
-/** Every colour there is, in either theme; text on its tint has a contrast of 5.3 at least. */
+/** All colors of the light and dark themes. Each text color has a contrast ratio of at least 5.3 against its tint. */
 const themeColors: { readonly light: ColorPalette; readonly dark: ColorPalette } = {
   light: {
     text: '#17202b',
@@ -230,7 +236,7 @@ const themeColors: { readonly light: ColorPalette; readonly dark: ColorPalette }
   },
 };
 
-/** The theme that the system has, or the one that the reader chose (`data-theme`). */
+/** CSS color variables. They follow the system theme unless the user selects one (`data-theme`). */
 export const themeCss = `
 :root { color-scheme: light; ${toCssVariables(themeColors.light)} }
 :root[data-theme='dark'] { color-scheme: dark; ${toCssVariables(themeColors.dark)} }

@@ -6,7 +6,7 @@ import { resourcePagePath, renderHealthBadge, renderHtmlTable } from './row.ts';
 const builtinHealthLabels: Partial<Record<ResourceHealth, string>> = { done: 'OK' };
 const healthRank = { actionRequired: 0, failed: 0, unknown: 1, paused: 1, active: 2, waiting: 3, done: 4 };
 
-/** What belongs to a resource, and is not right, first. */
+/** Renders the table of objects that a resource owns, with unhealthy objects first. */
 export function renderChildrenTable(
   found: readonly ChildSummary[],
   namespace: string,

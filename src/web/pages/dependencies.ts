@@ -10,12 +10,12 @@ import { healthLabels } from '../health.ts';
 import type { WebPage } from './page.ts';
 import { resourcePagePath } from './row.ts';
 
-/** More than anybody can look at in one picture. */
+/** A graph with more nodes is unreadable. */
 const maxGraphNodes = 150;
 
 type DependencyEdge = DependencyGraph['uses'][number];
 
-/** Which namespaces there are, those with something that is not Ready first. */
+/** Renders the list of namespaces, sorted by their number of resources that are not Ready. */
 function renderNamespacePicker(all: readonly ResourceSummary[]): WebPage {
   const namespaces = [...Map.groupBy(all, ({ namespace }) => namespace)]
     .map(([name, members]) => ({
@@ -32,7 +32,7 @@ function renderNamespacePicker(all: readonly ResourceSummary[]): WebPage {
   return { title: 'Dependencies', path: '/dependencies', body };
 }
 
-/** Who is built on whom, a picture for each namespace; what is waited for right now stands out. */
+/** Renders one dependency graph per namespace and highlights the dependencies that are blocking. */
 export function renderDependenciesPage(
   context: WebContext,
   authorizer: Authorizer,
@@ -41,7 +41,7 @@ export function renderDependenciesPage(
   const all = listVisibleSummaries(context, authorizer, namespace === undefined ? {} : { namespace });
   if (all.length > maxGraphNodes && namespace === undefined) return renderNamespacePicker(all);
   const { resources: found, uses } = buildDependencyGraph(context, authorizer, namespace);
-  // What is not Ready is what people come here for.
+  // If the graph is truncated, keep the resources that are not Ready.
   const shownResources = [...found]
     .sort((a, b) => Number(a.health === 'done') - Number(b.health === 'done'))
     .slice(0, maxGraphNodes);
@@ -118,7 +118,7 @@ function renderDependencyGraph(members: readonly ResourceSummary[], uses: readon
   </svg>`;
 }
 
-/** As much of a name as a box can hold: its end tells more than its beginning. */
+/** Shortens a name to fit in a box. The end is kept because names usually share a prefix. */
 function truncateName(name: string): string {
   return name.length <= 24 ? name : `…${name.slice(-23)}`;
 }
@@ -129,7 +129,7 @@ function curvedPath({ points }: RoutedDependencyEdge): string {
       const before = points[index - 1];
       if (before === undefined) return `M${x} ${y}`;
       const middle = (before.x + x) / 2;
-      // Through a column it goes straight, between two it bends.
+      // An edge is straight within a column and curved between columns.
       return before.y === y ? `L${x} ${y}` : `C${middle} ${before.y} ${middle} ${y} ${x} ${y}`;
     })
     .join('');

@@ -7,7 +7,10 @@ import type { ResourcePathParams } from './instance.ts';
 import type { WebPage } from './page.ts';
 import { renderTimestamp, resourcePagePath, renderHealthBadge, renderHtmlTable } from './row.ts';
 
-/** What was told of a resource and of what belongs to it. A page of its own, since each look asks the API server. */
+/**
+ * Renders the Events of a resource and its owned objects. This is a separate page because every load queries the API
+ * server.
+ */
 export async function renderEventsPage(
   context: WebContext,
   authorizer: Authorizer,

@@ -34,7 +34,10 @@ export interface ResourcePathParams {
   readonly name: string;
 }
 
-/** One resource: why it waits, where it is on its machine, what it went through, what belongs to it. `seq` looks back. */
+/**
+ * Renders the page of one resource, with its diagnosis, state diagram, history and owned objects. If `seq` is set, the
+ * diagram shows the state after the history entry with that index.
+ */
 export async function renderResourcePage(
   context: WebContext,
   authorizer: Authorizer,
@@ -140,7 +143,7 @@ export async function renderResourcePage(
   };
 }
 
-/** What is not told, and why. */
+/** Renders a note that lists the kinds the user may not list. */
 function renderHiddenKindsNote(kinds: readonly string[], namespace: string): Html | '' {
   if (kinds.length === 0) return '';
   return html`<p class="note">
@@ -149,7 +152,7 @@ function renderHiddenKindsNote(kinds: readonly string[], namespace: string): Htm
   </p>`;
 }
 
-/** One click away from where it began. */
+/** Renders the chain of blocking resources as links, ending with the root cause. */
 function renderRootCause({ cause }: ResourceDiagnosis, namespace: string): Html | '' {
   if (cause === undefined) return '';
   const { through, health, object } = cause;
@@ -163,7 +166,7 @@ function renderRootCause({ cause }: ResourceDiagnosis, namespace: string): Html 
   </p>`;
 }
 
-/** Whether it does its work, which is another question than whether it is as it should be. */
+/** Describes whether the resource is serving requests. A resource can be available without being Ready. */
 function describeAvailability({ available, ready, state }: ResourceSummary): string {
   if (state.startsWith('Deleting') || available === 'Unknown') return '';
   if (available === 'True') return ready === 'True' ? 'Available.' : 'Available, but not Ready.';
@@ -242,7 +245,7 @@ function renderConditions(cr: KubeObject): Html {
   );
 }
 
-/** As `kubectl get -o yaml` shows it. */
+/** Removes `managedFields`, as `kubectl get -o yaml` does. */
 function withoutManagedFields(cr: KubeObject): object {
   const { managedFields: _, ...metadata } = cr.metadata;
   return { ...cr, metadata };

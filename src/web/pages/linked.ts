@@ -5,10 +5,12 @@ import { html, type Html } from '../html.ts';
 import { findVisibleResource } from '../why.ts';
 import { resourcePagePath } from './row.ts';
 
-/** As an object is named. */
+/** Matches `Kind/name`. */
 const objectRefPattern = /\b[A-Z][A-Za-z]+\/[a-z0-9](?:[a-z0-9.-]*[a-z0-9])?/g;
 
-/** A message about `cr` as it is, in which the names of resources lead to their pages. */
+/**
+ * Renders a status message of `cr`, and turns each `Kind/name` of a visible custom resource into a link to its page.
+ */
 export function linkifyResourceNames(
   { view }: WebContext,
   authorizer: Authorizer,

@@ -8,7 +8,7 @@ import { renderResourceTable } from './row.ts';
 
 const pageSize = 100;
 
-/** Resources, narrowed by the URL; so much at a time that the page stays quick however many there are. */
+/** Renders the filtered resource list. It is paginated so that the page stays fast with many resources. */
 export function renderResourceListPage(
   context: WebContext,
   authorizer: Authorizer,

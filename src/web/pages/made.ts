@@ -16,7 +16,7 @@ import type { ResourceHealth } from '../health.ts';
 import { linkifyResourceNames } from './linked.ts';
 import { resourcePagePath, renderHealthBadge } from './row.ts';
 
-/** The resources that one is made of, a column for each step; nothing where it is made of no resource. */
+/** Renders the custom resources that `cr` owns, with one column per step. Returns an empty string if it owns none. */
 export function renderServicesSection(
   context: WebContext,
   authorizer: Authorizer,
@@ -68,7 +68,7 @@ export function renderServicesSection(
   </section>`;
 }
 
-/** What the status of a control plane says of it. */
+/** The status fields of a control plane that this section shows. */
 interface ControlPlaneStatus {
   readonly phase: string;
   readonly release: string;
@@ -99,7 +99,7 @@ function renderServiceCard(
   </div>`;
 }
 
-/** The worst that any of them does, and how many are done. */
+/** Renders a badge with the worst health in the stage and the number of Ready services. */
 function renderStageBadge({ members }: OwnedResourceStage): Html {
   const healths = members.flatMap((member) => healthOf(member) ?? []);
   if (healths.length === 0) return html`<span class="note">not started</span>`;

@@ -23,20 +23,23 @@ import {
   describeOutageSeverity,
 } from './timeline.ts';
 
-/** Lines of what happened: at least, at most. */
+/** Lower and upper limits on the number of entries under "Recent activity". */
 const [minActivityEntries, maxActivityEntries] = [20, 100];
 const maxIncidents = 10;
 
-/** A resource that is made of others, and those. */
+/** A control plane and the services that it owns. */
 interface ControlPlaneOverview {
   readonly cr: KubeObject;
   readonly summary: ResourceSummary;
   readonly members: readonly ResourceSummary[];
-  /** What it cannot do, whatever is Ready: by the resource that says so. */
+  /** Problems that do not affect readiness, each with the resource that reports it. */
   readonly warnings: readonly { readonly resource: KubeObject; readonly message: string }[];
 }
 
-/** Each cloud: whether it serves, what is the matter, and when it did not; then what belongs to none, the kinds, what happened. */
+/**
+ * Renders the overview page: the availability, incidents and outages of each control plane, followed by standalone
+ * resources, counts by kind and recent activity.
+ */
 export function renderOverviewPage(context: WebContext, authorizer: Authorizer): WebPage {
   const { view } = context;
   const now = view.now();
@@ -201,7 +204,10 @@ function renderKindCard(
   </div>`;
 }
 
-/** All of the last hour, and of longer ago so that a quiet cloud tells something, too. */
+/**
+ * Renders the activity of the last hour. Older entries are added up to `minActivityEntries`, so the list is not empty
+ * for an idle control plane.
+ */
 function renderRecentActivity(context: WebContext, authorizer: Authorizer): Html {
   const { view } = context;
   const now = view.now();
@@ -229,7 +235,7 @@ function renderActivityEntry(entry: TimelineEntry, now: number): Html {
     outage === undefined
       ? html`${from} → <strong>${to}</strong>: ${why}`
       : html`<strong class="no">${describeOutageSeverity(outage)}</strong> ${renderOutagePeriod(outage, now)}: ${why}`;
-  // By its id a line is found again when another one comes before it.
+  // The stable ID lets DOM morphing match this entry when a newer one is inserted before it.
   return html`<li id="${at}-${formatResourceKey(entry)}-${to}">
     ${renderTimestamp(at)} · <a href="${resourcePagePath(entry)}">${kind}/${name}</a> ${description}
   </li>`;

@@ -3,7 +3,9 @@ import { html, type Html } from '../html.ts';
 export interface WebPage {
   readonly title: string;
   readonly path: string;
-  /** Which changes concern it, as the query of `/api/v1/stream`; undefined: none. */
+  /**
+   * Query string for `/api/v1/stream` that selects the changes that refresh the page. Undefined disables live updates.
+   */
   readonly streamQuery?: string;
   readonly body: Html;
 }
@@ -21,7 +23,7 @@ const navLinks = [
   ['/help', 'Help'],
 ] as const;
 
-/** A whole document around the body of a page. */
+/** Wraps the body of a page in a complete HTML document with the navigation bar. */
 export function renderHtmlDocument(
   { title, path, streamQuery, body }: WebPage,
   { style, script }: AssetPaths,

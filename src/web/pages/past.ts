@@ -16,7 +16,7 @@ import {
   describeOutageSeverity,
 } from './timeline.ts';
 
-/** When a resource was up and when it was down, and why. */
+/** Renders the availability timeline of a resource and its outages, newest first. */
 export function renderOutagesSection(
   context: WebContext,
   authorizer: Authorizer,
@@ -39,7 +39,7 @@ export function renderOutagesSection(
   </section>`;
 }
 
-/** From when to when, and what was the matter where it came from. */
+/** Renders the period of an outage and the message of its root cause. */
 function renderOutage(context: WebContext, authorizer: Authorizer, cr: KubeObject, outage: Outage): Html {
   const now = context.view.now();
   const { namespace = '' } = cr.metadata;
@@ -57,7 +57,7 @@ function renderOutage(context: WebContext, authorizer: Authorizer, cr: KubeObjec
   </li>`;
 }
 
-/** The arrows that it followed; each leads to the page as it was then. */
+/** Renders the past transitions, newest first. Each entry links to the resource page at that point in the history. */
 export function renderTransitionHistory(
   resourcePath: string,
   history: ReturnType<typeof getTransitionHistory>,

@@ -12,14 +12,14 @@ export function renderHealthBadge(health: ResourceHealth, label: string = health
   return html`<span class="pill ${health}">${renderHealthIcon(health)} ${label}</span>`;
 }
 
-/** A moment by the clock; the page's script says it in the reader's own time. */
+/** Renders an RFC 3339 timestamp in UTC. The browser script converts it to the user's time zone. */
 export function renderTimestamp(at: string | undefined): Html | '' {
   return at === undefined
     ? ''
     : html`<time datetime="${at}" data-clock title="${at}">${at.slice(0, 16).replace('T', ' ')} UTC</time>`;
 }
 
-/** Since when, and how long that is; the page keeps counting. */
+/** Renders a start time and the elapsed duration. The browser script keeps the duration up to date. */
 export function renderElapsedSince(at: string | undefined, now: number): Html | '' {
   return at === undefined
     ? ''
@@ -33,7 +33,10 @@ export function resourcePagePath({ kind, namespace, name }: { kind: string; name
 
 const resourceColumns = ['Resource', 'Namespace', 'Status', 'State', 'Waiting for', 'Since'];
 
-/** A line of a list; the page's script makes the same one from a change that it is told. */
+/**
+ * Renders one row of the resource table. The browser script also calls this function to update a row from a stream
+ * event.
+ */
 export function renderResourceRow(summary: ResourceSummary): Html {
   const key = `${summary.kind}/${summary.namespace}/${summary.name}`;
   const cells = [
@@ -60,7 +63,10 @@ export function renderHtmlTable(headers: readonly string[], rows: readonly (read
   );
 }
 
-/** Each cell knows its head: where the page is narrow a row becomes a card, and stays a row for who cannot see it. */
+/**
+ * Each cell carries its column name, because narrow screens show a row as a card. The explicit ARIA roles keep it a
+ * table row for screen readers.
+ */
 function renderRow(headers: readonly string[], cells: readonly Cell[], key?: string): Html {
   return html`<tr role="row" ${key === undefined ? '' : html` data-key="${key}"`}>
     ${cells.map((cell, index) => html`<td role="cell" data-head="${headers[index]}">${cell}</td>`)}
@@ -80,7 +86,10 @@ function wrapInTable(headers: readonly string[], rows: readonly Html[], id?: str
   </table>`;
 }
 
-/** A diagram as files with a name of their own. It stands above the diagram, which may be higher than the window. */
+/**
+ * Renders links that download a diagram as `name` plus the format's extension. Place them above the diagram, which can
+ * be taller than the window.
+ */
 export function renderDownloadLinks(path: string, name: string): Html {
   const downloadLink = (extension: string, label: string) =>
     html`<a href="${path}.${extension}" download="${name}.${extension}">${label}</a>`;

@@ -6,7 +6,10 @@ import type { Incident } from '../stories.ts';
 import { resourcePagePath, renderHealthBadge, renderElapsedSince } from './row.ts';
 import { renderSuggestedAction } from './todo.ts';
 
-/** One root cause: what is the matter, since when, what waits for it, and what to do. */
+/**
+ * Renders an incident with its root cause, start time, affected resources and suggested action. `owner` is left out of
+ * the affected resources.
+ */
 export function renderIncidentCard(
   { root, affected }: Incident,
   advice: SuggestedAction | undefined,

@@ -1,6 +1,6 @@
 import { diagramCss, themeCss } from '../diagram/svg.ts';
 
-/** The one style sheet. No element has a style of its own: the CSP forbids it. */
+/** The style sheet of the web UI. The CSP forbids inline styles, so all rules must be here. */
 export const webUiCss = `${themeCss}${diagramCss}
 * { box-sizing: border-box; }
 body { margin: 0; font: 15px/1.5 system-ui, sans-serif; color: var(--text); background: var(--paper); overflow-wrap: break-word; }

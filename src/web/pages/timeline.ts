@@ -6,7 +6,10 @@ import { formatDuration } from '../lasting.ts';
 import { getTimelineStartMs, buildAvailabilitySpans, type AvailabilitySpan } from '../past/timeline.ts';
 import { renderTimestamp, resourcePagePath } from './row.ts';
 
-/** When a resource served and when it did not, as a line; below it those that it is made of, where they had an outage. */
+/**
+ * Renders the availability of a resource over time as a bar. Each resource in `others` that had an outage gets its own
+ * bar below.
+ */
 export function renderAvailabilityTimeline(cr: KubeObject, now: number, others: readonly KubeObject[] = []): Html {
   const startMs = getTimelineStartMs([cr, ...others], now);
   const shown = others.filter((other) =>
@@ -26,7 +29,7 @@ function isOutage(phase: AvailabilitySpan['phase']): boolean {
 }
 
 const width = 1000;
-/** How high a part of the line stands: it is told by its shape as well as by its colour. */
+/** Bar height for each phase, so that the timeline does not rely on color alone. */
 const heights: Readonly<Record<AvailabilitySpan['phase'], number>> = {
   serving: 6,
   changing: 10,
@@ -48,7 +51,7 @@ function renderLane(cr: KubeObject, startMs: number, now: number): Html {
   >
     ${spansInDrawOrder.map(({ phase, from, until, description }) => {
       const [left, right] = [toX(from), toX(until)];
-      // What was short is to be seen, too.
+      // Use a minimum width so that short outages remain visible.
       const barWidth = Math.max(right - left, isOutage(phase) ? 6 : 1);
       return html`<rect
         class="${phase}"
@@ -62,7 +65,7 @@ function renderLane(cr: KubeObject, startMs: number, now: number): Html {
   </svg>`;
 }
 
-/** The same in words. */
+/** Returns the text alternative of a bar for screen readers. */
 function laneAriaLabel(
   { kind, metadata }: KubeObject,
   spans: readonly AvailabilitySpan[],
@@ -81,6 +84,7 @@ function describeSpans(spans: readonly AvailabilitySpan[], startMs: number, now:
   return `Unavailable for ${formatDuration(total)} ${within}${down.length === 1 ? '' : ` (${down.length} outages)`}.`;
 }
 
+/** Returns a sentence that summarizes the downtime of `cr` in the period that its timeline shows. */
 export function describeDowntime(cr: KubeObject, now: number, others: readonly KubeObject[] = []): string {
   const startMs = getTimelineStartMs([cr, ...others], now);
   return describeSpans(
@@ -90,6 +94,7 @@ export function describeDowntime(cr: KubeObject, now: number, others: readonly K
   );
 }
 
+/** Returns a phrase such as "was degraded" or "has been unavailable". */
 export function describeOutageSeverity({
   remainedAvailable,
   endTime,
@@ -97,7 +102,7 @@ export function describeOutageSeverity({
   return `${endTime === undefined ? 'has been' : 'was'} ${remainedAvailable === true ? 'degraded' : 'unavailable'}`;
 }
 
-/** From when to when, and how long. */
+/** Renders the start, end and duration of an outage. */
 export function renderOutagePeriod(
   { startTime, endTime, count }: Pick<Outage, 'startTime' | 'endTime' | 'count'>,
   now: number,

@@ -1,7 +1,7 @@
 import type { SuggestedAction } from '../advice.ts';
 import { html, type Html } from '../html.ts';
 
-/** What to do: one message, and the commands for it. */
+/** Renders the description and commands of a suggested action. */
 export function renderSuggestedAction(advice: SuggestedAction | undefined): Html | '' {
   if (advice === undefined) return '';
   const { description, commands } = advice;

@@ -9,7 +9,7 @@ import type { ResourcePathParams } from './instance.ts';
 import type { WebPage } from './page.ts';
 import { resourcePagePath, renderHtmlTable } from './row.ts';
 
-/** The form of a question, and what would happen. Nothing is written, whatever is asked. */
+/** Renders the preview form and the result of the submitted preview, if any. */
 export async function renderPreviewPage(
   context: WebContext,
   authorizer: Authorizer,
@@ -47,7 +47,10 @@ ${text ?? 'replicas: 3\n'}</textarea>
   return { title: `Preview: ${summary.kind}/${summary.name}`, path: '/resources', body };
 }
 
-/** What its workloads run: where the spec names no image, nothing else tells what could be changed. */
+/**
+ * Returns the images that the workloads run. If the spec sets no image, this is the only place where the user can see
+ * the current one.
+ */
 function imagesOf(children: readonly (KubeObject & Workload)[]): string[] {
   const containers = children.flatMap(({ spec }) => spec?.template?.spec?.containers ?? []);
   return [...new Set(containers.flatMap(({ image }) => image ?? []))].sort();
@@ -57,7 +60,7 @@ interface Workload {
   readonly spec?: { readonly template?: { readonly spec?: { readonly containers?: readonly { image?: string }[] } } };
 }
 
-/** Where it would come to rest; and since a machine moves on as things get done, the way that is left from there. */
+/** Describes the state that the resource would move to, and the states that it would pass through afterward. */
 function renderPreviewHeadline({ from, to, steps, transitions }: ChangePreview, order: readonly string[]): Html {
   const onward = transitions.filter(({ leads }) => leads === 'on');
   if (from === to) {

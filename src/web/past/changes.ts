@@ -1,20 +1,22 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { Annotation } from '../../machines/engine/annotations.ts';
 
-/** The last write of a spec, as the API server noted it. */
+/** A write that the API server recorded in `metadata.managedFields`. */
 export interface FieldManagerWrite {
-  /** RFC 3339. */
+  /** Time of the write, in RFC 3339 format. */
   readonly at: string;
-  /** The program that wrote it, such as `kubectl-edit`. */
+  /** The field manager, such as `kubectl-edit`. */
   readonly by: string;
 }
 
-/** Undefined where nobody noted it: a cache keeps no managed fields. */
+/**
+ * Returns the latest write to the spec. Returns undefined for cached objects, because the cache strips `managedFields`.
+ */
 export function findLastSpecWrite(cr: KubeObject): FieldManagerWrite | undefined {
   return findLastWrite(cr, (fields) => 'f:spec' in fields);
 }
 
-/** When other passwords or keys were asked for. */
+/** Returns the latest write by a field manager that owns the annotation that requests a password or key rotation. */
 export function findLastRotationRequest(cr: KubeObject): FieldManagerWrite | undefined {
   return findLastWrite(cr, (fields) => `f:${Annotation.rotate}` in (fields['f:metadata']?.['f:annotations'] ?? {}));
 }

@@ -2,14 +2,14 @@ import type { KubeObject } from '../../kube/object.ts';
 import type { Outage } from '../../machines/engine/status/outages.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored.ts';
 
-/** An outage, and whose it is. */
+/** An outage and the resource that it belongs to. */
 export interface ResourceOutage {
   readonly kind: string;
   readonly cr: KubeObject;
   readonly outage: Outage;
 }
 
-/** The oldest first; nothing where the status says something else than a list of them. */
+/** Returns `status.outages`, oldest first. Returns an empty list if the field is missing or malformed. */
 export function getRecordedOutages(cr: KubeObject): readonly Outage[] {
   const { outages } = readStoredStatus(cr) ?? {};
   return Array.isArray(outages) ? outages : [];
@@ -20,8 +20,8 @@ export function listResourceOutages(kind: string, cr: KubeObject): ResourceOutag
 }
 
 /**
- * The outage that brought this one about, by way of others, each of which is of the resource that the one before names;
- * itself where none did. `find` gives those of the resource that an outage names. Pure.
+ * Follows a chain of overlapping outages to the one that caused `start`. Returns `start` if no other outage caused it.
+ * `findCauseOutages` returns the outages of the resource that the given outage names as its cause.
  */
 export function findRootOutage(
   start: ResourceOutage,
@@ -36,7 +36,7 @@ export function findRootOutage(
   }
 }
 
-/** One is noticed a while after the other. */
+/** Tolerance for matching outages, because a dependent resource detects an outage later than its dependency does. */
 const detectionLagMs = 60_000;
 
 function overlapsInTime(a: Outage, b: Outage): boolean {

@@ -8,7 +8,7 @@ function resourceWithHistory(
   name: string,
   ...transitions: [at: string, from: string, to: string][]
 ): { kind: string; cr: KubeObject } {
-  const history = transitions.map(([at, from, to]) => ({ at, from, to, why: 'so it is' }));
+  const history = transitions.map(([at, from, to]) => ({ at, from, to, why: 'test transition' }));
   const state = history.at(-1)?.to ?? 'Pending';
   return {
     kind: 'Memcached',
@@ -25,7 +25,7 @@ function resourceWithHistory(
   };
 }
 
-it('tells of all resources, the newest first, and of one moment in the order in which it went', () => {
+it('lists the transitions of all resources newest first, including those with equal timestamps', () => {
   const [early, late] = ['2026-01-01T00:00:01.000Z', '2026-01-01T00:00:09.000Z'];
   const entries = buildActivityTimeline([
     resourceWithHistory('a', [early, 'Pending', 'Deployed'], [early, 'Deployed', 'Ready']),
@@ -44,7 +44,7 @@ describe('an outage', () => {
   ): { kind: string; cr: KubeObject } => {
     const { cr } = resourceWithHistory(name, ['2026-01-01T00:00:01.000Z', 'Deployed', 'Ready']);
     const [causeKind = '', causeName = ''] = cause.split('/');
-    const outage = { kind: causeKind, name: causeName, reason: 'X', message: `${cause} is ill`, ...times };
+    const outage = { kind: causeKind, name: causeName, reason: 'X', message: `${cause} is unhealthy`, ...times };
     return { kind, cr: { ...cr, kind, status: { ...(cr['status'] as object), outages: [outage] } } };
   };
   const night = { startTime: '2026-01-01T02:00:00Z', endTime: '2026-01-01T02:10:00Z' };
@@ -60,24 +60,28 @@ describe('an outage', () => {
   const later = resourceWithOutage('Glance', 'g', 'MariaDB/db', { startTime: '2026-01-01T05:00:00Z' });
   const all = [indirectDependent, dependent, database, later];
 
-  it('is told once, with all that it held up', () => {
+  it('is listed once with all the resources that it affected', () => {
     const outages = buildActivityTimeline(all).filter(({ outage }) => outage !== undefined);
     expect(outages.map(({ name, blocked }) => [name, blocked])).toEqual([
       ['g', undefined],
       ['db', ['Nova/n', 'Keystone/k']],
     ]);
-    expect(outages[1]).toMatchObject({ at: night.startTime, why: 'Pod/db-0 is ill', outage: { ...night, count: 3 } });
+    expect(outages[1]).toMatchObject({
+      at: night.startTime,
+      why: 'Pod/db-0 is unhealthy',
+      outage: { ...night, count: 3 },
+    });
   });
 
-  it('of one resource alone says what brought it about', () => {
+  it('names its root cause if only the affected resource is requested', () => {
     expect(buildActivityTimeline([indirectDependent], all)[0]).toMatchObject({
       name: 'n',
-      why: mentioning('MariaDB/db', 'Degraded', 'Pod/db-0 is ill'),
+      why: mentioning('MariaDB/db', 'Degraded', 'Pod/db-0 is unhealthy'),
       outage: { startTime: '2026-01-01T02:00:09Z' },
     });
   });
 
-  it('that nobody saw begin stands where it ended', () => {
+  it('is listed at its end time if its start time is unknown', () => {
     const [first] = buildActivityTimeline([
       resourceWithOutage('MariaDB', 'x', 'Pod/x-0', { endTime: night.endTime, reason: 'Unobserved' }),
     ]);

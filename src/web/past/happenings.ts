@@ -4,13 +4,13 @@ import type { TransitionRecord } from '../../machines/engine/status/stored.ts';
 import { listResourceOutages, findRootOutage, type ResourceOutage } from './down-time.ts';
 import { getTransitionHistory } from '../overlay.ts';
 
-/** An arrow that a resource followed, or a time in which it was not Ready though it had been. */
+/** A state transition or an outage of a resource. */
 export interface TimelineEntry extends TransitionRecord {
   readonly kind: string;
   readonly namespace: string;
   readonly name: string;
   readonly outage?: Pick<Outage, 'startTime' | 'endTime' | 'count' | 'remainedAvailable'>;
-  /** Resources that were not Ready for the same cause, as Kind/name. */
+  /** Resources that this outage also affected, as Kind/name. */
   readonly blocked?: readonly string[];
 }
 
@@ -20,8 +20,11 @@ interface ResourceWithKind {
 }
 
 /**
- * What happened to all of these, the newest first; of one moment, the arrow that was followed last. An outage that another
- * resource brought about is told with that one's, and alone only where that is not among `entries`. Pure.
+ * Returns the transitions and outages of `entries`, newest first. Transitions with the same timestamp are listed in
+ * reverse order of occurrence.
+ *
+ * An outage caused by another resource is merged into the entry of its root cause, unless that resource is not in
+ * `entries`. Root causes are looked up in `all`.
  */
 export function buildActivityTimeline(
   entries: readonly ResourceWithKind[],

@@ -3,11 +3,11 @@ import type { Outage } from '../../machines/engine/status/outages.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored.ts';
 import { getRecordedOutages } from './down-time.ts';
 
-/** A time in which a resource stood alike. */
+/** A period during which the availability of a resource did not change. */
 export interface AvailabilitySpan {
-  /** `partly`: it served, and something of it was missing; `changing`: it was being set up, changed or deleted. */
+  /** `partly` means available but degraded. `changing` means being created, updated or deleted. */
   readonly phase: 'serving' | 'partly' | 'down' | 'changing' | 'paused';
-  /** Milliseconds since 1970. */
+  /** Start of the period, in epoch milliseconds. */
   readonly from: number;
   readonly until: number;
   readonly description: string;
@@ -15,7 +15,11 @@ export interface AvailabilitySpan {
 
 const dayMs = 86_400_000;
 
-/** From when to show: the last day, less of what is younger, and a week where only that has an outage. */
+/**
+ * Returns the start of the displayed timeline, in epoch milliseconds. The window is one day, or one week if the latest
+ * outage ended between one and seven days ago. It is shortened to the age of the oldest resource, but is at least one
+ * minute.
+ */
 export function getTimelineStartMs(crs: readonly KubeObject[], now: number): number {
   const createdAt = Math.min(...crs.map(({ metadata }) => Date.parse(metadata.creationTimestamp ?? '') || now));
   const lastOutageEnd = Math.max(
@@ -25,7 +29,10 @@ export function getTimelineStartMs(crs: readonly KubeObject[], now: number): num
   return Math.min(Math.max(createdAt, now - windowMs), now - 60_000);
 }
 
-/** The whole life of a resource as its status remembers it, without gaps, the oldest first. Pure. */
+/**
+ * Returns contiguous spans that cover the lifetime of a resource, oldest first. They are derived from the history and
+ * outages in its status.
+ */
 export function buildAvailabilitySpans(cr: KubeObject, now: number): AvailabilitySpan[] {
   const status = readStoredStatus(cr);
   if (status === undefined) return [];
@@ -58,7 +65,7 @@ export function buildAvailabilitySpans(cr: KubeObject, now: number): Availabilit
 
 function withOutage(spans: readonly AvailabilitySpan[], outage: Outage, now: number): AvailabilitySpan[] {
   const until = outage.endTime === undefined ? now : Date.parse(outage.endTime);
-  // Of one that nobody saw begin only the end is known.
+  // If the start of the outage was not observed, show it as the one second before its end.
   const from = outage.startTime === undefined ? until - 1000 : Date.parse(outage.startTime);
   const [phase, description] =
     outage.remainedAvailable === true ? (['partly', 'degraded'] as const) : (['down', 'unavailable'] as const);
@@ -71,7 +78,7 @@ function withOutage(spans: readonly AvailabilitySpan[], outage: Outage, now: num
   return [...before, { phase, description: `${description}: ${outage.message}`, from, until }, ...after];
 }
 
-/** Without what lasted no time, and with equal neighbours in one. */
+/** Drops empty spans and merges adjacent spans that have the same phase and description. */
 function mergeAdjacentSpans(spans: readonly AvailabilitySpan[]): AvailabilitySpan[] {
   const merged: AvailabilitySpan[] = [];
   for (const span of spans) {

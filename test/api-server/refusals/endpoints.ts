@@ -14,8 +14,6 @@ import {
   type InvalidUpdateCase,
 } from './field.ts';
 
-/** `endpoints.public` of a cloud. */
-
 const domain = 'cloud.example.org';
 const gateway = { name: 'public', namespace: 'gateways', sectionName: 'web', backendTLS: false };
 const viaGateway = { domains: [domain], gateway };
@@ -26,7 +24,7 @@ const viaLoadBalancer = { service: { type: 'LoadBalancer' } };
 const publicSpec = (publicEndpoints: unknown): object => ({ endpoints: { public: publicEndpoints } });
 const publicPath = (path: string): string => `endpoints.public.${path}`;
 
-/** One value within a way in that is good otherwise. */
+/** Locates a field inside an otherwise valid exposure configuration. */
 const nestedField = (path: string, base: object = viaGateway) => ({
   path: publicPath(path),
   toSpec: (value: unknown) => publicSpec(mergePatch(base, nestAtPath(path, value))),
@@ -41,7 +39,7 @@ const invalidHosts = ['', 'Cloud.example.org', 'https://cloud.example.org', '*.e
 const hosts = (length: number): readonly string[] => Array.from({ length }, (_, i) => `${i}.example.org`);
 const apis = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
 
-/** The name of an object. */
+/** Returns the invalid cases for a field that holds an object name. */
 const invalidNames = (path: string, maxLength: number, base?: object): readonly InvalidSpecCase[] =>
   stringFieldCases(nestedField(path, base), maxLength, ['', 'Mine', 'a/b'], {}).invalid;
 
@@ -74,6 +72,7 @@ const invalidUpdate = (
   expectedError,
 });
 
+/** Validation test cases for `endpoints.public` of a control plane. */
 export const publicEndpointCases: FieldValidationCases = {
   invalid: [
     unknownFieldCase('endpoints'),
@@ -249,14 +248,14 @@ export const publicEndpointCases: FieldValidationCases = {
       description: 'one host for APIs on separate ports',
       spec: publicSpec({ ...viaLoadBalancer, hosts: { nova: [domain], glance: [domain] } }),
     },
-    { description: 'nobody let in', spec: { endpoints: {} } },
+    { description: 'no public endpoints', spec: { endpoints: {} } },
   ],
   validUpdates: [
     {
-      description: 'a new domain before the present one',
+      description: 'a new domain before the current one',
       spec: publicSpec(viaGateway),
       patch: publicSpec({ domains: ['new.example.org', domain] }),
     },
-    { description: 'no way in any more', spec: publicSpec(viaGateway), patch: { endpoints: {} } },
+    { description: 'the removal of public endpoints', spec: publicSpec(viaGateway), patch: { endpoints: {} } },
   ],
 };

@@ -10,9 +10,10 @@ import {
 } from './field.ts';
 
 const setting = { file: '', section: 'DEFAULT', key: 'debug', value: 'true' };
-/** One that takes several values. */
+/** An option that accepts several values. */
 const multiValuedOption = { section: 'oslo_messaging_notifications', key: 'driver' };
 
+/** Returns the validation test cases for `extraConfig` of a kind that has these config files. */
 export function extraConfigCases(file: string, ...otherFiles: readonly string[]): FieldValidationCases {
   const specWith = (overrides: object): object => ({ extraConfig: [{ ...setting, file, ...overrides }] });
   const settingField = (name: string) => ({
@@ -38,13 +39,13 @@ export function extraConfigCases(file: string, ...otherFiles: readonly string[])
       invalidValueCase('extraConfig', longestSettings(65), 'at most 64 items'),
       invalidValueCase('extraConfig', {}, 'must be of type array: "object"'),
       {
-        description: 'an option as text',
+        description: 'an option given as a string',
         spec: { extraConfig: ['debug'] },
         field: 'spec.extraConfig[0]',
         expectedError: 'of type object',
       },
       {
-        description: 'an option with a field too many',
+        description: 'an option with an unknown field',
         spec: specWith({ misspelt: 1 }),
         field: 'spec.extraConfig[0].misspelt',
         expectedError: 'unknown field',
@@ -71,13 +72,13 @@ export function extraConfigCases(file: string, ...otherFiles: readonly string[])
         expectedError: celRuleMatching('has(self.value) != has(self.values)'),
       })),
       {
-        description: 'several values of an option that takes one',
+        description: 'several values of a single-valued option',
         spec: specWith({ value: null, values: ['true', 'false'] }),
         field: 'spec.extraConfig[0]',
         expectedError: celRuleMatching('!has(self.values) ||'),
       },
       {
-        description: 'several values of an option that is refused',
+        description: 'several values of a forbidden option',
         spec: specWith({ section: 'cache', key: 'backend_argument', value: null, values: ['a', 'b'] }),
         field: 'spec.extraConfig[0]',
         expectedError: ruleAgainst('backend_argument'),
@@ -118,7 +119,7 @@ function ruleAgainst(key: string): ExpectedValidationError {
 }
 
 interface ForbiddenOption {
-  /** The file of the one service that has it. */
+  /** Limits the case to this config file, because only one service has the option. */
   readonly onlyInFile?: string;
   readonly section: string;
   readonly key: string;
@@ -127,7 +128,7 @@ interface ForbiddenOption {
   readonly expectedError?: ExpectedValidationError;
 }
 
-/** One or two of a sort; what becomes of every option there is lies in test/config-escaping/options.txt. */
+/** One or two examples of each category. test/config-escaping/options.txt lists the result for every option. */
 const forbiddenOptions: readonly ForbiddenOption[] = [
   { section: 'database', key: 'connection' },
   { section: 'nova', key: 'password' },

@@ -8,55 +8,55 @@ export const stringFormatRule = celRuleMatching(/^self\.matches\(/);
 
 /** A spec that must be rejected, with the field path and the check that must reject it. */
 export interface InvalidSpecCase {
-  /** Ends the sentence "<kind> refuses …". */
+  /** Completes the test title "<kind> rejects …". */
   readonly description: string;
   readonly metadata?: object;
-  /** Left out: so is the spec. */
+  /** If omitted, the resource has no spec. */
   readonly spec?: object | null;
   readonly field: string;
   readonly expectedError: ExpectedValidationError;
 }
 
-/** A change that must be refused: `spec` is created, `patch` merged into it. */
+/** An update that must be rejected. The test creates the resource with `spec` and then merges `patch` into it. */
 export interface InvalidUpdateCase extends InvalidSpecCase {
   readonly spec: object;
   readonly patch: object;
 }
 
-/** Something that must be admitted. */
+/** A spec that must be accepted. */
 export interface ValidSpecCase {
   readonly description: string;
   readonly spec: object;
 }
 
-/** What is known of a field: mistakes in it, and values that it takes. */
+/** The valid and invalid test cases for one spec field. */
 export interface FieldValidationCases {
   readonly invalid: readonly InvalidSpecCase[];
   readonly invalidUpdates?: readonly InvalidUpdateCase[];
-  /** An ordinary value, where this version takes one. */
+  /** An ordinary valid value. Omitted if this version does not support the field. */
   readonly typical?: unknown;
-  /** A value that meets every bound. */
+  /** A valid value at the limits of the field's constraints. */
   readonly boundary?: unknown;
-  /** Specs that are admitted besides. */
+  /** Additional specs that must be accepted. */
   readonly valid?: readonly ValidSpecCase[];
-  /** Changes that are admitted. */
+  /** Updates that must be accepted. */
   readonly validUpdates?: readonly (ValidSpecCase & { readonly patch: object })[];
-  /** Paths for which this version takes no value. */
+  /** The paths of fields that this version does not support. */
   readonly unsupportedPaths?: readonly string[];
 }
 
-/** Where a field is, and a spec that gives it a value. */
+/** The path of a field, with a function that builds a spec in which the field has a given value. */
 interface FieldLocation {
   readonly path: string;
   readonly toSpec: (value: unknown) => object;
 }
 
-/** By its path alone, where nothing else has to be given; with one, where something has. */
+/** A plain path, or a `FieldLocation` if the spec needs other fields to be valid. */
 type FieldLocator = string | FieldLocation;
 
 export const oversizedString = 'a'.repeat(65_536);
 
-/** One mistake: a value at a place. */
+/** Returns a case in which one field has an invalid value. */
 export function invalidValueCase(
   locator: FieldLocator,
   value: unknown,
@@ -73,7 +73,7 @@ export function invalidValueCase(
   };
 }
 
-/** A value that this version does not take, whatever the form: the spec as a whole is refused. */
+/** Returns a case for a well-formed value that this version does not support. The error is reported on `spec`. */
 export function unsupportedValueCase(
   locator: FieldLocator,
   value: unknown,
@@ -95,7 +95,7 @@ export function integerFieldCases(locator: FieldLocator, max: number, min = 0): 
   };
 }
 
-/** A string of at most `most` characters. The values in `bad` have the wrong format. */
+/** Returns the cases for a string of at most `max` characters. The `invalidValues` have the wrong format. */
 export function stringFieldCases(
   locator: FieldLocator,
   max: number,
@@ -114,7 +114,7 @@ export function stringFieldCases(
   };
 }
 
-/** A quantity, as a text or a whole number. A CEL rule rejects the values in `bad`. */
+/** Returns the cases for a quantity, given as a string or an integer. A CEL rule rejects the `invalidValues`. */
 export function quantityFieldCases(
   path: string,
   invalidValues: readonly (string | number)[],
@@ -154,7 +154,7 @@ export function enumFieldCases(
   };
 }
 
-/** What this version does not do when it is asked for. */
+/** Returns the cases for a Boolean that must be false, because this version does not support the feature. */
 export function unsupportedFlagCases(path: string): FieldValidationCases {
   return {
     invalid: [
@@ -166,7 +166,7 @@ export function unsupportedFlagCases(path: string): FieldValidationCases {
   };
 }
 
-/** A field of this version's that takes no value, whatever its form. */
+/** Returns the cases for a field that must be unset. Even a well-formed value is rejected. */
 export function unsupportedFieldCases(
   field: FieldValidationCases,
   path: string,
@@ -178,7 +178,7 @@ export function unsupportedFieldCases(
   };
 }
 
-/** An object of fields, made with their whole paths. */
+/** Returns the cases for an object. The cases in `fields` must already use full paths. */
 export function objectFieldCases(
   path: string,
   fields: Readonly<Record<string, FieldValidationCases>>,
@@ -196,18 +196,18 @@ export function objectFieldCases(
   };
 }
 
-/** All that is known of several fields, their values under their names. */
+/** Combines the cases of several fields. The typical and boundary values become objects keyed by field name. */
 export function mergeFieldCases(
   fields: Readonly<Record<string, FieldValidationCases>>,
 ): Required<FieldValidationCases> {
   const all = Object.values(fields);
-  const values = (key: 'full' | 'edge'): object =>
+  const values = (key: 'typical' | 'boundary'): object =>
     Object.fromEntries(Object.entries(fields).flatMap(([name, field]) => (key in field ? [[name, field[key]]] : [])));
   return {
     invalid: all.flatMap((field) => field.invalid),
     invalidUpdates: all.flatMap((field) => field.invalidUpdates ?? []),
-    typical: values('full'),
-    boundary: values('edge'),
+    typical: values('typical'),
+    boundary: values('boundary'),
     valid: all.flatMap((field) => field.valid ?? []),
     validUpdates: all.flatMap((field) => field.validUpdates ?? []),
     unsupportedPaths: all.flatMap((field) => field.unsupportedPaths ?? []),
@@ -217,14 +217,14 @@ export function mergeFieldCases(
 export function unknownFieldCase(locator: FieldLocator): InvalidSpecCase {
   const { path, toSpec } = resolveLocator(locator);
   return {
-    description: `a field of ${path} that there is not`,
+    description: `an unknown field in ${path}`,
     spec: toSpec({ misspelt: 1 }),
     field: `spec.${path}.misspelt`,
     expectedError: 'unknown field',
   };
 }
 
-/** The same field with more to be said of it. */
+/** Adds invalid cases to the cases of a field. */
 export function withInvalidCases(
   field: FieldValidationCases,
   ...invalid: readonly InvalidSpecCase[]
@@ -232,7 +232,7 @@ export function withInvalidCases(
   return { ...field, invalid: [...field.invalid, ...invalid] };
 }
 
-/** The same field with more values that it takes. */
+/** Returns the cases of a field with `values` as its additional valid values. */
 export function withValidValues(
   field: FieldValidationCases,
   path: string,
@@ -248,7 +248,7 @@ function resolveLocator(locator: FieldLocator): FieldLocation {
   return typeof locator === 'string' ? { path: locator, toSpec: (value) => nestAtPath(locator, value) } : locator;
 }
 
-/** `{ a: { b: value } }` for `a.b`. */
+/** Returns `{ a: { b: value } }` for the path `a.b`. */
 export function nestAtPath(path: string, value: unknown): object {
   const [name = '', ...rest] = path.split('.');
   return { [name]: rest.length === 0 ? value : nestAtPath(rest.join('.'), value) };

@@ -27,14 +27,14 @@ import {
   storageFieldCases,
 } from './shared.ts';
 
-/** What is a kind's own, or other than in `shared`. */
+/** The test cases that are specific to one kind. They add to or override `sharedFieldCases`. */
 export interface KindValidationCases {
   readonly maxNameLength?: number;
-  /** The least that a spec has to say. */
+  /** The smallest valid spec. */
   readonly minimal?: object;
   readonly fields: Readonly<Record<string, FieldValidationCases>>;
   readonly invalid?: readonly InvalidSpecCase[];
-  /** Specs that are admitted besides. */
+  /** Additional specs that must be accepted. */
   readonly valid?: readonly ValidSpecCase[];
 }
 
@@ -64,7 +64,7 @@ const invalidTokenLifetime = (section: string, key: string, value: string): Inva
   expectedError: celRuleMatching("'allow_expired_window'"),
 });
 
-/** A choice of which this version does the first only. */
+/** Returns the cases for an enum of which this version supports only the first value. */
 function onlyFirstValueSupported(name: string, values: readonly string[]): FieldValidationCases {
   const expectedError = celRuleMatching(`self.${name} == '${values[0]}'`);
   return withInvalidCases(
@@ -73,7 +73,7 @@ function onlyFirstValueSupported(name: string, values: readonly string[]): Field
   );
 }
 
-/** Fields of a server that may be a cluster, which the field `by` says. */
+/** Returns the cases for the fields of a server that runs as a cluster if `clusterFlag` is true. */
 function clusterableServerFields(clusterFlag: string): Readonly<Record<string, FieldValidationCases>> {
   return {
     replicas: {
@@ -93,9 +93,9 @@ function clusterableServerFields(clusterFlag: string): Readonly<Record<string, F
   };
 }
 
-/** One that may be switched on, and not off. */
+/** Returns the cases for a flag that cannot be disabled after it has been enabled. */
 function enableOnlyFlag(name: string): FieldValidationCases {
-  const disable = { description: `${name} that is to be off again`, spec: { [name]: true }, patch: { [name]: false } };
+  const disable = { description: `disabling ${name}`, spec: { [name]: true }, patch: { [name]: false } };
   return {
     invalid: [invalidValueCase(name, 'yes', 'must be of type boolean: "string"')],
     invalidUpdates: [{ ...disable, field: 'spec', expectedError: celRuleMatching(`!oldSelf.${name}`) }],
@@ -257,7 +257,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
         ...enumFieldCases('availability', ['Single', 'HA']),
         invalidUpdates: [
           {
-            description: 'a cloud of clusters that is to have single servers again',
+            description: 'a change of availability from HA to Single',
             spec: { availability: 'HA' },
             patch: { availability: 'Single' },
             field: 'spec',
@@ -269,7 +269,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
       networkBackend: onlyFirstValueSupported('networkBackend', ['ovn', 'ovs']),
       endpoints: publicEndpointCases,
       networkPolicy: withInvalidCases(networkPolicyCases, {
-        description: 'computes on nodes that nothing lets in',
+        description: 'compute nodes without networkPolicy.nodeCIDRs',
         spec: { networkPolicy: {}, nova: { virtType: 'qemu' } },
         field: 'spec',
         expectedError: celRuleMatching('self.networkPolicy.nodeCIDRs'),
@@ -305,7 +305,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
         expectedError: celRuleMatching('self.mariadb.replicas in [0, 1, 3, 5]'),
       })),
       {
-        description: 'four members of a database of OVN',
+        description: 'an OVN database with four members',
         spec: { availability: 'HA', ovnNetwork: { northboundDBReplicas: 4 } },
         field: 'spec.ovnNetwork',
         expectedError: celRuleMatching('DBReplicas in [0, 1, 3, 5]'),
@@ -328,9 +328,9 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
       ),
     ],
     valid: [
-      { description: 'an OVN that is there already', spec: { ovnNetwork: null, neutron: { ovnRef: 'my-ovn' } } },
+      { description: 'an existing OVNNetwork', spec: { ovnNetwork: null, neutron: { ovnRef: 'my-ovn' } } },
       {
-        description: 'null for every block',
+        description: 'null for every section',
         spec: { mariadb: null, keystone: null, neutron: null, nova: null, tls: null },
       },
     ],

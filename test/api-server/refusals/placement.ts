@@ -79,7 +79,7 @@ export const nodeSelectorCases: FieldValidationCases = withValidValues(
   {},
 );
 
-/** A field of a toleration, beside what makes it one. */
+/** Locates a field inside an otherwise valid toleration. */
 const tolerationField = (name: string, rest: object = {}) => ({
   path: `tolerations[0].${name}`,
   toSpec: (value: unknown) => ({ tolerations: [{ operator: 'Exists', ...rest, [name]: value }] }),

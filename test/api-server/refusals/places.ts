@@ -21,18 +21,18 @@ export interface OpenApiSchema {
   }[];
 }
 
-/** A field of a kind's schema, and all that can be held against what is written there. */
+/** A field in the schema of a kind, with all the checks that apply to its value. */
 export interface FieldConstraints {
-  /** `spec.tolerations[].key`; `*` stands for any key of a map. */
+  /** A path such as `spec.tolerations[].key`. `*` matches any key of a map. */
   readonly path: string;
-  /** A leaf, a list or a map: something that a resource gives. */
+  /** True for a scalar, a list or a map. False for an object with fixed properties. */
   readonly isValueField: boolean;
-  /** How the complaints read. */
+  /** Part of the API server's error message for each OpenAPI constraint. */
   readonly errorMessages: readonly string[];
   readonly rules: readonly CelRule[];
 }
 
-/** Everything of a definition's schema at which a resource can be refused. */
+/** Lists every field of a CRD at which validation can fail. */
 export function listFieldConstraints(crd: KubeObject): FieldConstraints[] {
   const root = getCrdSchema(crd);
   const onRoot = (root['x-kubernetes-validations'] ?? []).map(({ rule, fieldPath = '', ...messages }) => ({
@@ -92,7 +92,7 @@ function errorMessagesOf(schema: OpenApiSchema): string[] {
   return all.filter(([bound]) => bound !== undefined).map(([, message]) => message);
 }
 
-/** The paths of all that a spec gives, lists and maps themselves included. */
+/** Returns the paths of all values in a spec, including those of the lists and maps themselves. */
 export function listFieldPaths(value: unknown, path: string): string[] {
   if (Array.isArray(value)) return [path, ...value.flatMap((item) => listFieldPaths(item, `${path}[]`))];
   if (typeof value !== 'object' || value === null) return [path];
@@ -102,7 +102,10 @@ export function listFieldPaths(value: unknown, path: string): string[] {
   ];
 }
 
-/** `spec.tolerations[0].key` is at `spec.tolerations[].key`; the key of a map is in brackets where a rule refuses. */
+/**
+ * Returns true if a field path from an API error matches a schema path. For example, `spec.tolerations[0].key` matches
+ * `spec.tolerations[].key`. Errors from CEL rules have map keys in brackets.
+ */
 export function matchesSchemaPath(field: string, path: string): boolean {
   const names = field
     .replaceAll(/\[\d+\]/g, '[]')

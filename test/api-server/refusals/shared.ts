@@ -19,7 +19,7 @@ import { nodeSelectorCases, resourceRequirementsCases, tolerationCases } from '.
 
 const digest = `sha256:${'0'.repeat(64)}`;
 
-/** Mistakes in what every kind has. */
+/** Invalid specs that every kind must reject. */
 export const commonInvalidSpecCases: readonly InvalidSpecCase[] = [
   ...['repicas', '__proto__', 'template'].map((name) => ({
     description: `a field ${name}`,
@@ -30,7 +30,7 @@ export const commonInvalidSpecCases: readonly InvalidSpecCase[] = [
   { description: 'a list as spec', spec: [], field: 'spec', expectedError: 'must be of type object: "array"' },
 ];
 
-/** Mistakes in a name of which there may be `most` characters. */
+/** Returns the invalid cases for a resource name of at most `maxLength` characters. */
 export function invalidNameCases(maxLength: number): readonly InvalidSpecCase[] {
   const invalidValues = ['a'.repeat(maxLength + 1), 'my.cloud', '1st', 'Cloud', 'cloud-'];
   return invalidValues.map((name) => ({
@@ -72,7 +72,7 @@ export const issuerRefCases: FieldValidationCases = objectFieldCases(
   [invalidValueCase('tls.issuerRef', {}, 'Required value', { field: 'spec.tls.issuerRef.name' })],
 );
 
-/** `tls.certificate`. `required` holds the other fields of `tls` that the kind requires. */
+/** Returns the cases for `tls.certificate`. `required` holds the other fields of `tls` that the kind requires. */
 export function certificateOptionCases(required: object): FieldValidationCases {
   const locate = (field: string, wrap = (value: unknown) => value) => ({
     path: `tls.certificate${field}`,
@@ -137,7 +137,7 @@ const referenceCases = (path: string, defaultName: string): FieldValidationCases
     boundary: 'a'.repeat(32),
   });
 
-/** A field whose value is for ever; also its default is. */
+/** Adds the cases for an immutable field. Its value also cannot change to or from the default. */
 export function withImmutabilityCases(field: FieldValidationCases, path: string): FieldValidationCases {
   const expectedError = celRuleMatching(`self.${path} == oldSelf.${path}`);
   const invalidUpdate = (description: string, spec: object, patch: object) => ({
@@ -150,8 +150,8 @@ export function withImmutabilityCases(field: FieldValidationCases, path: string)
   return {
     ...field,
     invalidUpdates: [
-      invalidUpdate(`another ${path}`, {}, nestAtPath(path, 'other')),
-      invalidUpdate(`another ${path} by leaving it out`, nestAtPath(path, 'other'), nestAtPath(path, null)),
+      invalidUpdate(`changing ${path}`, {}, nestAtPath(path, 'other')),
+      invalidUpdate(`resetting ${path} to its default`, nestAtPath(path, 'other'), nestAtPath(path, null)),
     ],
   };
 }
@@ -192,13 +192,18 @@ export function storageFieldCases(path: string): FieldValidationCases {
       invalidUpdate(`a smaller ${path} as a number`, { size: '10Gi' }, { size: 10_737_418_239 }, sizeRule),
       invalidUpdate(`a smaller ${path} than the default`, undefined, { size: '9Gi' }, sizeRule),
       invalidUpdate(
-        `another class of the ${path}`,
+        `changing the class of the ${path}`,
         { storageClassName: 'slow' },
         { storageClassName: 'fast' },
         storageClassRule,
       ),
-      invalidUpdate(`a class of the ${path} given later`, undefined, { storageClassName: 'fast' }, storageClassRule),
-      invalidUpdate(`the class of the ${path} taken away`, { storageClassName: 'slow' }, null, storageClassRule),
+      invalidUpdate(
+        `setting the class of the ${path} after creation`,
+        undefined,
+        { storageClassName: 'fast' },
+        storageClassRule,
+      ),
+      invalidUpdate(`removing the class of the ${path}`, { storageClassName: 'slow' }, null, storageClassRule),
     ],
     validUpdates: [
       {
@@ -259,7 +264,7 @@ const imageCases: FieldValidationCases = withInvalidCases(
   invalidValueCase('image', oversizedString, 'may not be more than 255'),
 );
 
-/** An image that stands for several, of which `base` is one. */
+/** Returns the cases for an `image` field from which several images are derived. `base` is the name of one of them. */
 export function multiImageFieldCases(base: string): FieldValidationCases {
   const expectedError = celRuleMatching(`(^|/)${base}(`);
   const invalidValues = [`${base}@${digest}`, `quay.io/a/${base}:2025.1@${digest}`];
@@ -293,7 +298,7 @@ export const nodeRolloutCases: FieldValidationCases = {
   })),
 };
 
-/** By the name of the field: a kind that has it has these, unless it says otherwise of its own. */
+/** The test cases by field name. They apply to every kind that has the field, unless the kind overrides them. */
 export const sharedFieldCases: Readonly<Record<string, FieldValidationCases>> = {
   replicas: withValidValues(integerFieldCases('replicas', 32), 'replicas', null),
   image: imageCases,
@@ -347,7 +352,7 @@ export const sharedFieldCases: Readonly<Record<string, FieldValidationCases>> = 
     },
     [
       {
-        description: 'TLS without an authority',
+        description: 'TLS without a CA',
         spec: { tls: {} },
         field: 'spec.tls',
         expectedError: celRuleMatching('has(self.issuerRef) || has(self.caSecretName)'),

@@ -5,7 +5,10 @@ import { ensureTestImage } from '../support/life.ts';
 import { startTrafficGenerator } from '../support/requests.ts';
 import { controlPlaneNamespace, controlPlaneName } from '../support/whole-cloud.ts';
 
-/** Operator, cloud, an image in it, and requests that go on. What is there already stays. */
+/**
+ * Deploys the operator and a control plane, uploads an image, and starts continuous requests. Reuses anything that
+ * exists.
+ */
 export async function deployControlPlaneWithTraffic(
   spec?: object,
   requestOptions?: { readonly caBundle: string },
@@ -15,12 +18,12 @@ export async function deployControlPlaneWithTraffic(
   await startTrafficGenerator(controlPlaneNamespace, `${controlPlaneName}-keystone`, requestOptions);
 }
 
-/** Writes an annotation of the operator on a service of the cloud; a value that ends in `-` takes it away. */
+/** Sets an `openstack.k8s.io/` annotation on a resource of the control plane. A trailing `-` removes the annotation. */
 export function setOperatorAnnotation(resource: string, annotation: string): Promise<string> {
   return kubectl(['annotate', '-n', controlPlaneNamespace, resource, '--overwrite', `openstack.k8s.io/${annotation}`]);
 }
 
-/** The same images by another tag, as a newer build of the same release would have. */
+/** Adds a tag to the Kolla images, to simulate a newer build of the same release. */
 export function tagKollaImages(tag: string, ...names: string[]): void {
   for (const imageName of names) {
     const image = `quay.io/openstack.kolla/${imageName}`;

@@ -20,8 +20,8 @@ const servicesWithDatabase = ['keystone', 'glance', 'placement', 'neutron', 'nov
 
 const fixture = useDeploymentFixture([controlPlaneNamespace], deployControlPlaneWithTraffic);
 
-describe('Data of a whole cloud', () => {
-  it('stops at a replaced volume of MariaDB, and is the same cloud when the dump is put back', async () => {
+describe('Control plane data', () => {
+  it('stalls when the MariaDB volume is replaced, and has the same data after the backup is restored', async () => {
     const before = await readPersistentState();
     const backup = await runKubectlPlugin(readClusterInfo().kubeconfig, 'backup', '-n', controlPlaneNamespace);
     const lostAt = Date.now();
@@ -51,7 +51,7 @@ describe('Data of a whole cloud', () => {
     ).toEqual(servicesWithDatabase.map(() => 'DataReplaced'));
     expect(await getStalledReason('mariadb', `${controlPlaneName}-mariadb`)).toBe('DataReplaced');
     await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready=false', 60);
-    // Told to look again, nobody makes an empty database of it.
+    // Even a requested reconcile must not create empty databases on the new volume.
     for (const service of servicesWithDatabase)
       await setOperatorAnnotation(`${service}/${controlPlaneName}-${service}`, `reconcile-at=${lostAt}`);
     await waitForCondition(controlPlaneNamespace, `pod/${controlPlaneName}-mariadb-0`, 'Ready', 60);
@@ -74,16 +74,16 @@ describe('Data of a whole cloud', () => {
     const readyAt = await waitForStableReady(180);
     await waitForApisResponding(controlPlaneNamespace, readyAt, 60);
     console.log(
-      `the volume of MariaDB replaced: stopped after ${formatSeconds(lostAt, restoreStartedAt)} s, Ready again ${formatSeconds(restoreStartedAt, readyAt)} s after the dump`,
+      `MariaDB volume replaced: stalled after ${formatSeconds(lostAt, restoreStartedAt)} s, Ready again ${formatSeconds(restoreStartedAt, readyAt)} s after the restore`,
     );
     const after = await readPersistentState();
     expect(after.data).toBe(before.data);
-    // A copy may be older than what any of them has done.
+    // Every Job runs again, because the backup may predate the changes that the Job made.
     const allJobs = new Set([...Object.keys(before.jobs), `${controlPlaneName}-neutron-ovn-sync`]);
     expect(findChangedJobs(before.jobs, after.jobs)).toEqual([...allJobs].toSorted());
   });
 
-  it('comes back as it was when it is deleted with Retain and applied again', async () => {
+  it('keeps its data and Secrets when it is deleted with Retain and applied again', async () => {
     const before = await readPersistentState();
     const secrets = await hashGeneratedSecrets();
     const { spec } = (await getObject(controlPlaneNamespace, 'openstackcontrolplane', controlPlaneName)) as {
@@ -107,12 +107,12 @@ describe('Data of a whole cloud', () => {
     expect(await hashGeneratedSecrets()).toEqual(secrets);
   });
 
-  it('forgets Glance alone when only Glance has deletionPolicy Delete', async () => {
+  it('deletes only the data of Glance when only Glance has deletionPolicy Delete', async () => {
     fixture.discard();
     await stopTrafficGenerator(controlPlaneNamespace);
     const endpoints = await getEndpointIds();
     await patchControlPlaneSpec({ glance: { deletionPolicy: 'Delete' } });
-    await waitFor('Glance to be told', 30, async () => {
+    await waitFor('the deletionPolicy to reach Glance', 30, async () => {
       const spec = (await getObject(controlPlaneNamespace, 'glance', `${controlPlaneName}-glance`))?.['spec'] as {
         deletionPolicy: string;
       };
@@ -136,10 +136,10 @@ describe('Data of a whole cloud', () => {
     );
   });
 
-  it('leaves nothing when it is deleted with deletionPolicy Delete', async () => {
+  it('leaves no objects behind when it is deleted with deletionPolicy Delete', async () => {
     fixture.discard();
     await patchControlPlaneSpec({ deletionPolicy: 'Delete' });
-    await waitFor('Nova to be told', 30, async () => {
+    await waitFor('the deletionPolicy to reach Nova', 30, async () => {
       const spec = (await getObject(controlPlaneNamespace, 'nova', `${controlPlaneName}-nova`))?.['spec'] as {
         deletionPolicy: string;
       };
@@ -147,7 +147,7 @@ describe('Data of a whole cloud', () => {
     });
     await deleteControlPlane();
     await waitFor(
-      'the last child to go',
+      'all managed resources to be deleted',
       90,
       async () => (await listManagedResources(controlPlaneNamespace)).length === 0,
     );
@@ -187,17 +187,17 @@ async function getStalledReason(type: string, resourceName: string): Promise<str
   ]);
 }
 
-/** Deletes the control plane and waits until its workloads are gone, too. */
+/** Deletes the control plane and waits until its workloads are also deleted. */
 async function deleteControlPlane(): Promise<void> {
   const startedAt = Date.now();
   await kubectl(['delete', '-n', controlPlaneNamespace, controlPlaneRef, kubectlTimeoutFlag(300)]);
-  await waitFor('the workloads to go', 90, async () => {
+  await waitFor('the workloads to be deleted', 90, async () => {
     return (await listObjects(controlPlaneNamespace, 'deployments,statefulsets,jobs,services')).length === 0;
   });
   console.log(`deleted after ${formatSeconds(startedAt, Date.now())} s`);
 }
 
-/** A digest of each Secret with passwords and keys: what is made once and for ever. */
+/** Returns a SHA-256 digest of each Secret with passwords or keys. The operator must generate these only once. */
 async function hashGeneratedSecrets(): Promise<Record<string, string>> {
   const names = (await listObjects(controlPlaneNamespace, 'secrets'))
     .map(({ metadata }) => metadata.name)
@@ -210,7 +210,7 @@ async function hashGeneratedSecrets(): Promise<Record<string, string>> {
   return Object.fromEntries(await Promise.all(names.map(digest)));
 }
 
-/** The identities of the endpoints, by the type of their service. */
+/** Returns the IDs of the catalog endpoints, grouped by service type. */
 async function getEndpointIds(): Promise<Record<string, string[]>> {
   const keystone = `${controlPlaneName}_keystone__keystone`;
   const text = await runControlPlaneSql(

@@ -20,7 +20,7 @@ import { patchControlPlaneSpec } from '../support/control-plane.ts';
 import { setOperatorAnnotation, deployControlPlaneWithTraffic, tagKollaImages, listUids } from './cloud.ts';
 
 const glanceChecks = ['glance', 'image bytes'] as const;
-/** The services with a database, and whose requests may fail while theirs is out. */
+/** Maps each service that has a database to the API checks that may fail while the service is down. */
 const checksByService: Readonly<Record<string, readonly ApiCheckName[]>> = {
   keystone: readOnlyApiChecks,
   glance: glanceChecks,
@@ -31,7 +31,7 @@ const checksByService: Readonly<Record<string, readonly ApiCheckName[]>> = {
 
 const fixture = useDeploymentFixture([controlPlaneNamespace], deployControlPlaneWithTraffic);
 
-describe('Life of a whole cloud', () => {
+describe('Day-2 operations on a control plane', () => {
   afterAll(() => console.log(formatDisruptionReport()));
 
   const components = Object.entries({
@@ -39,15 +39,18 @@ describe('Life of a whole cloud', () => {
     ...checksAffectedByWorkload.apis,
     ...checksAffectedByWorkload.stores,
   });
-  it.each(components)('loses the Pod of %s, and nothing else', async (component, mayFail) => {
-    await expectRecoveryFrom({
-      description: `Pod killed: ${component}`,
-      change: () => killComponentPods(component),
-      mayFail,
-    });
-  });
+  it.each(components)(
+    'recovers from the deletion of the %s Pod without affecting unrelated APIs',
+    async (component, mayFail) => {
+      await expectRecoveryFrom({
+        description: `Pod killed: ${component}`,
+        change: () => killComponentPods(component),
+        mayFail,
+      });
+    },
+  );
 
-  it('loses every Pod at once', async () => {
+  it('recovers from the simultaneous deletion of all Pods', async () => {
     await expectRecoveryFrom({
       description: 'every Pod killed',
       change: () => killComponentPods(),
@@ -59,7 +62,7 @@ describe('Life of a whole cloud', () => {
   it.each([
     { pod: 'mariadb-0', mayFail: readOnlyApiChecks },
     { pod: 'rabbitmq-0', mayFail: [] },
-  ])('goes through a crash of $pod', async ({ pod, mayFail }) => {
+  ])('recovers from a crash of $pod', async ({ pod, mayFail }) => {
     await expectRecoveryFrom({
       description: `crash of ${pod}`,
       change: () => crashPodContainer(`${controlPlaneName}-${pod}`),
@@ -67,10 +70,10 @@ describe('Life of a whole cloud', () => {
     });
   });
 
-  it('is as it was when the Pod of each Job is run once more', async () => {
+  it('keeps its data unchanged when the Pod of each Job runs a second time', async () => {
     const failures: string[] = [];
     await expectRecoveryFrom({
-      description: 'the Pod of each Job run once more',
+      description: 'the Pod of each Job run a second time',
       change: async () => {
         for (const job of await listObjects(controlPlaneNamespace, 'jobs')) {
           const { ok, text } = await rerunJobPod(job.metadata.name);
@@ -86,19 +89,19 @@ describe('Life of a whole cloud', () => {
     await expectRecoveryFrom({ description: `rotated: ${description}`, change, reruns, mayFail });
   });
 
-  it('rotates the token keys by the clock, without another Pod', async () => {
+  it('rotates the Fernet keys on schedule without replacing a Pod', async () => {
     const before = await listUids('pods', '-l', 'app.kubernetes.io/name=keystone,app.kubernetes.io/component=api');
     const countFernetKeys = async () =>
       Object.keys(await readSecretData(controlPlaneNamespace, `${controlPlaneName}-keystone-fernet-keys`)).length;
     const initialKeyCount = await countFernetKeys();
     await expectRecoveryFrom({
-      description: 'fernet-keys, as if a day had gone',
+      description: 'fernet-keys, after a simulated day',
       change: async () => {
         const yesterday = new Date(Date.now() - 25 * 3_600_000).toISOString();
         const annotation = `openstack.k8s.io/rotated-at=${yesterday}`;
         const args = ['secret', `${controlPlaneName}-keystone-fernet-keys`, '--overwrite', annotation];
         await kubectl(['annotate', '-n', controlPlaneNamespace, ...args]);
-        await waitFor('another token key', 60, async () => (await countFernetKeys()) > initialKeyCount);
+        await waitFor('a new Fernet key', 60, async () => (await countFernetKeys()) > initialKeyCount);
       },
     });
     expect(await listUids('pods', '-l', 'app.kubernetes.io/name=keystone,app.kubernetes.io/component=api')).toEqual(
@@ -115,12 +118,12 @@ describe('Life of a whole cloud', () => {
       mayFail: [],
     },
   ])(
-    'rolls another image of $service out, schema first',
+    'migrates the schema and then rolls out a new image of $service',
     async ({ service, names: [first = '', ...otherImages], ...rest }) => {
       const tag = `2026.1-of-${Date.now()}`;
       tagKollaImages(tag, first, ...otherImages);
       await expectRecoveryFrom({
-        description: `another image: ${service}`,
+        description: `new image: ${service}`,
         change: () => patchControlPlaneSpec({ [service]: { image: `quay.io/openstack.kolla/${first}:${tag}` } }),
         ...rest,
       });
@@ -138,7 +141,7 @@ describe('Life of a whole cloud', () => {
     );
   });
 
-  it('changes nothing while it is paused, and goes on when it may', async () => {
+  it('changes nothing while a resource is paused, and applies the change when it is resumed', async () => {
     const placement = `placement/${controlPlaneName}-placement`;
     const getReplicas = async (resource: string) => {
       return Number(await kubectl(['get', '-n', controlPlaneNamespace, resource, '-o', 'jsonpath={.spec.replicas}']));
@@ -146,7 +149,7 @@ describe('Life of a whole cloud', () => {
     await setOperatorAnnotation(placement, 'paused=true');
     try {
       await patchControlPlaneSpec({ placement: { replicas: 2 } });
-      await waitFor('Placement to be told', 30, async () => (await getReplicas(placement)) === 2);
+      await waitFor('the replica count to reach Placement', 30, async () => (await getReplicas(placement)) === 2);
       await waitForCondition(controlPlaneNamespace, placement, 'Ready=false', 30);
       expect(await getReplicas(`deployment/${controlPlaneName}-placement-api`)).toBe(1);
     } finally {
@@ -160,11 +163,11 @@ describe('Life of a whole cloud', () => {
     });
   });
 
-  it('tries a failed Job again when it is told to', async () => {
+  it('retries a failed Job when the retry annotation is set', async () => {
     const placement = `placement/${controlPlaneName}-placement`;
     const job = `job/${controlPlaneName}-placement-db-create`;
     await expectRecoveryFrom({
-      description: 'a Job failed, and was told to retry',
+      description: 'failed Job retried on request',
       change: async () => {
         await runControlPlaneSql(`REVOKE CREATE ON *.* FROM 'root'@'%'`);
         try {
@@ -182,7 +185,7 @@ describe('Life of a whole cloud', () => {
   });
 
   it.each(rotationScenarios().filter(({ onLeader }) => onLeader === true))(
-    'loses the leader in the middle of $description',
+    'completes the rotation of $description when the leader crashes',
     async ({ change, description, ...rest }) => {
       const leaderPod = await waitForLeaderPod();
       await expectRecoveryFrom({
@@ -198,7 +201,7 @@ describe('Life of a whole cloud', () => {
     },
   );
 
-  it('runs no Job again because Jobs were deleted', async () => {
+  it('does not rerun completed Jobs after they are deleted', async () => {
     fixture.discard();
     await kubectl(['delete', 'jobs', '-n', controlPlaneNamespace, '--all']);
     await expectRecoveryFrom({
@@ -209,7 +212,9 @@ describe('Life of a whole cloud', () => {
   });
 });
 
-/** Everything that can be rotated, what runs anew for it, and whose requests may fail meanwhile. */
+/**
+ * Returns one scenario for each rotatable credential, with the Jobs that run again and the API checks that may fail.
+ */
 function rotationScenarios(): (Disruption & { onLeader?: boolean })[] {
   const passwords = Object.entries(checksByService).flatMap(([service, mayFail]) => [
     {

@@ -16,7 +16,7 @@ import {
 } from '../support/galera.ts';
 import { waitForReadyMembers } from '../support/members.ts';
 
-/** MariaDB 10.11, as Kolla publishes it, becomes 11.8, while rows are written: alone, and as a cluster. */
+/** Upgrades Kolla's MariaDB 10.11 to 11.8 under write load, as a single server and as a Galera cluster. */
 
 const image = (version: string): { readonly image: string } => ({
   image: `quay.io/openstack.kolla/mariadb-server:${version}`,
@@ -33,7 +33,7 @@ beforeEach(({ onTestFailed }) => {
 });
 afterAll(() => kubectl(['delete', 'namespace', galeraNamespace, kubectlTimeoutFlag(120)]));
 
-/** The server is of this version, and so are its own tables. */
+/** Asserts that the server runs this version and that its system tables need no upgrade. */
 async function expectVersion(version: string, pod: string): Promise<void> {
   expect(await runSqlAsRoot(galeraNamespace, pod, 'SELECT VERSION()')).toMatch(
     new RegExp(`^${version.replace('.', '\\.')}\\.`),
@@ -45,7 +45,7 @@ async function expectVersion(version: string, pod: string): Promise<void> {
       await kubectl(['exec', '-n', galeraNamespace, pod, '-c', 'mariadb', '--', 'sh', '-c', checkScript])
     ).includes('none');
   });
-  // Nothing that has ended stays.
+  // The container must have no zombie processes.
   const processes = await kubectl([
     'exec',
     '-n',
@@ -61,7 +61,7 @@ async function expectVersion(version: string, pod: string): Promise<void> {
   expect(processes).not.toMatch(/^Z/m);
 }
 
-it('goes from one version to the other by itself', async () => {
+it('upgrades a single server automatically', async () => {
   expect(await runWithWriteLoad()).toMatchObject({ lost: 0, failed: 0 });
   await expectVersion(oldVersion, 'm-0');
   const writeStats = await runWithWriteLoad(async () => {
@@ -71,18 +71,18 @@ it('goes from one version to the other by itself', async () => {
     );
     await waitForReadyMembers(galeraNamespace, 'mariadb/m', 1);
   });
-  console.log(`  alone: ${JSON.stringify(writeStats)}`);
+  console.log(`  single server: ${JSON.stringify(writeStats)}`);
   expect(writeStats.lost).toBe(0);
   await expectVersion(newVersion, 'm-0');
 });
 
-it('does so member by member where it is a cluster, and nobody notices', async () => {
+it('upgrades a Galera cluster one member at a time', async () => {
   await kubectl(['delete', 'namespace', galeraNamespace, kubectlTimeoutFlag(120)]);
   await deploySingleMariaDB(image(oldVersion));
   await scaleToGaleraCluster(image(oldVersion));
   for (const pod of galeraMemberPods) await expectVersion(oldVersion, pod);
   const { failed } = await injectFaultUnderWriteLoad(() => scaleToGaleraCluster(image(newVersion)));
-  console.log(`  of a cluster: ${failed} failed`);
+  console.log(`  Galera cluster: ${failed} failed`);
   for (const pod of galeraMemberPods) await expectVersion(newVersion, pod);
   await expectEqualChecksums();
 });

@@ -9,7 +9,7 @@ import { expectedVerifyResults, runVerifyCommand } from '../support/whole-cloud.
 const name = 'cloud';
 const controlPlane = `openstackcontrolplane/${name}`;
 
-describe.each(additionalTestedReleases)('A cloud of OpenStack %s', (release) => {
+describe.each(additionalTestedReleases)('A new control plane with OpenStack %s', (release) => {
   const namespace = `openstack-${release.replace('.', '-')}`;
 
   beforeEach(({ onTestFailed }) => {
@@ -19,11 +19,11 @@ describe.each(additionalTestedReleases)('A cloud of OpenStack %s', (release) => 
   async function runScript(script: string): Promise<string[]> {
     const image = `quay.io/openstack.kolla/keystone:${release}-ubuntu-noble`;
     const { ok, text } = await runOpenStackScript(namespace, script, { keystone: `${name}-keystone`, image });
-    if (!ok) throw new Error(`a script of the client failed: ${text}`);
+    if (!ok) throw new Error(`the client script failed: ${text}`);
     return text.trim().split('\n');
   }
 
-  it('comes to Ready by the images of that release alone', async () => {
+  it('becomes Ready using only the images of that release', async () => {
     await installOperator();
     await createRestrictedNamespace(namespace);
     const start = Date.now();
@@ -41,7 +41,7 @@ describe.each(additionalTestedReleases)('A cloud of OpenStack %s', (release) => 
     expect(images.filter((image) => !image.includes(`:${release}-`))).toEqual([]);
   });
 
-  it('has networks in OVN, an image of a size that nobody said, and a server, and takes them away', async () => {
+  it('creates and deletes a network, an instance, and an image that is uploaded without a declared size', async () => {
     const output = await runScript(
       `cd /tmp
        openstack network create net -f value -c name
@@ -58,14 +58,14 @@ describe.each(additionalTestedReleases)('A cloud of OpenStack %s', (release) => 
     for (const word of ['net', '10.1.0.0/24', 'active', '67108864', 'ACTIVE', 'gone']) expect(output).toContain(word);
   });
 
-  it('is verified as a user would, and nothing of that is left', async () => {
+  it('passes kubectl openstack verify, which leaves no resources behind', async () => {
     expect(await runVerifyCommand(namespace)).toEqual(expectedVerifyResults);
     const listCommands =
       'openstack server list --all -f value; openstack image list -f value; openstack flavor list --all -f value';
     expect(await runScript(`${listCommands}; openstack network list -f value; echo nothing`)).toEqual(['nothing']);
   });
 
-  it('goes away', async () => {
+  it('is deleted with its namespace', async () => {
     await kubectl(['delete', 'namespace', namespace, kubectlTimeoutFlag(180)]);
   });
 });

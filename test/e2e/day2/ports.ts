@@ -13,7 +13,10 @@ const apiPorts = {
   'nova-novncproxy': 6080,
 };
 
-/** Server → who is let in: as it should be, by another authority, without TLS, by an expired one, by another name. */
+/**
+ * Maps each server to the expected results of five connection attempts, where `let` means accepted. In order, the
+ * client uses the correct CA, a different CA, no TLS, an expired CA, and a different host name.
+ */
 export const expectedTlsResults = {
   ...Object.fromEntries(Object.keys(apiPorts).map((api) => [api, 'let refused refused refused refused'])),
   mariadb: 'let refused let refused refused',
@@ -22,7 +25,10 @@ export const expectedTlsResults = {
   'ovn-sb-db': 'let refused refused refused let',
 };
 
-/** The same as it is seen from a Pod of Neutron. `authority`: the Secret of who has signed for the APIs. */
+/**
+ * Runs `ports.py` in a Neutron Pod and returns its results in the format of `expectedTlsResults`. `caSecretName` names
+ * the Secret of the CA that signed the API certificates.
+ */
 export async function probeTlsPorts(caSecretName: string): Promise<unknown> {
   const apiCa = await readSecretData(caSecretName);
   const broker = await readSecretData(`${controlPlaneName}-rabbitmq-credentials`);

@@ -14,8 +14,9 @@ import { patchControlPlaneSpec } from '../support/control-plane.ts';
 import { deployControlPlaneWithTraffic } from './cloud.ts';
 
 /**
- * A cloud that is used goes from release to release; on the first step it turns back once. `RELEASES=2025.1,2025.2,2026.1,2026.2` is the
- * longest way; left out, it is the next one.
+ * Upgrades a control plane release by release under continuous requests, and rolls the first upgrade back once. The
+ * longest path is `RELEASES=2025.1,2025.2,2026.1,2026.2`. By default, the test upgrades from the default release to the
+ * next one.
  */
 
 const [initialRelease = '', ...upgradePath] = process.env['RELEASES']?.split(',') ?? [
@@ -43,7 +44,7 @@ beforeEach(({ onTestFailed }) => {
 const [, secondRelease = ''] = [initialRelease, ...upgradePath];
 const servicesBeforeNova = services.slice(0, -1);
 
-/** Has these services go there in this order, and looks at all of it when they are there. */
+/** Changes the release, waits for the services to follow in the given order, and then verifies the control plane. */
 async function changeRelease(
   from: string,
   to: string,
@@ -63,11 +64,11 @@ async function changeRelease(
     change: async () => {
       await patchControlPlaneSpec({ release: to, ...spec });
       for (const service of order) {
-        await waitFor(`${service} to be told of ${to}`, 400, () => hasTargetRelease(service));
-        console.log(`  ${service} begins after ${((Date.now() - startedAt) / 1000).toFixed(0)} s`);
+        await waitFor(`${service} to have spec.release ${to}`, 400, () => hasTargetRelease(service));
+        console.log(`  ${service} starts after ${((Date.now() - startedAt) / 1000).toFixed(0)} s`);
       }
     },
-    // Its volume knows one Pod.
+    // The Glance volume can be mounted by only one Pod, so Glance is down during its rollout.
     mayFail: ['glance', 'image bytes'],
     reruns,
     timeoutSeconds: 400,
@@ -83,7 +84,7 @@ async function changeRelease(
 const dbSyncJobs = (...serviceNames: readonly string[]): string[] =>
   serviceNames.map((service) => `${service}-db-sync`);
 
-it(`goes from ${initialRelease} to ${secondRelease} but for Nova, and back from there, without a Job`, async () => {
+it(`upgrades all services except Nova from ${initialRelease} to ${secondRelease}, and rolls back without running a Job`, async () => {
   await changeRelease(
     initialRelease,
     secondRelease,
@@ -95,9 +96,9 @@ it(`goes from ${initialRelease} to ${secondRelease} but for Nova, and back from 
 });
 
 it.each(upgradePath.map((to, index) => ({ from: [initialRelease, ...upgradePath][index] ?? '', to })))(
-  'goes from $from to $to service by service, with all that is in it, and is asked meanwhile',
+  'upgrades from $from to $to one service at a time, keeps its data, and continues to serve requests',
   async ({ from, to }) => {
-    // The schemas of the others have been there.
+    // The previous test already migrated the schemas of the other services to the second release.
     const migratedServices = to === secondRelease ? ['nova'] : services;
     await changeRelease(from, to, { nova: { release: null } }, services, [
       ...dbSyncJobs(...migratedServices),

@@ -34,11 +34,11 @@ useDeploymentFixture([namespace], async () => {
 });
 
 describe('A change that is reverted before it completes', () => {
-  it('comes up with the database password that its user gives', async () => {
+  it('starts with the user-provided database password', async () => {
     expect([await isPasswordAccepted(firstPassword), await isPasswordAccepted(secondPassword)]).toEqual([true, false]);
   });
 
-  it('runs nothing of an image that could not be had when it was taken back, though it can be had later', async () => {
+  it('never runs an image that was reverted while it could not be pulled, even if it becomes available later', async () => {
     const image = `${keystoneImage}-${randomUUID().slice(0, 8)}`;
     const pods = await listApiPodUids();
     await setImage(image);
@@ -48,7 +48,11 @@ describe('A change that is reverted before it completes', () => {
       ),
     );
     await setImage(null);
-    await waitFor('nothing to wish for the image', 60, async () => (await findObjectsUsingImage(image)).length === 0);
+    await waitFor(
+      'all references to the image to be removed',
+      60,
+      async () => (await findObjectsUsingImage(image)).length === 0,
+    );
     await waitForCondition(namespace, keystone, 'Ready');
     tagImage(keystoneImage, image);
     try {
@@ -67,17 +71,17 @@ describe('A change that is reverted before it completes', () => {
     expect(await issueAdminToken(namespace)).toMatch(/^gAAAA/);
   });
 
-  it('has the first password, and no other, when a second is taken back while it is being set', async () => {
+  it('accepts only the first password when a change to a second one is reverted while its Job runs', async () => {
     const before = await getDbCreateJobUid();
     const unlockDatabase = await lockDatabase();
     await applyPasswordSecret(secondPassword);
-    const secondJobUid = await waitFor('the Job that sets the second to run', 60, async () => {
+    const secondJobUid = await waitFor('the Job that sets the second password to run', 60, async () => {
       const uid = await getDbCreateJobUid();
       const pods = await listObjects(namespace, 'pods', ...componentSelector('db-create'));
       return uid !== before && pods.length === 1 && phaseOf(pods[0]) === 'Running' && uid;
     });
     await applyPasswordSecret(firstPassword);
-    await waitFor('Keystone to wait for the end of that Job', 60, async () => {
+    await waitFor('Keystone to wait for that Job to finish', 60, async () => {
       const output = await kubectl(['get', '-n', namespace, keystone, '-o', 'jsonpath={.status.conditions}']);
       return output.includes('"OldRunActive"');
     });
@@ -90,7 +94,7 @@ describe('A change that is reverted before it completes', () => {
   });
 });
 
-/** The user's Secret with the password. */
+/** Creates or updates the user-provided Secret that holds the database password. */
 function applyPasswordSecret(password: string): Promise<string> {
   return applyObject({
     apiVersion: 'v1',
@@ -104,7 +108,7 @@ function setImage(image: string | null): Promise<string> {
   return kubectl(['patch', '-n', namespace, keystone, '--type=merge', '-p', JSON.stringify({ spec: { image } })]);
 }
 
-/** Whether the database lets Keystone in with this password, as a client from elsewhere is. */
+/** Returns true if Keystone's database user can log in with this password through the Service. */
 async function isPasswordAccepted(password: string): Promise<boolean> {
   const client = ['mariadb', '--no-defaults', '--protocol=tcp', `--host=mariadb.${namespace}.svc`, '--user=keystone'];
   try {
@@ -117,10 +121,10 @@ async function isPasswordAccepted(password: string): Promise<boolean> {
   }
 }
 
-/** Lets nothing in the database be changed until the answer is called: who wants to, waits. */
+/** Blocks all writes to the database until the returned function is called. */
 async function lockDatabase(): Promise<() => Promise<void>> {
   const lockSession = runAsRoot('FLUSH TABLES WITH READ LOCK; SELECT SLEEP(600)').catch(String);
-  const id = await waitFor('the database to be held', 20, async () => {
+  const id = await waitFor('the database to be locked', 20, async () => {
     const output = await runAsRoot("SELECT ID FROM information_schema.PROCESSLIST WHERE INFO = 'SELECT SLEEP(600)'");
     return /\d+/.exec(output)?.[0];
   });
@@ -144,7 +148,7 @@ async function listApiPodUids(): Promise<(string | undefined)[]> {
   return (await listObjects(namespace, 'pods', ...componentSelector('api'))).map(({ metadata }) => metadata.uid);
 }
 
-/** What of the cloud is, or would make, a Pod of this image. */
+/** Returns the Keystone Pods and workloads whose spec references the image, as `Kind/name`. */
 async function findObjectsUsingImage(image: string): Promise<string[]> {
   const all = await listObjects(
     namespace,
@@ -157,7 +161,7 @@ async function findObjectsUsingImage(image: string): Promise<string[]> {
     .map(({ kind, metadata }) => `${kind}/${metadata.name}`);
 }
 
-/** The Pods of the cloud that ever had this image to run. */
+/** Returns the Pods that have a Pulled Event for the image, except the client Pods of the test. */
 async function findPodsThatPulled(image: string): Promise<string[]> {
   const events = (await listObjects(namespace, 'events')) as unknown as {
     reason: string;

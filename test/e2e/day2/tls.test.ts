@@ -21,14 +21,17 @@ import { deployControlPlaneWithTraffic } from './cloud.ts';
 import { expectedTlsResults, probeTlsPorts } from './ports.ts';
 
 const apis = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
-/** Glance has one volume, and so one Pod, which is replaced. */
+/** Glance is excluded because its volume allows only one Pod. */
 const replicatedApis = apis.filter((api) => api !== 'glance');
 const testCas = { first: generateCa('first'), second: generateCa('second') };
 const domain = 'tls.example.org';
 let gatewayCaFile: string;
 
-/** One cloud with two Pods of each API, under requests that go on: inside, and through a gateway. */
-describe('TLS of the APIs', () => {
+/**
+ * Uses one control plane with two Pods per API, under continuous requests from inside the cluster and through a
+ * Gateway.
+ */
+describe('API TLS', () => {
   beforeAll(async () => {
     gatewayCaFile = execFileSync('bash', ['cluster/gateway.sh', domain], { encoding: 'utf8' }).trim();
     execFileSync('bash', ['cluster/cert-manager.sh']);
@@ -52,14 +55,14 @@ describe('TLS of the APIs', () => {
   });
   afterAll(() => console.log(formatDisruptionReport()));
 
-  it('turns nobody away while the APIs go over to it', () =>
+  it('fails no request while the APIs migrate to TLS', () =>
     migrateTls({ enabled: true, caSecretName: 'first' }, 'Required'));
 
-  it('has clients that take no wrong certificate, as far as their libraries look', async () => {
+  it('has clients that reject invalid certificates, to the extent that their libraries validate them', async () => {
     expect(await probeTlsPorts('first')).toEqual(expectedTlsResults);
   });
 
-  it('has no password on the network of Pods, and no token but on the way to Memcached, while the cloud is used', async () => {
+  it('sends no plaintext password over the Pod network, and sends plaintext tokens only to Memcached', async () => {
     const canaryToken = `gAAAAA${'planted'.repeat(20)}`;
     const captures = await capturePodTraffic(async () => {
       const script = `exec 3<>/dev/tcp/${controlPlaneName}-nova-novncproxy/6080; printf 'GET / HTTP/1.0\\r\\nX-Auth-Token: ${canaryToken}\\r\\n\\r\\n' >&3; read -r <&3 || true`;
@@ -93,46 +96,48 @@ describe('TLS of the APIs', () => {
     ).toEqual([]);
   });
 
-  it('turns nobody away while they go over to an issuer of cert-manager, with another authority', () =>
+  it('fails no request while the APIs migrate to a cert-manager issuer with a different CA', () =>
     disruptWithGatewayTraffic({
-      description: 'another authority',
+      description: 'CA replaced',
       change: async () => {
         await patchControlPlaneSpec({ tls: { caSecretName: null, issuerRef: { name: 'second' } } });
-        await waitForAllApis('to trust the new authority alone', (tls) => tls?.caBundle === testCas.second.crt);
+        await waitForAllApis('to trust only the new CA', (tls) => tls?.caBundle === testCas.second.crt);
       },
     }));
 
-  it('turns nobody away while every certificate is renewed', () =>
+  it('fails no request while every certificate is renewed', () =>
     disruptWithGatewayTraffic({
       description: 'every certificate renewed',
       change: () => Promise.all(apis.map(renewCertificate)),
     }));
 
-  it('goes back with one Pod of each API, beside which the next is started', async () => {
+  it('disables TLS with one replica of each API, using a surge Pod', async () => {
     await patchControlPlaneSpec(Object.fromEntries(replicatedApis.map((api) => [api, { replicas: 1 }])));
     await waitForStableReady(180);
     await migrateTls(null, undefined);
   });
 
-  it('goes over once more, with the certificates of before still there', () =>
+  it('enables TLS again while the previous certificates still exist', () =>
     migrateTls({ enabled: true, caSecretName: 'first' }, 'Required'));
 });
 
-/** Switches it on or off, until the last API is there. */
+/** Enables or disables TLS and waits until every API has reached `targetMode`. */
 function migrateTls(tls: object | null, targetMode: string | undefined): Promise<void> {
   return disruptWithGatewayTraffic({
     description: `TLS of the APIs: ${targetMode ?? 'none'}`,
     change: async () => {
       await patchControlPlaneSpec({ tls });
-      await waitForAllApis(`to be at ${targetMode}`, (current) => current?.mode === targetMode);
+      await waitForAllApis(`to be in mode ${targetMode}`, (current) => current?.mode === targetMode);
     },
     reruns: ['keystone-bootstrap', ...apis.slice(1).map((api) => `${api}-endpoint-create`)],
-    // The same entries, by other URLs.
+    // The catalog entries stay the same, but their URLs change.
     ignoredData: /https?:\/\/\S+\.svc:\d+/g,
   });
 }
 
-/** As `cmctl renew` asks for it; until the API is given the new one. */
+/**
+ * Requests a renewal in the same way as `cmctl renew`, and waits until the API's Secret contains the new certificate.
+ */
 async function renewCertificate(api: string): Promise<void> {
   const readServedCertificate = async () =>
     JSON.stringify(
@@ -151,7 +156,7 @@ async function renewCertificate(api: string): Promise<void> {
     '-p',
     jsonPatch,
   ]);
-  await waitFor(`another certificate of ${api}`, 60, async () => (await readServedCertificate()) !== before);
+  await waitFor(`a new certificate for ${api}`, 60, async () => (await readServedCertificate()) !== before);
 }
 
 async function disruptWithGatewayTraffic(disruption: Disruption): Promise<void> {

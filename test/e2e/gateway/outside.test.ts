@@ -18,7 +18,7 @@ let env: Record<string, string>;
 const exposeOnDomains = (domains: readonly string[]): Promise<string> =>
   applyControlPlane({ ovnNetwork: {}, nova: { virtType: 'fake' }, endpoints: { public: { domains, gateway } } });
 
-/** In a network that leads to the gateway and nowhere else. */
+/** Runs a script in a network namespace that can reach only the Gateway. */
 async function runOutsideCluster(script: string): Promise<string> {
   const { stdout } = await promisify(execFile)(
     'ip',
@@ -39,7 +39,7 @@ async function writeCloudsYaml(): Promise<void> {
   writeFileSync(join(folder, 'clouds.yaml'), stdout, { mode: 0o600 });
 }
 
-describe('A user outside of the cluster', () => {
+describe('A user outside the cluster', () => {
   beforeAll(async () => {
     const python = execFileSync('bash', ['cluster/python.sh', 'test/e2e/gateway/requirements.txt'], {
       encoding: 'utf8',
@@ -53,7 +53,7 @@ describe('A user outside of the cluster', () => {
   });
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-  it('is let in as soon as there is a gateway, and nobody is sent to one that is not there', async () => {
+  it('gets access as soon as the Gateway exists, and no public endpoint is published before that', async () => {
     expect((await getObject(controlPlaneNamespace, 'oscp', controlPlaneName))?.['status']).toMatchObject({
       conditions: expect.arrayContaining([
         expect.objectContaining({ reason: 'CRDNotInstalled', message: expect.stringContaining('HTTPRoute') }),
@@ -69,7 +69,7 @@ describe('A user outside of the cluster', () => {
     expect(await runOutsideCluster('openstack catalog list -f json')).toContain(`https://nova.${firstDomain}/v2.1`);
   });
 
-  it('is told the names by which he comes, wherever an API speaks of itself', async () => {
+  it('receives public URLs in the self links of each API', async () => {
     for (const api of apis) {
       const path = api === 'keystone' ? '/v3' : '/';
       const body = await runOutsideCluster(`curl -sS https://${api}.${firstDomain}${path}`);
@@ -80,7 +80,7 @@ describe('A user outside of the cluster', () => {
     }
   });
 
-  it('brings an image of 2 GiB and gets it back, and has a network and a server', async () => {
+  it('uploads and downloads a 2 GiB image, and creates a network and an instance', async () => {
     const start = Date.now();
     const sums = await runOutsideCluster(`
       head -c 2G /dev/urandom > up
@@ -100,7 +100,7 @@ describe('A user outside of the cluster', () => {
     expect(server).toBe('ACTIVE');
   });
 
-  it('comes by the old name and by the new one while the domain is changed, and no request fails', async () => {
+  it('can use both the old and the new domain during a domain change, without a failed request', async () => {
     const requestScript = (domain: string) =>
       `curl -sSf -o /dev/null https://keystone.${domain}/v3 && openstack server list > /dev/null`;
     const stopRequests = new AbortController();

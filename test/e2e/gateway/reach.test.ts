@@ -7,14 +7,14 @@ import { kubectl, listObjects, waitFor } from '../support/kubectl.ts';
 import { runOpenStackScript } from '../support/openstack.ts';
 import { applyControlPlane, controlPlaneNamespace, controlPlaneRef, controlPlaneName } from '../support/whole-cloud.ts';
 
-/** A port of a Service of the cloud, and whose Pods are behind it. */
+/** A port of one of the control plane's Services, with the kind that owns the Pods behind it. */
 interface ServicePort {
   readonly address: string;
   readonly kind: string;
   readonly port: number;
 }
 
-/** A workload of each kind that goes anywhere. */
+/** One workload of each kind, from which the test opens connections. */
 const clientWorkloads = {
   MariaDB: 'statefulset/cloud-mariadb',
   RabbitMQ: 'statefulset/cloud-rabbitmq',
@@ -30,7 +30,7 @@ const nodeCIDRs = ['10.88.0.1/32'];
 const spec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
 let servicePorts: readonly ServicePort[];
 
-/** Tries all at once, and says which are open. */
+/** Returns a script that connects to all ports concurrently and prints the addresses that are reachable. */
 const portScanScript = (): string =>
   `${servicePorts.map(({ address }) => `(timeout 3 bash -c 'exec 3<>/dev/tcp/${address.replace(':', '/')}' 2>/dev/null && echo ${address} || true) &`).join('\n')}\nwait`;
 const sortedLines = (output: string): string[] => output.split('\n').filter(Boolean).toSorted();
@@ -44,7 +44,7 @@ async function scanFromUnrelatedPod(): Promise<string[]> {
 
 function isAllowed(kind: string | undefined, servicePort: ServicePort): boolean {
   const target = kinds.find(({ declaration }) => declaration.kind === servicePort.kind);
-  if (target === undefined) throw new Error(`there is no kind ${servicePort.kind}`);
+  if (target === undefined) throw new Error(`unknown kind ${servicePort.kind}`);
   const { publicPorts = [], dependents = [], otherKinds = {}, dependentKinds } = resolveIngressRules(target, kinds);
   if (kind === servicePort.kind || publicPorts.includes(servicePort.port)) return true;
   return (
@@ -70,7 +70,7 @@ beforeAll(async () => {
     const kind = kinds.find(
       ({ declaration }) => declaration.kind.toLowerCase() === metadata.labels?.['app.kubernetes.io/name'],
     );
-    // A Service for names alone has to have a port, too.
+    // A Service that exists only for DNS must still declare a port. Skip that placeholder.
     const realPorts = ports.filter((port) => port.name !== 'none');
     return realPorts.map(({ port }) => ({
       address: `${metadata.name}:${port}`,
@@ -81,14 +81,14 @@ beforeAll(async () => {
   execFileSync('bash', ['cluster/policies.sh'], { stdio: 'inherit' });
 });
 
-it('anybody reaches everything until a cloud asks for walls', async () => {
+it('allows all connections when networkPolicy is not set', async () => {
   expect(await scanFromUnrelatedPod()).toEqual(servicePorts.map(({ address }) => address).toSorted());
 });
 
-it('strangers reach the APIs alone, and each service what it uses', async () => {
+it('allows unrelated Pods to reach only the APIs, and each service to reach its dependencies', async () => {
   await applyControlPlane({ ...spec, networkPolicy: { nodeCIDRs } });
   await waitFor(
-    'the walls to stand',
+    'the NetworkPolicies to take effect',
     120,
     async () => (await scanFromUnrelatedPod()).length === expectedAddresses().length,
   );
@@ -104,7 +104,7 @@ it('strangers reach the APIs alone, and each service what it uses', async () => 
   console.log(rows.join('\n'));
 });
 
-it('the cloud works behind them, and has new Pods', async () => {
+it('restarts Pods and serves requests with the NetworkPolicies in place', async () => {
   await kubectl([
     'rollout',
     'restart',

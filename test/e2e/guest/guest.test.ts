@@ -20,8 +20,8 @@ const domain = 'guest.example.org';
 const endpoints = { public: { domains: [domain], gateway: { name: 'public', namespace: 'gateways' }, consoles: true } };
 const nodeAgents = ['ovn-ovs', 'ovn-controller', 'neutron-metadata-agent', 'nova-compute'];
 
-/** One story on one real node: each test begins where the one before it ended. */
-describe('A cloud with a real hypervisor', () => {
+/** One scenario on one real node. Each test depends on the state that the previous test left. */
+describe('A control plane with a real hypervisor', () => {
   let gatewayCaFile: string;
   beforeAll(() => {
     execFileSync('bash', ['cluster/images/build.sh', '--guest'], { stdio: 'inherit' });
@@ -32,7 +32,7 @@ describe('A cloud with a real hypervisor', () => {
     onTestFailed(async () => console.log(await dumpClusterState([namespace])), 120_000);
   });
 
-  it('comes to Ready with all its parts on the node', async () => {
+  it('becomes Ready with all node agents running', async () => {
     await installOperator();
     await createRestrictedNamespace(namespace);
     await allowPrivilegedPods(namespace);
@@ -50,7 +50,7 @@ describe('A cloud with a real hypervisor', () => {
     expect(output).toMatch(/^.*\b(system|netdev)\b.*\n$/);
   });
 
-  it('boots a server, which gets its address and learns its name over its network', async () => {
+  it('boots an instance that receives its IP address and host name over its network', async () => {
     const output = await runScript(
       `cd /usr/share/guest; head -c 1048576 /dev/zero >/tmp/disk
        kernel=$(openstack image create --disk-format aki --container-format aki --file vmlinuz kernel -f value -c id)
@@ -72,7 +72,7 @@ describe('A cloud with a real hypervisor', () => {
        openstack port show -f value -c binding_vif_type $(openstack port list --server one -f value -c id)`,
     );
     expect(statuses.slice(-3)).toEqual(['ACTIVE', 'ACTIVE', 'ovs']);
-    const consoleLog = await waitFor('the server to say that it is ready', 180, async () => {
+    const consoleLog = await waitFor('the instance to log that it is ready', 180, async () => {
       const text = (await runScript('openstack console log show one')).join('\n');
       return text.includes('GUEST ready') && text;
     });
@@ -80,7 +80,7 @@ describe('A cloud with a real hypervisor', () => {
     expect(consoleLog).toMatch(/^GUEST hostname one\.novalocal\r?$/m);
   });
 
-  it('shows its screen to who comes from outside with a token, and to nobody without', async () => {
+  it('serves the instance console to an external client only with a valid token', async () => {
     const url = (await runScript('openstack console url show one -f value -c url')).at(-1) ?? '';
     expect(new URL(url).origin).toBe(`https://novnc.${domain}`);
     const env = { ...process.env, NODE_EXTRA_CA_CERTS: gatewayCaFile };
@@ -91,7 +91,7 @@ describe('A cloud with a real hypervisor', () => {
     expect(() => openConsole(`${url}0`)).toThrow('the console was closed');
   });
 
-  it('has a QEMU that offers nothing but VeNCrypt on the network of its node', async () => {
+  it('configures QEMU to offer only VeNCrypt on the node network', async () => {
     const node = await kubectl(['get', 'nodes', '-o', 'jsonpath={.items[0].status.addresses[0].address}']);
     const socket = connect(5900, node);
     socket.write((await once(socket, 'data'))[0] as Buffer);
@@ -100,17 +100,17 @@ describe('A cloud with a real hypervisor', () => {
     expect(securityTypes).toEqual(Buffer.of(1, 19));
   });
 
-  it('is told by Neutron that the port is there', async () => {
+  it('delivers port events from Neutron to Nova', async () => {
     const output = await kubectl(['logs', '-n', namespace, `deployment/${name}-nova-api`]);
     expect(output).toMatch(/POST \/v2\.1\/os-server-external-events.*HTTP\/1\.1 200/);
   });
 
-  it('has a server that is reached from the node by TCP', async () => {
+  it('runs an instance that the node can reach over TCP', async () => {
     const [network, address = ''] = await runScript(
       `openstack network show net -f value -c id
        openstack port list --server one -f json -c 'Fixed IP Addresses' | sed -n 's/.*"ip_address": "\\(.*\\)".*/\\1/p'`,
     );
-    // The network has a namespace on the node, which is the machine that this runs on.
+    // The tenant network has a network namespace on the node, which is also the host that runs this test.
     const netnsArgs = ['netns', 'exec', `ovnmeta-${network}`];
     const page = execFileSync('/usr/sbin/ip', [...netnsArgs, 'curl', '-s', '--max-time', '20', `http://${address}/`], {
       encoding: 'utf8',
@@ -118,7 +118,7 @@ describe('A cloud with a real hypervisor', () => {
     expect(page).toBe('I am a server\n');
   });
 
-  it('takes the server away, has restarted nothing by itself, and goes with its namespace', async () => {
+  it('deletes the instance, has no restarted container, and is deleted with its namespace', async () => {
     await runScript('openstack server delete --wait one; openstack port list -f value -c name');
     const restarted = (await listObjects(namespace, 'pods')).flatMap((pod) => {
       const { containerStatuses = [] } = pod['status'] as { containerStatuses?: { restartCount: number }[] };
@@ -129,7 +129,10 @@ describe('A cloud with a real hypervisor', () => {
   });
 });
 
-/** What the script writes, line by line, in the image that has the files of a server; it has to end well. */
+/**
+ * Runs a script in the image that contains the guest's boot files. Asserts that it succeeds and returns its output
+ * lines.
+ */
 async function runScript(script: string): Promise<string[]> {
   const image = 'quay.io/openstack.kolla/nova-libvirt:2026.1-ubuntu-noble';
   const { ok, text } = await runOpenStackScript(namespace, script, {

@@ -1,10 +1,10 @@
 import { on } from 'node:events';
 import { text } from 'node:stream/consumers';
 
-/** Opens the console whose URL is on standard input, as noVNC does (RFC 6143), and prints size and name of its screen. */
+/** Opens the console whose URL is on standard input, as noVNC does (RFC 6143), and prints the screen size and name. */
 
 const page = new URL((await text(process.stdin)).trim());
-if (!(await (await fetch(page)).text()).includes('noVNC')) throw new Error('that is not the page of noVNC');
+if (!(await (await fetch(page)).text()).includes('noVNC')) throw new Error('the URL does not serve the noVNC page');
 const socket = new WebSocket(`wss://${page.host}/${page.searchParams.get('path')}`, 'binary');
 socket.binaryType = 'arraybuffer';
 const messages = on(socket, 'message', { close: ['close'] });
@@ -21,7 +21,8 @@ async function read(bytes: number): Promise<Buffer> {
   return part;
 }
 
-// The same version; the first type of security, and its result; shared with others.
+// RFB handshake: echo the protocol version, select the first security type, read its result, and request a shared
+// session.
 socket.send(new Uint8Array(await read(12)));
 socket.send(Uint8Array.of((await read((await read(1)).readUInt8())).readUInt8()));
 await read(4);

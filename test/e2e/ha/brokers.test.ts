@@ -5,7 +5,7 @@ import { installOperator, createRestrictedNamespace } from '../support/cloud.ts'
 import { applyObject, kubectl, kubectlTimeoutFlag } from '../support/kubectl.ts';
 import { startClientPod, runPythonInClientPod, waitForReadyMembers } from '../support/members.ts';
 
-/** A cluster of brokers on one node, and what becomes of calls. */
+/** Tests how RPC calls are affected by faults and scaling of a RabbitMQ cluster on one node. */
 
 const namespace = 'brokers';
 const clusterSpec = { clusterEnabled: true, replicas: 3, spread: 'Preferred' };
@@ -24,14 +24,14 @@ beforeAll(async () => {
 });
 afterAll(() => kubectl(['delete', 'namespace', namespace, kubectlTimeoutFlag(120)]));
 
-it('grows out of a single broker', async () => {
+it('scales from a single broker to a cluster', async () => {
   await runRpcCalls(2);
   await applyRabbitMQ(clusterSpec);
   await waitForReadyMembers(namespace, 'rabbitmq/q', 3);
   expect(await runRpcCalls(3)).toMatchObject({ failed: 0 });
 });
 
-it('goes on when any one of them is killed', async () => {
+it('fails no RPC call when one broker is killed', async () => {
   for (const broker of ['q-0', 'q-1']) {
     await injectFaultDuringCalls(() =>
       kubectl(['exec', '-n', namespace, broker, '--', 'pkill', '-9', 'beam.smp']).catch(() => undefined),
@@ -39,14 +39,14 @@ it('goes on when any one of them is killed', async () => {
   }
 });
 
-it('takes back a broker that has lost its volume', async () => {
+it('rejoins a broker that has lost its volume', async () => {
   await injectFaultDuringCalls(async () => {
     await kubectl(['delete', '-n', namespace, 'pvc/data-q-2', '--wait=false']);
     await kubectl(['delete', '-n', namespace, 'pod/q-2']);
   });
 });
 
-it('shrinks to one, which has all queues', async () => {
+it('scales down to one broker that still serves RPC calls', async () => {
   await applyRabbitMQ({ ...clusterSpec, replicas: 1 });
   await waitForReadyMembers(namespace, 'rabbitmq/q', 1);
   expect(await runRpcCalls(3)).toMatchObject({ failed: 0 });

@@ -26,14 +26,15 @@ import {
 import { applyControlPlane, controlPlaneNamespace, controlPlaneName } from '../support/whole-cloud.ts';
 
 /**
- * A highly available cloud on three real nodes, each as a machine of its own. Who asks it is on a fourth, with the API
- * server, which stays.
+ * Harness for a highly available control plane on three real nodes, each of which acts as a separate host. The traffic
+ * generator and the API server run on a fourth node, which is never disrupted.
  */
 
+/** The numbers of the nodes that run the control plane: `node2` to `node4`. */
 export const workerNodeNumbers = [2, 3, 4];
-/** They have one Pod, which is away until it is back. */
+/** API checks that depend on a single Pod. They fail until that Pod is replaced. */
 export const singleReplicaChecks: readonly ApiCheckName[] = ['glance', 'image bytes'];
-/** So long Nova takes a lost compute for alive and sends servers there, and waits for the answer to a call. */
+/** How long Nova still schedules instances to a lost compute service, and how long it waits for an RPC response. */
 const rpcTimeoutSeconds = 60;
 /** The failover window in seconds: how long after the loss of a process requests may fail. */
 export const failoverWindowSeconds = 10;
@@ -45,20 +46,24 @@ export const haTestBaseSpec = {
   nova: { virtType: 'fake', computeReplicas: 2 },
 };
 
-/** `patience`: how many seconds an answer may take. */
+/**
+ * Deploys an HA control plane on the worker nodes and starts the traffic. `timeoutSeconds` is the timeout of each
+ * request.
+ */
 export async function deployHaControlPlane(timeoutSeconds: number, overrides: object = {}): Promise<void> {
   await prepareWorkerNodes();
   await installOperator();
   await applyAndStartTraffic(timeoutSeconds, { ...haTestBaseSpec, availability: 'HA', ...overrides });
 }
 
+/** Starts the worker nodes, cordons `node1` and creates the namespace of the control plane. */
 export async function prepareWorkerNodes(): Promise<void> {
   runNodeJoinScript(...workerNodeNumbers);
   await kubectl(['cordon', 'node1']);
   await createRestrictedNamespace(controlPlaneNamespace);
 }
 
-/** A cloud, by whichever operator runs, and who asks it. */
+/** Applies the control plane with the installed operator, waits until it is Ready, and starts the traffic. */
 export async function applyAndStartTraffic(timeoutSeconds: number, spec: object): Promise<void> {
   const start = Date.now();
   await applyControlPlane(spec);
@@ -67,6 +72,7 @@ export async function applyAndStartTraffic(timeoutSeconds: number, spec: object)
   await restartTraffic(timeoutSeconds);
 }
 
+/** Restarts the traffic generator on `node1` with write checks and the given request timeout. */
 export async function restartTraffic(timeoutSeconds: number): Promise<void> {
   await stopTrafficGenerator(controlPlaneNamespace);
   await startTrafficGenerator(controlPlaneNamespace, `${controlPlaneName}-keystone`, {
@@ -76,6 +82,7 @@ export async function restartTraffic(timeoutSeconds: number): Promise<void> {
   });
 }
 
+/** Prints the report and stops the traffic. Deletes the control plane unless `KEEP_NODE` is set. */
 export async function tearDownHaControlPlane(): Promise<void> {
   console.log(reportRows.join('\n'));
   await stopTrafficGenerator(controlPlaneNamespace);
@@ -84,7 +91,7 @@ export async function tearDownHaControlPlane(): Promise<void> {
   await kubectl(['delete', 'namespace', controlPlaneNamespace, kubectlTimeoutFlag(180)]);
 }
 
-/** Starts nodes that are off; with `--off` first: their power fails. */
+/** Starts the given nodes if they are off. If the first argument is `--off`, simulates a power failure instead. */
 export function runNodeJoinScript(...args: readonly (string | number)[]): void {
   execFileSync('bash', ['cluster/node-join.sh', ...args.map(String)], { stdio: 'inherit' });
 }
@@ -92,16 +99,16 @@ export function runNodeJoinScript(...args: readonly (string | number)[]): void {
 export interface HaFault {
   readonly description: string;
   readonly inject: () => unknown;
-  /** How long it lasts, and what ends it. */
+  /** How long the fault lasts before `revert` is called. */
   readonly durationSeconds?: number;
   readonly revert?: () => unknown;
-  /** The Pod that alone is concerned: the next loss comes as soon as that is ready. */
+  /** Set if the fault affects only this Pod. The next fault is then injected as soon as the Pod is ready. */
   readonly pod?: string;
 }
 
 /**
- * One after the other, each when all is Ready again. No request may fail that is begun more than `bound` seconds after the loss;
- * no Job runs anew, and each member has the same rows as before.
+ * Injects the faults one at a time, and waits for recovery after each. Asserts that no request fails if it starts more
+ * than `windowSeconds` after a fault, that no Job runs again, and that each Galera member has the same rows as before.
  */
 export async function expectFaultsTolerated(windowSeconds: number, faults: readonly HaFault[]): Promise<void> {
   const before = await readPersistentState();
@@ -131,7 +138,7 @@ export async function expectFaultsTolerated(windowSeconds: number, faults: reado
     const outagesByCheck = findApiOutages(results, start, times[index + 1]?.start);
     for (const [service, { lastFailureAt }] of outagesByCheck) {
       const allowedSeconds = service === 'server' ? Math.max(windowSeconds, rpcTimeoutSeconds) : windowSeconds;
-      // Nova asks Glance for the image.
+      // Nova needs the image from Glance to create an instance, so its window starts when Glance recovers.
       const from = service === 'server' ? Math.max(outagesByCheck.get('glance')?.to ?? 0, injectedAt) : start;
       if (lastFailureAt - from > allowedSeconds * 1000 && !singleReplicaChecks.includes(service))
         longOutages.push(`${description}: ${service}`);
@@ -142,12 +149,12 @@ export async function expectFaultsTolerated(windowSeconds: number, faults: reado
     );
     const slowest = formatElapsedSeconds(0, Math.max(0, ...successfulReads.map(({ took }) => took)));
     addReportRow(
-      `${description}: Ready again after ${formatElapsedSeconds(start, readyAt)} s; slowest answer ${slowest} s; ${formatOutages(outagesByCheck, start) || 'no request failed'}`,
+      `${description}: Ready again after ${formatElapsedSeconds(start, readyAt)} s; slowest response ${slowest} s; ${formatOutages(outagesByCheck, start) || 'no request failed'}`,
     );
   }
   expect.soft(longOutages).toEqual([]);
   expect(results.filter(({ error }) => error?.endsWith('are gone'))).toEqual([]);
-  // A broker with another volume is told its users again.
+  // The broker-user Jobs are expected to run again when a broker gets a new volume.
   expect(
     findChangedJobs(before.jobs, (await readPersistentState()).jobs).filter((job) => !job.includes('-broker-user-')),
   ).toEqual([]);
@@ -161,7 +168,10 @@ async function countMembersWithSessions(): Promise<number> {
     .length;
 }
 
-/** Until all that is asked and written has gone well once more. */
+/**
+ * Waits until the latest request of every read and write check has succeeded. `since` is in milliseconds since the
+ * epoch.
+ */
 export async function waitForAllChecksToPass(since: number): Promise<void> {
   const haveAllPassed = async (): Promise<boolean> => {
     const last = new Map(
@@ -169,10 +179,10 @@ export async function waitForAllChecksToPass(since: number): Promise<void> {
     );
     return [...readOnlyApiChecks, ...mutatingApiChecks].every((service) => last.get(service));
   };
-  await waitFor('every request to go well', 60, haveAllPassed, 2000);
+  await waitFor('every API check to pass', 60, haveAllPassed, 2000);
 }
 
-/** By SIGKILL, whichever node it is on: all of them are on this machine. */
+/** Sends SIGKILL to all processes of a container. This works for any node, because all nodes run on this host. */
 export function killContainerProcesses(container: string): void {
   for (const pid of readdirSync('/proc').filter((entry) => /^\d+$/.test(entry))) {
     try {
@@ -183,7 +193,10 @@ export function killContainerProcesses(container: string): void {
   }
 }
 
-/** Of each: how many failed, and how many seconds after `start` the first and the last of them were begun. */
+/**
+ * Formats each outage with the start of its first and last failed request, in seconds after `start`, and its failure
+ * count.
+ */
 export function formatOutages(outagesByCheck: ReadonlyMap<ApiCheckName, ApiOutage>, start: number): string {
   return [...outagesByCheck]
     .map(
@@ -193,6 +206,7 @@ export function formatOutages(outagesByCheck: ReadonlyMap<ApiCheckName, ApiOutag
     .join(', ');
 }
 
+/** Prints a row and adds it to the report that is printed at the end of the test file. */
 export function addReportRow(row: string): void {
   reportRows.push(row);
   console.log(row);

@@ -4,13 +4,13 @@ import { expectRecoveryFrom, waitForStableReady, rotateSecretAndWait, runControl
 import { controlPlaneNamespace, controlPlaneName } from '../support/whole-cloud.ts';
 import { deployHaControlPlane, singleReplicaChecks, tearDownHaControlPlane } from './cloud.ts';
 
-/** What services log in with, on a highly available cloud under requests that go on. */
+/** Tests the least-privilege credentials of the services, on an HA control plane under continuous requests. */
 
-// The new Pods of a whole cloud begin on two processors: slow is no failure here.
+// The replacement Pods of the whole control plane start on two CPU cores, so a slow response is not a failure.
 beforeAll(() => deployHaControlPlane(60, { leastPrivilege: true }));
 afterAll(tearDownHaControlPlane);
 
-it('has no administrator of the broker but the one whose password no Pod of a service has', async () => {
+it('has one broker administrator, and no service connects as that user', async () => {
   const tags = (await rabbitmqctl('list_users')).map((line) => line.replace(/^[^_]*\t|_\d{8}T\d{6}Z\t/, ' ').trim());
   const serviceUsers = [
     `neutron_${controlPlaneName}-neutron_service`,
@@ -21,7 +21,7 @@ it('has no administrator of the broker but the one whose password no Pod of a se
   expect((await rabbitmqctl('list_connections', 'user')).filter((user) => !user.includes('_'))).toEqual([]);
 });
 
-it('lets a compute neither read what is for the conductor, nor into the virtual host of another service', async () => {
+it('denies a compute service access to the messages for the conductor and to the virtual host of another service', async () => {
   const python = [
     'exec',
     '-i',
@@ -50,7 +50,7 @@ it.each([
     listCredentials: listApplicationCredentials,
   },
 ])(
-  'turns nobody away while every $credential is rotated, and leaves none of the former',
+  'fails no request while every $credential is rotated, and removes the old credentials',
   async ({ credential, services, listCredentials }) => {
     const before = await listCredentials();
     await expectRecoveryFrom({

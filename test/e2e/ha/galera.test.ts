@@ -23,7 +23,7 @@ useDeploymentFixture([galeraNamespace], async () => {
   await scaleToGaleraCluster();
 });
 
-it('says who is cut off, that there is no majority, and for whom it waits; and comes back by itself', async () => {
+it('reports an isolated member, the loss of quorum and the missing member, and recovers automatically', async () => {
   const address = await kubectl(['get', 'pod', '-n', galeraNamespace, 'm-0', '-o', 'jsonpath={.status.podIP}']);
   const changeFirewallRule = (operation: '-I' | '-D'): void => {
     for (const direction of ['-s', '-d'])
@@ -41,13 +41,13 @@ it('says who is cut off, that there is no majority, and for whom it waits; and c
   await expectEqualChecksums();
 });
 
-it('says who gets a copy', async () => {
+it('reports the member that is receiving an SST', async () => {
   await kubectl(['delete', '-n', galeraNamespace, 'pvc/data-m-1', '--wait=false']);
   await kubectl(['delete', '-n', galeraNamespace, 'pod/m-1']);
-  // That of a few rows is over before anybody asks.
+  // Pause the transfer. An SST of a few rows would finish before the test could observe it.
   const signal = (name: string) => kubectl(['exec', '-n', galeraNamespace, 'm-1', '--', 'pkill', name, '-x', 'socat']);
   await waitFor(
-    'the copy to begin',
+    'the SST to start',
     60,
     () =>
       signal('-STOP').then(
@@ -61,7 +61,7 @@ it('says who gets a copy', async () => {
   await waitForReadyMembers(galeraNamespace, 'mariadb/m', 3);
 });
 
-it('has every row that was answered after all servers were killed at once, ten times', async () => {
+it('keeps every acknowledged row when all servers are killed simultaneously, ten times in a row', async () => {
   for (let attempt = 1; attempt <= 10; attempt++)
     await injectFaultUnderWriteLoad(() => killMariaDBProcesses(...galeraMemberPods));
 });

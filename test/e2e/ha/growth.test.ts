@@ -32,10 +32,10 @@ afterAll(tearDownHaControlPlane);
 
 const haSpec = { ...haTestBaseSpec, availability: 'HA' };
 
-it('becomes highly available by one line', () =>
+it('becomes highly available when availability is set to HA', () =>
   expectSafeScaling('availability: HA', 3, () => applyControlPlane(haSpec)));
 
-it('shrinks to one member of each cluster', () =>
+it('scales down to one member of each cluster', () =>
   expectSafeScaling('3 → 1', 1, () =>
     applyControlPlane({
       ...haSpec,
@@ -45,9 +45,12 @@ it('shrinks to one member of each cluster', () =>
     }),
   ));
 
-it('grows again, over the volumes of before', () => expectSafeScaling('1 → 3', 3, () => applyControlPlane(haSpec)));
+it('scales up again with the previous volumes', () => expectSafeScaling('1 → 3', 3, () => applyControlPlane(haSpec)));
 
-/** No Job runs anew, nothing that was answered is lost, and each of so many members has the same. */
+/**
+ * Applies the change. Asserts that no Job runs again, that no acknowledged write is lost, and that all members have the
+ * same data.
+ */
 async function expectSafeScaling(
   description: string,
   members: number,

@@ -30,7 +30,10 @@ import {
   addReportRow,
 } from './cloud.ts';
 
-/** How long nobody may be answered when a node is lost: Kubernetes takes up to 50 s to notice, and its Pods are asked until then. */
+/**
+ * How long requests may fail after a node is lost. Kubernetes takes up to 50 s to detect the loss, and routes requests
+ * to the node's Pods until then.
+ */
 const nodeFailoverSeconds = 60;
 const clusters = ['mariadb', 'rabbitmq', 'ovn-nb-db', 'ovn-sb-db'].map((cluster) => `${controlPlaneName}-${cluster}`);
 
@@ -40,7 +43,7 @@ beforeEach(({ onTestFailed }) => {
   onTestFailed(async () => console.log(await dumpClusterState([controlPlaneNamespace])), 120_000);
 });
 
-it('has each member of a cluster on a node of its own', async () => {
+it('places the members of each cluster on different nodes', async () => {
   for (const name of clusters) {
     const pods = (await listObjects(controlPlaneNamespace, 'pods')).filter(({ metadata }) =>
       new RegExp(`^${name}-[0-9]$`).test(metadata.name),
@@ -49,27 +52,28 @@ it('has each member of a cluster on a node of its own', async () => {
   }
 });
 
-it('has brokers that take no more than their limit of memory allows', async () => {
+it('derives the RabbitMQ memory watermark from the container memory limit', async () => {
   const query = ['rabbitmqctl', 'eval', 'vm_memory_monitor:get_memory_limit().'];
   expect(
     Number(await kubectl(['exec', '-n', controlPlaneNamespace, `${controlPlaneName}-rabbitmq-1`, '--', ...query])),
   ).toBe(Math.floor(0.6 * 2 ** 30));
 });
 
-it('writes nothing at rest', async () => {
+it('writes nothing in the steady state', async () => {
   await waitForStableReady(60);
   const before = await getResourceVersions(controlPlaneNamespace);
   await pause(30_000);
   expect(await getResourceVersions(controlPlaneNamespace)).toEqual(before);
 });
 
-it('goes on when two nodes that see each other do not reach the API server', async () => {
+it('stays available when two nodes can reach each other but not the API server', async () => {
   const changeFirewallRules = (operation: '-I' | '-D') => () => {
     for (const from of ['10.89.0.2', '10.88.1.0/24', '10.89.0.3', '10.88.2.0/24'])
       execFileSync('iptables', [operation, 'INPUT', '-s', from, '-j', 'DROP']);
   };
-  const description = 'node2 and node3 do not reach the API server';
-  // Kubernetes takes their Pods out of every Service, so each API needs one on the third. Before losses have moved any.
+  const description = 'node2 and node3 cannot reach the API server';
+  // Kubernetes removes the Pods of both nodes from every Service, so each API needs a replica on the third node. This
+  // test must run before other faults reschedule any Pods.
   const scale = async (replicas: number): Promise<void> => {
     const apis = {
       placement: { replicas },
@@ -86,7 +90,7 @@ it('goes on when two nodes that see each other do not reach the API server', asy
   await scale(2);
 });
 
-it('goes on when any one Pod is killed', async () => {
+it('stays available when any single Pod is killed', async () => {
   const kill = (pod: string) =>
     kubectl(['delete', 'pod', '-n', controlPlaneNamespace, pod, '--grace-period=1', kubectlTimeoutFlag(60)]);
   await expectFaultsTolerated(
@@ -95,7 +99,7 @@ it('goes on when any one Pod is killed', async () => {
   );
 });
 
-it('goes on when the process of any one container is killed', async () => {
+it('stays available when the process of any single container is killed', async () => {
   const faults = await Promise.all(
     (await listComponentPods()).map(async (pod) => {
       const spec = (await getObject(controlPlaneNamespace, 'pod', pod))?.['spec'] as
@@ -110,30 +114,27 @@ it('goes on when the process of any one container is killed', async () => {
   await expectFaultsTolerated(failoverWindowSeconds, faults.flat());
 });
 
-it.each(clusters)(
-  'gives each member of %s that has lost its volume another one, with all that is to be in it',
-  async (cluster) => {
-    const members = [0, 1, 2].map((ordinal) => `${cluster}-${ordinal}`);
-    await expectFaultsTolerated(
-      failoverWindowSeconds,
-      members.map((member) => ({
-        description: `volume of ${member} lost`,
-        inject: async () => {
-          // Blanks the volumes that were given up before.
-          if (member.endsWith('-0')) runNodeJoinScript(...workerNodeNumbers);
-          await kubectl(['delete', '-n', controlPlaneNamespace, `pvc/data-${member}`, '--wait=false']);
-          await kubectl(['delete', '-n', controlPlaneNamespace, `pod/${member}`, kubectlTimeoutFlag(60)]);
-        },
-      })),
-    );
-  },
-);
+it.each(clusters)('gives each member of %s a new volume with all data after it loses its volume', async (cluster) => {
+  const members = [0, 1, 2].map((ordinal) => `${cluster}-${ordinal}`);
+  await expectFaultsTolerated(
+    failoverWindowSeconds,
+    members.map((member) => ({
+      description: `volume of ${member} lost`,
+      inject: async () => {
+        // Wipe the volumes that were released earlier.
+        if (member.endsWith('-0')) runNodeJoinScript(...workerNodeNumbers);
+        await kubectl(['delete', '-n', controlPlaneNamespace, `pvc/data-${member}`, '--wait=false']);
+        await kubectl(['delete', '-n', controlPlaneNamespace, `pod/${member}`, kubectlTimeoutFlag(60)]);
+      },
+    })),
+  );
+});
 
-it('goes on when any node has no power for five minutes, the one of the leading operator, too', async () => {
+it('stays available when any node loses power for five minutes, including the node of the operator leader', async () => {
   const before = await waitForLeaderPod();
   const leaderNode = Number(nodeOf(await getObject(operatorNamespace, 'pod', before)).replace('node', ''));
   const powerFailure = (node: number) => ({
-    description: `node${node}${node === leaderNode ? ', with the leading operator,' : ''} has no power`,
+    description: `node${node}${node === leaderNode ? ', which runs the operator leader,' : ''} has no power`,
     durationSeconds: 300,
     inject: () => runNodeJoinScript('--off', node),
     revert: () => runNodeJoinScript(node),
@@ -146,11 +147,11 @@ it('goes on when any node has no power for five minutes, the one of the leading 
   );
 });
 
-it('goes on when the cable of a node is cut', async () => {
+it('stays available when a node is disconnected from the network', async () => {
   const setLinkState = (state: 'down' | 'up') => () => execFileSync('ip', ['link', 'set', 'osolan3', state]);
   await expectFaultsTolerated(nodeFailoverSeconds, [
     {
-      description: 'the cable of node3 is cut',
+      description: 'node3 is disconnected',
       durationSeconds: 120,
       inject: setLinkState('down'),
       revert: setLinkState('up'),
@@ -158,19 +159,19 @@ it('goes on when the cable of a node is cut', async () => {
   ]);
 });
 
-it('goes on while each node is drained', async () => {
+it('stays available while each node is drained', async () => {
   const drain = (node: number) => ({
     description: `node${node} is drained`,
     inject: () => kubectl(['drain', `node${node}`, '--ignore-daemonsets', '--delete-emptydir-data', '--timeout=600s']),
     revert: () => kubectl(['uncordon', `node${node}`]),
   });
-  // A third of the cloud is loaded anew, on two processors: slow is no failure here.
+  // A third of the control plane restarts on two CPU cores, so a slow response is not a failure.
   await restartTraffic(60);
-  // Sessions end with the member of MariaDB that is written to, however it is ended.
+  // Database sessions are dropped when the MariaDB writer stops, even on a graceful shutdown.
   await expectFaultsTolerated(failoverWindowSeconds, workerNodeNumbers.map(drain));
 });
 
-it('comes back by itself after all of them had no power at once', async () => {
+it('recovers automatically after all nodes lose power simultaneously', async () => {
   const before = await readPersistentState();
   const start = Date.now();
   runNodeJoinScript('--off', ...workerNodeNumbers);
@@ -183,7 +184,7 @@ it('comes back by itself after all of them had no power at once', async () => {
     expect(await runControlPlaneSql(persistentDataQuery, member), `member ${member}`).toBe(before.data);
 });
 
-it('has on each member the same of all that was written meanwhile', async () => {
+it('has identical data on each Galera member after all writes', async () => {
   await stopTrafficGenerator(controlPlaneNamespace);
   const tables = [
     'neutron__neutron.networks',
@@ -192,7 +193,7 @@ it('has on each member the same of all that was written meanwhile', async () => 
     'nova__nova_api.instance_mappings',
   ];
   const query = `CHECKSUM TABLE ${tables.map((table) => `${controlPlaneName}_${table}`).join(', ')}`;
-  // The last server may still be on its way.
+  // The last instance may still be building.
   const checksums = await waitFor('equal checksums', 30, async () => {
     const all = await Promise.all([0, 1, 2].map((member) => runControlPlaneSql(query, member)));
     return new Set(all).size === 1 && all[0];

@@ -4,7 +4,7 @@ import { installOperator, createRestrictedNamespace } from '../support/cloud.ts'
 import { applyObject, getObject, kubectl, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
 import { waitForReadyMembers } from '../support/members.ts';
 
-/** Databases of OVN that become clusters, on one node, and what becomes of networks. */
+/** Tests that OVN databases on one node keep their networks when they are clustered, disrupted and scaled down. */
 
 const namespace = 'raft';
 const clusterSpec = {
@@ -23,14 +23,14 @@ beforeAll(async () => {
 });
 afterAll(() => kubectl(['delete', 'namespace', namespace, kubectlTimeoutFlag(120)]));
 
-it('become clusters with what they have', async () => {
+it('converts standalone databases to Raft clusters and keeps their contents', async () => {
   await createAndVerifyNetwork('before');
   await applyOvnNetwork(clusterSpec);
   await waitForNorthboundMembers(3);
   await createAndVerifyNetwork('after');
 });
 
-it('go on when any member is killed, and when one has lost its volume', async () => {
+it('accepts writes when any member is killed or a member loses its volume', async () => {
   for (const pod of ['o-nb-db-0', 'o-nb-db-1', 'o-nb-db-2']) {
     await kubectl(['delete', 'pod', '-n', namespace, pod, '--grace-period=1']);
     await createAndVerifyNetwork(`without-${pod}`);
@@ -45,13 +45,13 @@ it('go on when any member is killed, and when one has lost its volume', async ()
   expect(output.split('Servers:')[1]?.trim().split('\n')).toHaveLength(3);
 });
 
-it('shrink to one member, which has all', async () => {
+it('scales down to one member that has all networks', async () => {
   await applyOvnNetwork({ ...clusterSpec, northboundDBReplicas: 1, southboundDBReplicas: 1 });
   await waitForNorthboundMembers(1);
   await createAndVerifyNetwork('alone');
 });
 
-/** Makes one as soon as it can be made, and looks whether all that were made before are there. */
+/** Creates a logical switch, retrying until the database accepts it. Asserts that all earlier switches still exist. */
 async function createAndVerifyNetwork(name: string): Promise<void> {
   const status = (await getObject(namespace, 'ovnnetwork', 'o'))?.['status'] as { northboundDBAddresses: string };
   const nbctl = (...args: string[]): Promise<string> =>

@@ -12,7 +12,7 @@ let shell: DocsShell;
 let initialObjects: ReadonlySet<string>;
 
 /** Runs the commands of install.md, upgrade-operator.md and uninstall.md in docs/installation. */
-describe('a newcomer types the lines of the page', () => {
+describe('The documented installation commands', () => {
   beforeAll(async () => {
     await uninstallOperator();
     initialObjects = await listAllObjects();
@@ -23,12 +23,12 @@ describe('a newcomer types the lines of the page', () => {
     onTestFailed(async () => console.log(await dumpClusterState([namespace])), 120_000);
   });
 
-  it('and has an operator without Helm', async () => {
+  it('install the operator without Helm', async () => {
     await runCommands(commandsUnderHeadings('docs/installation/install.md', 'Install with Kustomize'));
     await waitForOperatorRollout();
   });
 
-  it('has Helm take it over, by the image that he has made and pushed', async () => {
+  it('let Helm adopt the installation, using an image that is built and pushed locally', async () => {
     const output = await runCommands(
       installCommands.map((line) => (isInstall(line) ? `${line} --take-ownership --force-conflicts` : line)),
     );
@@ -47,7 +47,7 @@ describe('a newcomer types the lines of the page', () => {
     await waitForCondition(namespace, 'memcached/memcached', 'Ready');
   });
 
-  it('upgrades it, goes back and takes it away, and no cloud with it', async () => {
+  it('upgrade, roll back and uninstall the operator without deleting the managed resources', async () => {
     const getUid = async () => (await getObject(namespace, 'deployment', 'memcached'))?.metadata.uid;
     const initialUid = await getUid();
     await runCommands(
@@ -65,7 +65,7 @@ describe('a newcomer types the lines of the page', () => {
     await waitForOperatorRollout();
   });
 
-  it('and ends all of it: what is left is what the page says', async () => {
+  it('remove everything except the objects that the documentation lists', async () => {
     await runCommands(commandsUnderHeadings(uninstallPage, 'Remove all control planes and the operator'));
     const remaining = [...(await listAllObjects())].filter((object) => !initialObjects.has(object));
     const createdByKubernetes = ['ConfigMap kube-root-ca.crt', 'ServiceAccount default'];
@@ -110,7 +110,10 @@ function waitForOperatorRollout(): Promise<string> {
   ]);
 }
 
-/** Every object of the cluster that is to stay, but for what Kubernetes itself makes and takes away all the time. */
+/**
+ * Returns all objects in the cluster, except terminating objects and types that Kubernetes continually creates and
+ * deletes.
+ */
 async function listAllObjects(): Promise<Set<string>> {
   const types = (await kubectl(['api-resources', '--verbs=list', '-o', 'name'])).trim().split('\n');
   const persistentTypes = types.filter(

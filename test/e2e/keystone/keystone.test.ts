@@ -25,7 +25,7 @@ import { withPortForward, getObject, kubectl, listObjects, waitFor, kubectlTimeo
 import { runOpenStackScript, issueAdminToken } from '../support/openstack.ts';
 
 const namespace = 'openstack';
-/** A second cloud, for what is broken on the way. */
+/** Namespace of a second deployment, for the test that crashes the operator. */
 const crashNamespace = 'openstack-crash';
 const sampleArgs = ['mariadb', 'memcached', 'keystone'].flatMap((kind) => ['-f', `samples/${kind}.yaml`]);
 const jobs = ['keystone-bootstrap', 'keystone-db-create', 'keystone-db-sync'];
@@ -64,7 +64,7 @@ describe('Keystone with MariaDB and Memcached', () => {
     example('down');
   });
 
-  it('answers its user: one endpoint for each interface, and the project service', async () => {
+  it('serves a user and has one endpoint per interface and the service project', async () => {
     const { ok, text } = await runOpenStackScript(
       namespace,
       `openstack token issue -f value -c id | wc -l
@@ -78,7 +78,7 @@ describe('Keystone with MariaDB and Memcached', () => {
     });
   });
 
-  it('shows itself, through kubectl port-forward, to those who may list it and to nobody else', async () => {
+  it('is visible in the HTTP API, through kubectl port-forward, only to users with list permission', async () => {
     await kubectl(['create', 'serviceaccount', 'looker', '-n', namespace]);
     const ruleFlags = ['--verb=list', '--resource=keystones.openstack.k8s.io'];
     await kubectl(['create', 'role', 'looker', '-n', namespace, ...ruleFlags]);
@@ -115,7 +115,7 @@ describe('Keystone with MariaDB and Memcached', () => {
     await kubectl(['delete', 'rolebinding,role,serviceaccount', 'looker', '-n', namespace]);
   });
 
-  it('ends Ready with each Job run once when the leader crashes at DBCreated', async () => {
+  it('becomes Ready with one run of each Job when the leader crashes at DBCreated', async () => {
     await createRestrictedNamespace(crashNamespace);
     await kubectl(['apply', ...sampleArgs, '-n', crashNamespace]);
     const firstLeader = await waitForLeaderPod();
@@ -124,7 +124,7 @@ describe('Keystone with MariaDB and Memcached', () => {
     const crashedAt = Date.now();
     const before = await listJobRuns(crashNamespace);
     await waitForLeaderPod(firstLeader);
-    console.log(`another leads ${((Date.now() - crashedAt) / 1000).toFixed(1)} s after the leader crashed`);
+    console.log(`a new leader was elected ${((Date.now() - crashedAt) / 1000).toFixed(1)} s after the leader crashed`);
     await waitForCondition(crashNamespace, 'keystone/keystone', 'Ready');
     const after = await listJobRuns(crashNamespace);
     expect(after).toEqual(expect.arrayContaining(before));
@@ -135,7 +135,7 @@ describe('Keystone with MariaDB and Memcached', () => {
     await kubectl(['delete', 'namespace', crashNamespace, kubectlTimeoutFlag(120)]);
   });
 
-  it('runs under Pod Security restricted, and no Pod was ever refused', async () => {
+  it('runs under the restricted Pod Security Standard without a rejected Pod', async () => {
     for (const name of [namespace, operatorNamespace]) {
       const namespaceObject = await getObject(name, 'namespace', name);
       expect(namespaceObject?.metadata.labels).toMatchObject({ 'pod-security.kubernetes.io/enforce': 'restricted' });
@@ -144,7 +144,7 @@ describe('Keystone with MariaDB and Memcached', () => {
     }
   });
 
-  it('stays untouched by a second apply and new operators', async () => {
+  it('is not modified by a second apply or by a restart of the operator', async () => {
     await kubectl([
       'rollout',
       'status',
@@ -173,13 +173,13 @@ describe('Keystone with MariaDB and Memcached', () => {
     expect(rejected).toMatchObject({ ok: false, text: expect.stringContaining('HTTP 401') });
   });
 
-  it('gets a new database password and serves on', async () => {
+  it('continues to serve after the database password is rotated', async () => {
     const old = (await readSecretData(namespace, 'keystone-db-password'))['password'];
     const pods = await listApiPodUids();
     await expectJobRerun('keystone-db-create', () => rotate('db-password=1'));
     const { password = '' } = await readSecretData(namespace, 'keystone-db-password');
     expect(password).not.toBe(old);
-    await waitFor('new Pods of the API alone', 60, async () => {
+    await waitFor('all API Pods to be replaced', 60, async () => {
       const current = await listApiPodUids();
       return current.length === pods.length && !current.some((uid) => pods.includes(uid));
     });
@@ -187,22 +187,22 @@ describe('Keystone with MariaDB and Memcached', () => {
     expect((await readSecretData(namespace, 'keystone-config'))['keystone.conf']).toContain(password);
   });
 
-  it('still takes an old token when the token keys were rotated', async () => {
+  it('accepts an old token after the Fernet keys are rotated', async () => {
     const old = await issueAdminToken(namespace);
     const keyCount = Object.keys(await readSecretData(namespace, 'keystone-fernet-keys')).length;
     const pods = await listApiPodUids();
     await rotate('fernet-keys=1');
-    await waitFor('the new key to be there', 30, async () => {
+    await waitFor('the new key to be added to the Secret', 30, async () => {
       return Object.keys(await readSecretData(namespace, 'keystone-fernet-keys')).length > keyCount;
     });
-    // The kubelet brings a changed Secret into a running Pod when it next comes by.
+    // The kubelet updates a mounted Secret only on its next periodic sync.
     await waitFor('the new key to reach the API', 180, async () => {
       const args = ['exec', '-n', namespace, 'deployment/keystone-api', '--', 'ls', '/etc/keystone/fernet-keys'];
       return (await kubectl(args)).trim().split('\n').length > keyCount;
     });
     await waitForCondition(namespace, 'keystone/keystone', 'Ready');
     expect(await listApiPodUids()).toEqual(pods);
-    // Without the cache, which would know the old token by heart.
+    // Flush Memcached first. Otherwise, Keystone would validate the old token from its cache.
     const { ok, text } = await runOpenStackScript(
       namespace,
       `exec 3<>/dev/tcp/memcached.${namespace}.svc/11211; printf 'flush_all\\r\\n' >&3; head -n 1 <&3
@@ -241,11 +241,11 @@ describe('Keystone with MariaDB and Memcached', () => {
     await waitForKeystoneRollout();
   });
 
-  it('comes back as it was when Keystone is deleted with Retain and applied again', async () => {
+  it('keeps its data when it is deleted with Retain and applied again', async () => {
     fixture.discard();
     const password = await readSecretData(namespace, 'keystone-admin-password');
     await kubectl(['delete', '-n', namespace, 'keystone/keystone', kubectlTimeoutFlag(90)]);
-    await waitFor('the children of Keystone to go', 90, async () => {
+    await waitFor('the managed resources of Keystone to be deleted', 90, async () => {
       return (await listObjects(namespace, 'jobs,deployments', '-l', 'app.kubernetes.io/name=keystone')).length === 0;
     });
     const before = await listStartedJobNames(namespace);
@@ -256,7 +256,7 @@ describe('Keystone with MariaDB and Memcached', () => {
     expect(await issueAdminToken(namespace)).toMatch(/^gAAAA/);
   });
 
-  it('leaves nothing when it is deleted with deletionPolicy Delete', async () => {
+  it('leaves no objects behind when it is deleted with deletionPolicy Delete', async () => {
     fixture.discard();
     for (const [, type, name] of resources) {
       await kubectl([
@@ -275,7 +275,11 @@ describe('Keystone with MariaDB and Memcached', () => {
     expect(await queryLines()).not.toContain('keystone');
     expect(await queryLines('SELECT User FROM mysql.global_priv')).not.toContain('keystone');
     await kubectl(['delete', '-n', namespace, 'mariadb/mariadb', 'memcached/memcached', kubectlTimeoutFlag(120)]);
-    await waitFor('the last child to go', 90, async () => (await listManagedResources(namespace)).length === 0);
+    await waitFor(
+      'all managed resources to be deleted',
+      90,
+      async () => (await listManagedResources(namespace)).length === 0,
+    );
     expect(
       (await listObjects(namespace, 'secrets,persistentvolumeclaims')).map(({ metadata }) => metadata.name),
     ).toEqual([]);
@@ -299,11 +303,11 @@ async function rotate(request: string): Promise<void> {
   ]);
 }
 
-/** Until the Job has run anew for what `change` does, and Keystone is Ready with all of it. */
+/** Applies `change`, then waits until the Job has run again and Keystone is Ready. */
 async function expectJobRerun(job: string, change: () => Promise<void>): Promise<void> {
   const old = (await getObject(namespace, 'job', job))?.metadata.uid;
   await change();
-  await waitFor(`another run of Job/${job}`, 60, async () => {
+  await waitFor(`a new run of Job/${job}`, 60, async () => {
     const uid = (await getObject(namespace, 'job', job))?.metadata.uid;
     return uid !== undefined && uid !== old;
   });
@@ -311,7 +315,9 @@ async function expectJobRerun(job: string, change: () => Promise<void>): Promise
   await waitForKeystoneRollout();
 }
 
-/** Ready, and nothing on its way any more: a rollout that was only just asked for leaves Ready for a moment. */
+/**
+ * Waits for the rollout before it checks Ready, because the condition stays true briefly after a rollout is requested.
+ */
 async function waitForKeystoneRollout(): Promise<void> {
   await kubectl(['rollout', 'status', '-n', namespace, 'deployment/keystone-api', kubectlTimeoutFlag(120)]);
   await waitForCondition(namespace, 'keystone/keystone', 'Ready');

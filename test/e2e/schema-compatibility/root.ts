@@ -11,19 +11,19 @@ const execFileAsync = promisify(execFile);
 const imageCacheDir = join(toolCacheDir, 'images');
 const imageScriptsDir = new URL('../../../cluster/images/', import.meta.url).pathname;
 
-/** Makes what the images of these releases consist of, unless it is there. */
+/** Builds the image layers of the given releases, unless they are cached. */
 export async function buildImageLayers(releases: readonly string[]): Promise<void> {
   await execFileAsync('bash', [`${imageScriptsDir}build.sh`, ...releases], { maxBuffer: 1 << 24 });
 }
 
 export interface ChrootProcess {
   readonly stop: () => Promise<void>;
-  /** The end of what it has printed. */
+  /** Returns the last 20,000 characters of stdout and stderr. */
   readonly output: () => string;
   readonly isRunning: () => boolean;
 }
 
-/** The file system of the images of a release, in which its programs run as they do in Pods. */
+/** A chroot with the file system of a release's images. Its commands run as they do in Pods. */
 export class ImageChroot {
   readonly #mountProcess: ChildProcess;
   readonly #path: string;
@@ -34,18 +34,24 @@ export class ImageChroot {
     this.#path = path;
   }
 
-  /** With the programs of this release; without one, databases and brokers alone. */
+  /**
+   * Opens a chroot with the OpenStack services of `release`. Without a release, it contains only the databases and
+   * brokers.
+   */
   static async open(release?: string): Promise<ImageChroot> {
     const layers = ['rootfs', ...(release === undefined ? [] : [`openstack-${release}`])].map((name) => {
       const file = readdirSync(imageCacheDir).find((entry) => new RegExp(`^${name}-[0-9a-f]{16}\\.tar$`).test(entry));
-      if (file === undefined) throw new Error(`no layer ${name} in ${imageCacheDir}: cluster/images/build.sh makes it`);
+      if (file === undefined)
+        throw new Error(`no layer ${name} in ${imageCacheDir}: cluster/images/build.sh builds it`);
       return join(imageCacheDir, file);
     });
     const workDir = join(tmpdir(), `schemas-${process.pid}-${release ?? 'base'}`);
     const mountProcess = spawn(new URL('root.sh', import.meta.url).pathname, [workDir, ...layers], {
       stdio: ['pipe', 'pipe', 'inherit'],
     });
-    const exited = once(mountProcess, 'exit').then(() => Promise.reject(new Error(`no root for ${release}`)));
+    const exited = once(mountProcess, 'exit').then(() =>
+      Promise.reject(new Error(`failed to create the chroot for ${release}`)),
+    );
     await Promise.race([once(mountProcess.stdout, 'data'), exited]);
     exited.catch(() => undefined);
     return new ImageChroot(mountProcess, join(workDir, 'root'));
@@ -57,13 +63,15 @@ export class ImageChroot {
     writeFileSync(path, text, { mode: 0o644 });
   }
 
-  /** Resolves to what the program printed; rejects with what it said where it failed. */
+  /**
+   * Runs a command and resolves to its stdout. If the command fails, rejects with an error that contains its output.
+   */
   async run(...command: readonly string[]): Promise<string> {
     const { stdout } = await execFileAsync('chroot', [this.#path, ...command], { maxBuffer: 1 << 26 });
     return stdout;
   }
 
-  /** Starts a server, which goes on until it is stopped or the root is closed. */
+  /** Starts a server process, which runs until it is stopped or the chroot is closed. */
   start(...command: readonly string[]): ChrootProcess {
     const server = spawn('chroot', [this.#path, ...command], { stdio: ['ignore', 'pipe', 'pipe'] });
     this.#servers.push(server);

@@ -7,7 +7,7 @@ import { schemaTestServices, type SendApiRequest, type SchemaTestService } from 
 const [databasePort, apiPort] = [23306, 28080];
 const venv = '/var/lib/kolla/venv';
 
-/** Every way back that is allowed; of these releases alone: `RELEASES=2026.1,2026.2`. */
+/** Tests every supported rollback. To restrict the releases, set a list such as `RELEASES=2026.1,2026.2`. */
 const selectedReleases = process.env['RELEASES']?.split(',') ?? Object.keys(supportedReleases);
 const pairs = Object.entries(supportedReleases)
   .flatMap(([newer, { compatibleWith = {} }]) =>
@@ -24,7 +24,7 @@ beforeAll(async () => {
   await database.run('mariadb-install-db', '--user=mysql', '--datadir=/var/lib/mysql', '--skip-test-db');
   await database.run('install', '-d', '-o', 'mysql', '/run/mysqld');
   const server = database.start('mariadbd', '--user=mysql', '--bind-address=127.0.0.1', `--port=${databasePort}`);
-  await waitForServer('MariaDB to answer', server, () => database.run('mariadb', '-e', 'SELECT 1'));
+  await waitForServer('MariaDB to accept connections', server, () => database.run('mariadb', '-e', 'SELECT 1'));
 });
 
 afterAll(async () => {
@@ -50,10 +50,10 @@ async function waitForServer(
       await new Promise((resolve) => setTimeout(resolve, 500));
     }
   }
-  throw new Error(`waited for ${description} in vain: ${output()}`);
+  throw new Error(`timed out waiting for ${description}: ${output()}`);
 }
 
-/** The service of a release while its API runs. */
+/** Starts the service's API in the given release, runs `action`, and stops the API. */
 async function withApiRunning(
   release: string,
   service: SchemaTestService,
@@ -88,7 +88,7 @@ async function withApiRunning(
   }
 }
 
-/** Empty databases of a service; resolves to the files by which it finds them. */
+/** Recreates the service's databases empty. Returns the configuration files that point the service to them. */
 async function resetDatabases(service: SchemaTestService): Promise<[file: string, text: string][]> {
   const statements = service.databases.map(
     (name) => `DROP DATABASE IF EXISTS ${name}; CREATE DATABASE ${name} CHARACTER SET utf8mb3;`,
@@ -98,10 +98,10 @@ async function resetDatabases(service: SchemaTestService): Promise<[file: string
   return Object.entries(service.files((name) => `mysql+pymysql://test@127.0.0.1:${databasePort}/${name}`));
 }
 
-it('Nova names the computes that are too old for a release, before anything is changed for it', async () => {
+it('the Nova upgrade check lists the compute services that are too old for a release', async () => {
   const { Nova: nova } = schemaTestServices;
   const newest = selectedReleases.at(-1) ?? '';
-  if (nova === undefined) throw new Error('nobody has said how Nova is asked');
+  if (nova === undefined) throw new Error('no test definition for Nova');
   const chroot = await getChroot(newest);
   for (const [file, text] of await resetDatabases(nova)) chroot.writeFile(file, text);
   for (const command of [...nova.sync, ...(nova.bootstrap ?? [])]) await chroot.run(...command);
@@ -115,10 +115,10 @@ it('Nova names the computes that are too old for a release, before anything is c
   });
 });
 
-describe.each(pairs)('Programs of $older on the schemas of $newer', ({ older, newer, kinds }) => {
-  it.each(kinds)('%s reads what both have written, and writes on', async (kind) => {
+describe.each(pairs)('Services of $older on the schemas of $newer', ({ older, newer, kinds }) => {
+  it.each(kinds)('%s reads the data of both releases and can still write', async (kind) => {
     const service = schemaTestServices[kind];
-    if (service === undefined) throw new Error(`nobody has said how ${kind} is asked`);
+    if (service === undefined) throw new Error(`the service ${kind} has no test definition`);
     const files = await resetDatabases(service);
     const writeRecords = async (release: string, name: string): Promise<void> => {
       const chroot = await getChroot(release);

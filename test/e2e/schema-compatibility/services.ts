@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 
-/** Asks the API that runs; rejects where the answer has another status than 2xx. */
+/** Sends a request to the running API. Rejects if the response status is not 2xx. */
 export type SendApiRequest = (
   method: string,
   path: string,
@@ -10,33 +10,39 @@ export type SendApiRequest = (
 
 export interface ApiResponse {
   readonly headers: Headers;
-  // JSON of many shapes, of which each test reads what it has just asked for.
+  // The JSON shape depends on the request.
   // oxlint-disable-next-line typescript/no-explicit-any
   readonly body: any;
 }
 
-/** A service by itself, without Keystone: what it is asked is between it and its database. */
+/**
+ * Describes how to run an OpenStack service without Keystone, so that requests involve only the service and its
+ * database.
+ */
 export interface SchemaTestService {
-  /** Of databases, the first of which its schema program works on. */
+  /** Database names. The schema migration command operates on the first one. */
   readonly databases: readonly string[];
   readonly module: string;
-  /** Files it reads, by their path; `url` is that of a database. */
+  /** Returns the contents of the configuration files by path. `url` returns the connection URL of a database. */
   readonly files: (url: (database: string) => string) => Readonly<Record<string, string>>;
-  /** Makes the schema, or brings it to this release. */
+  /** Commands that create the schema or migrate it to this release. */
   readonly sync: readonly (readonly string[])[];
-  /** Once, after the first schema. */
+  /** Commands that run once, after the initial schema is created. */
   readonly bootstrap?: readonly (readonly string[])[];
-  /** It refuses to start once one of it was of a later release: that one makes the schema alone. */
+  /**
+   * Set if the service fails to start after a newer release has registered a service record. The newer release then
+   * only migrates the schema and writes no data.
+   */
   readonly checksServiceVersions?: true;
-  /** Makes one of everything, by this name. */
+  /** Creates one resource of each type, all with the given name. */
   readonly write: (request: SendApiRequest, name: string, run: (script: string) => Promise<string>) => Promise<void>;
-  /** Names of what is there and whole. */
+  /** Returns the names for which all resources exist and are intact. */
   readonly read: (request: SendApiRequest) => Promise<readonly string[]>;
 }
 
 const bin = '/var/lib/kolla/venv/bin';
 const namesOf = (all: readonly { readonly name: string }[]): string[] => all.map(({ name }) => name);
-/** Names that each of these lists has. */
+/** Returns the names that occur in every list. */
 const intersect = (...lists: readonly (readonly string[])[]): string[] =>
   (lists[0] ?? []).filter((name) => lists.every((list) => list.includes(name)));
 
@@ -242,7 +248,7 @@ const nova: SchemaTestService = {
     '/etc/nova/nova.conf':
       `[DEFAULT]\ntransport_url = fake://\n[oslo_concurrency]\nlock_path = /tmp\n` +
       `[database]\nconnection = ${url('nova')}\n[api_database]\nconnection = ${url('nova_api')}\n`,
-    // Who asks is believed to be whom he says he is.
+    // This pipeline trusts the identity headers of the request without authentication.
     '/etc/nova/api-paste.ini':
       '[composite:osapi_compute]\nuse = call:nova.api.openstack.urlmap:urlmap_factory\n/v2.1: open\n' +
       '[pipeline:open]\npipeline = id faults who compute\n' +
@@ -278,7 +284,9 @@ const nova: SchemaTestService = {
   },
 };
 
-/** What nova-conductor writes of a server, and of the compute that it is on. */
+/**
+ * Returns a Python script that writes the records that nova-conductor writes for an instance and its compute service.
+ */
 const createInstanceScript = (name: string): string => `
 from nova import config, context, objects
 objects.register_all()

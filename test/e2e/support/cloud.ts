@@ -15,7 +15,9 @@ export const operatorNamespace = 'openstack-operator';
 const managedTypes = 'deployments,statefulsets,services,secrets,persistentvolumeclaims,jobs';
 const managedSelector = ['-l', 'app.kubernetes.io/managed-by=openstack-operator'];
 
-/** As users are told to, from the manifests of this tree; there it stays as it is. */
+/**
+ * Installs the operator from the manifests of `checkout`, as documented, and waits for a leader. This is idempotent.
+ */
 export async function installOperator(checkout = '.'): Promise<void> {
   await kubectl(['apply', '-f', `${checkout}/config/namespace.yaml`]);
   await kubectl(['apply', '-k', `${checkout}/crds/`]);
@@ -31,12 +33,12 @@ export async function installOperator(checkout = '.'): Promise<void> {
   await waitForLeaderPod();
 }
 
-/** Unless there is one. */
+/** Installs the operator unless its Deployment exists. */
 export async function ensureOperator(): Promise<void> {
   if ((await getObject(operatorNamespace, 'deployment', 'openstack-operator')) === undefined) await installOperator();
 }
 
-/** Whatever is there of ours: resources, operator, kinds, and the key. */
+/** Removes all custom resources, the operator, the CRDs, and the operator's namespace with its signing key. */
 export async function uninstallOperator(): Promise<void> {
   if ((await getObject(operatorNamespace, 'deployment', 'openstack-operator')) !== undefined)
     await runKubectlPlugin(readClusterInfo().kubeconfig, 'teardown', '-A', '--yes');
@@ -44,7 +46,9 @@ export async function uninstallOperator(): Promise<void> {
     await kubectl(['delete', manifests, '--ignore-not-found', kubectlTimeoutFlag(90)]);
 }
 
-/** Allows what needs root on nodes, in this namespace: the operator gets its flag, the namespace its label. */
+/**
+ * Allows privileged Pods in the namespace by adding `--allow-privileged` to the operator and labeling the namespace.
+ */
 export async function allowPrivilegedPods(namespace: string): Promise<void> {
   const deployment = ['-n', operatorNamespace, 'deployment/openstack-operator'];
   const flag = [{ op: 'add', path: '/spec/template/spec/containers/0/args/-', value: '--allow-privileged' }];
@@ -53,7 +57,7 @@ export async function allowPrivilegedPods(namespace: string): Promise<void> {
   await kubectl(['label', 'namespace', namespace, 'pod-security.kubernetes.io/enforce=privileged', '--overwrite']);
 }
 
-/** Waits for a DaemonSet that runs on each node where it is wanted. */
+/** Waits until the DaemonSet is scheduled on exactly one node and its Pod is ready. */
 export async function waitForDaemonSetReady(namespace: string, name: string, seconds = 180): Promise<void> {
   await waitFor(`DaemonSet/${name} to run on its node`, seconds, async () => {
     const set = await getObject(namespace, 'daemonset', name);
@@ -62,13 +66,13 @@ export async function waitForDaemonSetReady(namespace: string, name: string, sec
   });
 }
 
-/** A namespace as users are told to make it: nothing but `restricted` Pods gets in. */
+/** Creates a namespace that enforces the `restricted` Pod Security Standard, as the documentation recommends. */
 export async function createRestrictedNamespace(name: string): Promise<void> {
   const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
   await applyObject({ apiVersion: 'v1', kind: 'Namespace', metadata: { name, labels } });
 }
 
-/** Blocks on a watch, so it returns in the moment it happens. */
+/** Waits for a condition with `kubectl wait`, which uses a watch and returns without a polling delay. */
 export async function waitForCondition(
   namespace: string,
   resource: string,
@@ -82,7 +86,7 @@ export function listManagedResources(namespace: string): Promise<KubeObject[]> {
   return listObjects(namespace, managedTypes, ...managedSelector);
 }
 
-/** `Kind/name` → resourceVersion of the resources themselves and everything made for them. */
+/** Maps `Kind/name` to the resourceVersion of each managed resource and each Keystone, MariaDB and Memcached. */
 export async function getResourceVersions(namespace: string): Promise<Record<string, string | undefined>> {
   const all = [
     ...(await listManagedResources(namespace)),
@@ -91,7 +95,7 @@ export async function getResourceVersions(namespace: string): Promise<Record<str
   return Object.fromEntries(all.map(({ kind, metadata }) => [`${kind}/${metadata.name}`, metadata.resourceVersion]));
 }
 
-/** The Jobs with their UIDs, and how many Pods each has had. */
+/** Returns the name, the UID and the number of Pods of each managed Job. */
 export async function listJobRuns(namespace: string): Promise<{ name: string; uid: string; pods: number }[]> {
   const pods = await listObjects(namespace, 'pods');
   const jobs = await listObjects(namespace, 'jobs', ...managedSelector);
@@ -102,7 +106,10 @@ export async function listJobRuns(namespace: string): Promise<{ name: string; ui
   }));
 }
 
-/** Names of Jobs that were ever begun here, one for each run, by the Events of their Pods' creation. */
+/**
+ * Returns the sorted names of all Jobs that were started in the namespace, one per run, based on their Pod creation
+ * Events.
+ */
 export async function listStartedJobNames(namespace: string): Promise<string[]> {
   const events = (await listObjects(namespace, 'events')) as (KubeObject & {
     reason: string;
@@ -120,7 +127,7 @@ export async function readSecretData(namespace: string, name: string): Promise<R
   return Object.fromEntries(Object.entries(data).map(([key, value]) => [key, Buffer.from(value, 'base64').toString()]));
 }
 
-/** The Pod that holds the Lease; another than `before`, where that is given. */
+/** Waits until a Pod that is not in `excluded` holds the leader Lease, and returns its name. */
 export function waitForLeaderPod(...excluded: readonly string[]): Promise<string> {
   return waitFor(`a leader${excluded.length === 0 ? '' : ` other than ${excluded.join(' and ')}`}`, 60, async () => {
     const lease = await getObject(operatorNamespace, 'lease', 'openstack-operator');
@@ -130,8 +137,8 @@ export function waitForLeaderPod(...excluded: readonly string[]): Promise<string
 }
 
 /**
- * Ends the operator in a Pod at once: a deletion by force alone still sends SIGTERM first, and the Lease would be given
- * back in order. Then takes the Pod away by force.
+ * Kills the operator process and then force-deletes its Pod. A forced deletion alone would still send SIGTERM, and the
+ * operator would release the Lease gracefully.
  */
 export async function crashOperatorPod(pod: string): Promise<void> {
   const id = await getRunningContainerId(operatorNamespace, pod);
@@ -139,7 +146,7 @@ export async function crashOperatorPod(pod: string): Promise<void> {
   await forceDeleteOperatorPods(pod);
 }
 
-/** The container that runs in a Pod: the one of this name, or the first. */
+/** Returns the containerd ID of the named container, or of the first one. Returns undefined if it is not running. */
 export async function getRunningContainerId(
   namespace: string,
   pod: string,
@@ -153,12 +160,12 @@ export async function getRunningContainerId(
   return status?.state.running === undefined ? undefined : status.containerID?.replace('containerd://', '');
 }
 
-/** By SIGKILL, as if its program had crashed. */
+/** Sends SIGKILL to a container to simulate a crash. */
 export function killContainer(id: string): void {
   runContainerdCli('task', 'kill', '--signal', 'SIGKILL', id);
 }
 
-/** From now on the node has this image also by that name. */
+/** Adds another name to an image on the node. */
 export function tagImage(image: string, name: string): void {
   runContainerdCli('images', 'tag', image, name);
 }
@@ -167,13 +174,13 @@ export function untagImage(name: string): void {
   runContainerdCli('images', 'remove', name);
 }
 
-/** What a MariaDB answers to its root. */
+/** Runs SQL statements as root in a MariaDB Pod. Returns tab-separated rows without a header. */
 export function runSqlAsRoot(namespace: string, pod: string, statements: string): Promise<string> {
   const mariadb = ['mariadb', '--defaults-file=/etc/mariadb/local.cnf', '--batch', '--skip-column-names'];
   return kubectl(['exec', '-i', '-n', namespace, pod, '--', ...mariadb], statements);
 }
 
-/** What the node's containerd says. */
+/** Runs `ctr` against the node's containerd and returns its stdout. */
 export function runContainerdCli(...args: string[]): string {
   const all = ['-a', readClusterInfo().containerd, '-n', 'k8s.io', ...args];
   return execFileSync('/usr/bin/ctr', all, { stdio: 'pipe', encoding: 'utf8' });
@@ -183,7 +190,7 @@ export function forceDeleteOperatorPods(...pods: string[]): Promise<string> {
   return kubectl(['delete', 'pod', '-n', operatorNamespace, ...pods, '--grace-period=0', '--force']);
 }
 
-/** How many reconciles of a kind this operator's Pod has ended well, from its metrics. */
+/** Returns the number of successful reconciles of a kind, from the metrics of an operator Pod. */
 export async function countSuccessfulReconciles(pod: string, kind: string): Promise<number> {
   const path = `/api/v1/namespaces/${operatorNamespace}/pods/${pod}:8080/proxy/metrics`;
   const text = await kubectl(['get', '--raw', path]);
@@ -194,7 +201,7 @@ export async function countSuccessfulReconciles(pod: string, kind: string): Prom
   );
 }
 
-/** Seconds from `start` to each state that the resource reached, by its own history. */
+/** Maps each state in the resource's transition history to the seconds between `start` and reaching that state. */
 export async function getSecondsToEachState(
   namespace: string,
   resource: string,

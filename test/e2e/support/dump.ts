@@ -3,7 +3,10 @@ import { kubectl, listObjects } from './kubectl.ts';
 
 const resources = kinds.map(({ type }) => type.plural).join(',');
 
-/** Everything a person would ask for after a failure, as text. */
+/**
+ * Collects diagnostics after a failure: the objects and Events of the namespaces, the logs of unhealthy Pods, and the
+ * operator logs.
+ */
 export async function dumpClusterState(namespaces: readonly string[]): Promise<string> {
   const parts: string[] = [];
   const addKubectlOutput = async (...args: string[]): Promise<void> => {

@@ -6,11 +6,15 @@ import { installOperator, createRestrictedNamespace, runSqlAsRoot } from './clou
 import { applyObject, readClusterInfo, kubectl, waitFor } from './kubectl.ts';
 import { startClientPod, runPythonInClientPod, waitForReadyMembers } from './members.ts';
 
-/** A Galera cluster, `m`, on one node. */
+/** Helpers for a MariaDB resource named `m`, which runs as a single server or as a Galera cluster on one node. */
 
 export const galeraNamespace = 'galera';
 export const galeraMemberPods = [0, 1, 2].map((ordinal) => `m-${ordinal}`);
 
+/**
+ * The JSON that `writes.py` prints. `answered` counts acknowledged rows, and `silence` is the longest pause between
+ * commits in seconds.
+ */
 interface WriteLoadStats {
   readonly answered: number;
   readonly lost: number;
@@ -18,7 +22,7 @@ interface WriteLoadStats {
   readonly silence: number;
 }
 
-/** The operator, a server that is alone, and who writes to it. */
+/** Deploys the operator, a single MariaDB server, and a client Pod for the write load. */
 export async function deploySingleMariaDB(spec: object = {}): Promise<void> {
   await installOperator();
   await createRestrictedNamespace(galeraNamespace);
@@ -30,6 +34,7 @@ export async function deploySingleMariaDB(spec: object = {}): Promise<void> {
   await waitForReadyMembers(galeraNamespace, 'mariadb/m', 1);
 }
 
+/** Enables Galera with three members and waits until all of them are ready. */
 export async function scaleToGaleraCluster(spec: object = {}): Promise<void> {
   await applyMariaDB({ galeraEnabled: true, replicas: 3, spread: 'Preferred', ...spec });
   await waitForReadyMembers(galeraNamespace, 'mariadb/m', 3);
@@ -100,7 +105,7 @@ print(json.dumps(cursor.fetchone()[0]))`,
   );
 }
 
-/** As when they crash: their Pods stay. */
+/** Kills `mariadbd` in each Pod to simulate a crash. The Pods are not deleted. */
 export function killMariaDBProcesses(...pods: readonly string[]): Promise<unknown> {
   return Promise.all(
     pods.map((pod) => kubectl(['exec', '-n', galeraNamespace, pod, '--', 'pkill', '-9', '-x', 'mariadbd'])),

@@ -8,17 +8,20 @@ import { toolCacheDir } from '../../support/tools.ts';
 interface ClusterInfo {
   readonly kubeconfig: string;
   readonly bin: string;
-  /** Its socket. */
+  /** Path of the containerd socket. */
   readonly containerd: string;
   readonly auditLog: string;
 }
 
-/** How to reach the node that runs now. */
+/** Returns the paths that are needed to access the running test cluster. */
 export function readClusterInfo(): ClusterInfo {
   return JSON.parse(readFileSync(join(toolCacheDir, 'clusters', 'node', 'cluster.json'), 'utf8')) as ClusterInfo;
 }
 
-/** What kubectl says on the real node; `input` is its standard input. Throws with what it complained of. */
+/**
+ * Runs kubectl against the test cluster with `input` on stdin, and resolves to its stdout. Rejects with its error
+ * output.
+ */
 export function kubectl(args: readonly string[], input?: string): Promise<string> {
   const { bin, kubeconfig } = readClusterInfo();
   return new Promise((resolve, reject) => {
@@ -35,7 +38,7 @@ export function kubectl(args: readonly string[], input?: string): Promise<string
   });
 }
 
-/** A way to a port of a Pod for as long as `use` takes; it is given the address on this machine. */
+/** Forwards a local port to `target` while `use` runs. `use` receives the local URL. */
 export async function withPortForward<T>(
   namespace: string,
   target: string,
@@ -73,15 +76,21 @@ export function applyObject(object: object): Promise<string> {
   return kubectl(['apply', '-f', '-'], JSON.stringify(object));
 }
 
-/** Limits are seconds of a quiet machine. One that does much else gives a node's Pods a tenth of that, so it gets more. */
+/**
+ * Timeouts in tests are given for an idle host. They are multiplied, because a busy host can give the node's Pods as
+ * little as a tenth of the CPU time.
+ */
 const timeoutMultiplier = 4;
 
-/** kubectl's flag for how long it may wait. */
+/** Returns kubectl's `--timeout` flag, scaled by `timeoutMultiplier`. */
 export function kubectlTimeoutFlag(seconds: number): string {
   return `--timeout=${seconds * timeoutMultiplier}s`;
 }
 
-/** Looks until the answer is something; `what` says what was waited for when time runs out. `every` is milliseconds. */
+/**
+ * Calls `poll` until it returns a value other than undefined, null or false, and returns that value.
+ * @throws After `seconds` multiplied by `timeoutMultiplier`. The error message contains `description`.
+ */
 export async function waitFor<T>(
   description: string,
   seconds: number,
@@ -93,7 +102,7 @@ export async function waitFor<T>(
   for (;;) {
     const result = await poll();
     if (result !== undefined && result !== false && result !== null) return result;
-    if (Date.now() > deadline) throw new Error(`waited ${limitSeconds} s in vain: ${description}`);
+    if (Date.now() > deadline) throw new Error(`timed out after ${limitSeconds} s waiting for ${description}`);
     await pause(intervalMs);
   }
 }

@@ -11,32 +11,36 @@ import {
 import { listUnreadyResources } from './settled.ts';
 import { controlPlaneNamespace, runAdminScript, controlPlaneName } from './whole-cloud.ts';
 
-/** How long after all is Ready again a request may still fail: addresses reach kube-proxy, and clients ask again. */
+/**
+ * How long requests may still fail after everything is Ready. Endpoints need time to reach kube-proxy, and clients need
+ * time to retry.
+ */
 const gracePeriodSeconds = 5;
 
+/** A fault or a day-2 change to apply to a running control plane, with the impact that it is allowed to have. */
 export interface Disruption {
-  /** What a person would call it. */
+  /** A short label for the report. */
   readonly description: string;
-  /** Begins it, and waits until it can be seen to have begun. */
+  /** Applies the change and resolves when it has visibly started. */
   readonly change: () => Promise<unknown>;
-  /** Whose requests may fail until all is Ready again; of all others none may. */
+  /** API checks that may fail until everything is Ready again. All other checks must keep passing. */
   readonly mayFail?: readonly ApiCheckName[];
-  /** The Jobs that run anew for it, and no others. */
+  /** The exact set of Jobs that must run again, without the control plane's name prefix. */
   readonly reruns?: readonly string[];
-  /** What of the data may be another afterwards. */
+  /** Matches the parts of the persistent data that may change. */
   readonly ignoredData?: RegExp;
-  /** How long it may take until all is Ready again. */
+  /** Maximum time until everything is Ready again. */
   readonly timeoutSeconds?: number;
 }
 
-/** What is there for good: whatever is done to Pods, it stays. */
+/** State that must survive any disruption of Pods. */
 interface PersistentState {
   readonly jobs: Readonly<Record<string, string>>;
-  /** Catalog, users, images, cells and computes, as the databases have them. */
+  /** The catalog, users, images, cells and compute nodes, as stored in the databases. */
   readonly data: string;
 }
 
-/** Each workload, by name and component, and whose requests may fail while its only Pod is away. */
+/** Maps each workload, as `NAME COMPONENT`, to the API checks that may fail while its only Pod is down. */
 export const checksAffectedByWorkload = {
   daemons: {
     'ovnnetwork northd': [],
@@ -66,7 +70,10 @@ export const checksAffectedByWorkload = {
 
 const reportRows: string[] = [];
 
-/** Does it to the whole cloud under load, and looks at all of it when it is over. */
+/**
+ * Applies a disruption under continuous requests and waits for recovery. Asserts that only the allowed checks failed,
+ * that only the expected Jobs ran again, and that the persistent data is unchanged.
+ */
 export async function expectRecoveryFrom({
   description,
   change,
@@ -85,7 +92,7 @@ export async function expectRecoveryFrom({
   const results = await readApiCheckResults(controlPlaneNamespace, start);
   const outagesByCheck = findApiOutages(results);
   reportRows.push(
-    `${formatReportRow(description, start, readyAt, outagesByCheck)}; slowest answer ${Math.max(...results.map(({ took }) => took / 1000)).toFixed(1)} s`,
+    `${formatReportRow(description, start, readyAt, outagesByCheck)}; slowest response ${Math.max(...results.map(({ took }) => took / 1000)).toFixed(1)} s`,
   );
   console.log(reportRows.at(-1));
   const unexpectedOutages = [...outagesByCheck].filter(
@@ -100,22 +107,23 @@ export async function expectRecoveryFrom({
   expect((await listJobRuns(controlPlaneNamespace)).filter(({ pods }) => pods > 1)).toEqual([]);
 }
 
-/** All that was done so far: seconds until Ready again, and for each service how long requests failed. */
+/** Returns one line for each disruption so far, with its recovery time and the outage duration of each API check. */
 export function formatDisruptionReport(): string {
   return reportRows.join('\n');
 }
 
+/** Returns the UID of each Job and the result of `persistentDataQuery`. */
 export async function readPersistentState(): Promise<PersistentState> {
   const jobs = Object.fromEntries((await listJobRuns(controlPlaneNamespace)).map((run) => [run.name, run.uid]));
   return { jobs, data: await runControlPlaneSql(persistentDataQuery) };
 }
 
-/** What the root of the database is told, by one of its servers. */
+/** Runs SQL statements as root on one member of the control plane's MariaDB. */
 export function runControlPlaneSql(statements: string, member = 0): Promise<string> {
   return runSqlAsRoot(controlPlaneNamespace, `${controlPlaneName}-mariadb-${member}`, statements);
 }
 
-/** What has to be there for good. */
+/** Selects the rows that must survive any disruption. */
 export const persistentDataQuery = `
 SELECT id, interface, url FROM ${controlPlaneName}_keystone__keystone.endpoint ORDER BY id;
 SELECT user_id, name FROM ${controlPlaneName}_keystone__keystone.local_user ORDER BY id;
@@ -125,7 +133,7 @@ SELECT cell_id, host FROM ${controlPlaneName}_nova__nova_api.host_mappings ORDER
 SELECT uuid, host FROM ${controlPlaneName}_nova__nova.compute_nodes WHERE deleted = 0 ORDER BY id;
 `;
 
-/** Makes an image of a MiB, unless there is one. */
+/** Uploads a 1 MiB Glance image named `picture`, unless it exists. */
 export async function ensureTestImage(tls?: { readonly mode: 'Required' }): Promise<void> {
   if (
     (await runControlPlaneSql(
@@ -140,7 +148,10 @@ export async function ensureTestImage(tls?: { readonly mode: 'Required' }): Prom
   );
 }
 
-/** Asks for another of what a service has generated: `keystone`, `db-password`. */
+/**
+ * Requests the rotation of a generated credential, such as the `db-password` of `keystone`, and waits until its Secret
+ * changes.
+ */
 export async function rotateSecretAndWait(
   type: string,
   service: string,
@@ -167,14 +178,17 @@ export async function rotateSecretAndWait(
   });
 }
 
-/** Takes Pods of these components away with a second's notice, and waits until they are gone. */
+/** Deletes the Pods of the components with a grace period of one second, and waits until they no longer exist. */
 export async function killComponentPods(...components: string[]): Promise<void> {
   const pods = await listComponentPods(...components);
   expect(pods.length).toBeGreaterThanOrEqual(components.length);
   await kubectl(['delete', 'pod', '-n', controlPlaneNamespace, ...pods, '--grace-period=1', kubectlTimeoutFlag(60)]);
 }
 
-/** Pods of workloads: `keystone api` is the component api of Keystone. */
+/**
+ * Returns the Pod names of the given components, such as `keystone api`, or of all components. Pods of Jobs are
+ * excluded.
+ */
 export async function listComponentPods(...components: string[]): Promise<string[]> {
   const pods = await listObjects(
     controlPlaneNamespace,
@@ -190,33 +204,36 @@ export async function listComponentPods(...components: string[]): Promise<string
     .map(({ metadata }) => metadata.name);
 }
 
-/** Ends what runs in a Pod of the cloud; the kubelet starts it again in the same Pod. */
+/** Kills a container and waits until the kubelet has restarted it in the same Pod. */
 export async function crashPodContainer(pod: string, container?: string, kill = killContainer): Promise<void> {
   const id = await waitFor(`a container in Pod/${pod}`, 60, () =>
     getRunningContainerId(controlPlaneNamespace, pod, container),
   );
   kill(id);
-  await waitFor(`another container in Pod/${pod}`, 60, async () => {
+  await waitFor(`a new container in Pod/${pod}`, 60, async () => {
     const currentId = await getRunningContainerId(controlPlaneNamespace, pod, container);
     return currentId !== undefined && currentId !== id;
   });
 }
 
-/** Until this Job is another one than before. */
+/** Waits until the Job exists with a UID other than `previousUid`. */
 export async function waitForJobRerun(job: string, previousUid: string | undefined): Promise<void> {
-  await waitFor(`another run of Job/${job}`, 90, async () => {
+  await waitFor(`a new run of Job/${job}`, 90, async () => {
     const uid = (await getObject(controlPlaneNamespace, 'job', job))?.metadata.uid;
     return uid !== undefined && uid !== previousUid;
   });
 }
 
-/** When all was Ready with nothing on its way, and stayed so for three seconds. */
+/**
+ * Waits until everything has been Ready for three seconds, with no rollout or Job in progress. Returns the start of
+ * that period in milliseconds since the epoch.
+ */
 export async function waitForStableReady(timeoutSeconds: number): Promise<number> {
   let readySince: number | undefined;
   let pending: readonly string[] = [];
   try {
     return await waitFor(
-      'all to be Ready again',
+      'all resources to be Ready again',
       timeoutSeconds,
       async () => {
         const polledAt = Date.now();
@@ -227,11 +244,11 @@ export async function waitForStableReady(timeoutSeconds: number): Promise<number
       1500,
     );
   } catch (error) {
-    throw new Error(`not done: ${pending.join(', ')}`, { cause: error });
+    throw new Error(`still not ready: ${pending.join(', ')}`, { cause: error });
   }
 }
 
-/** Names of the Jobs that are not the same ones. */
+/** Returns the sorted names of the Jobs that were added, removed or recreated between two maps of Job UIDs. */
 export function findChangedJobs(
   before: Readonly<Record<string, string>>,
   after: Readonly<Record<string, string>>,

@@ -3,7 +3,10 @@ import { parseQuantity } from '../../../src/kube/quantity.ts';
 import { getRunningContainerId, runContainerdCli } from './cloud.ts';
 import { getObject, kubectl, listObjects } from './kubectl.ts';
 
-/** Its program stands still: what asks it waits, and no connection ends. In a container that is paused no probe runs at all. */
+/**
+ * Stops the container's process with SIGSTOP, so requests hang and connections stay open. Pausing the container is not
+ * an alternative, because a paused container runs no probes.
+ */
 export function freezeContainer(container: string): void {
   runContainerdCli('task', 'kill', '--signal', 'SIGSTOP', container);
 }
@@ -12,7 +15,7 @@ export function thawContainer(container: string): void {
   runContainerdCli('task', 'kill', '--signal', 'SIGCONT', container);
 }
 
-/** From this Pod no packet comes to that one any more; returns how that ends. */
+/** Drops all packets from `pod` to `targetPod`. Returns a function that restores the connection. */
 export async function blockPodTraffic(namespace: string, pod: string, targetPod: string): Promise<() => void> {
   const container = await getRunningContainerId(namespace, pod);
   const running = runContainerdCli('task', 'ls').split('\n');
@@ -25,7 +28,7 @@ export async function blockPodTraffic(namespace: string, pod: string, targetPod:
   return () => route('del');
 }
 
-/** Service → how many of its Pods answer. */
+/** Maps each Service name to its number of ready endpoints. */
 export async function countReadyEndpoints(namespace: string): Promise<Record<string, number>> {
   const slices = await listObjects(namespace, 'endpointslices');
   const counts = slices.map((slice): [string, number] => {
@@ -49,7 +52,7 @@ interface KubeletStatsSummary {
   }[];
 }
 
-/** What the containers that run ask for and have in memory, as the kubelet counts it. */
+/** Returns the memory request and the resident memory of each running container, as reported by the kubelet. */
 export async function getContainerMemoryUsage(namespace: string): Promise<ContainerMemoryUsage[]> {
   const [node] = await listObjects(namespace, 'nodes');
   const summary = await kubectl(['get', '--raw', `/api/v1/nodes/${node?.metadata.name}/proxy/stats/summary`]);

@@ -11,7 +11,10 @@ function isReady(status: unknown): boolean {
   return conditions.some((condition) => condition.type === 'Ready' && condition.status === 'True');
 }
 
-/** The resource (`kind/name`) says so of what is wanted now, and so many of its servers answer. */
+/**
+ * Waits until the resource (`kind/name`) is Ready for its current generation and has exactly `count` Pods, all of them
+ * ready.
+ */
 export async function waitForReadyMembers(
   namespace: string,
   resource: string,
@@ -28,7 +31,7 @@ export async function waitForReadyMembers(
   });
 }
 
-/** A Pod with the libraries by which OpenStack's services speak to databases and brokers. */
+/** Starts a Pod named `client` that has the database and messaging libraries of the OpenStack services. */
 export async function startClientPod(namespace: string, env: readonly object[]): Promise<void> {
   const securityContext = { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } };
   const container = { name: 'client', image: keystoneImage, command: ['sleep', 'infinity'], env, securityContext };
@@ -42,7 +45,7 @@ export async function startClientPod(namespace: string, env: readonly object[]):
   await kubectl(['wait', '-n', namespace, 'pod/client', '--for=condition=Ready', kubectlTimeoutFlag(90)]);
 }
 
-/** What a program in Python says there, as JSON. */
+/** Runs a Python program in the client Pod and parses its output as JSON. */
 export async function runPythonInClientPod<T>(namespace: string, program: string, ...args: string[]): Promise<T> {
   const python = ['/var/lib/kolla/venv/bin/python3', '-W', 'ignore', '-', ...args];
   const output = await kubectl(['exec', '-i', '-n', namespace, 'client', '--', ...python], program);

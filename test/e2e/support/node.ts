@@ -4,7 +4,7 @@ import { join } from 'node:path';
 /** With `KEEP_NODE=1`, tests reuse a running node with everything on it, and leave it running. */
 export const shouldKeepNode = process.env['KEEP_NODE'] !== undefined;
 
-/** Builds the image `openstack-operator:dev` from the checkout at `tree`. Needs root. Throws if a build step fails. */
+/** Builds the image `openstack-operator:dev` from `checkout`. Needs root. Throws if a build step fails. */
 export function buildOperatorImage(checkout: string): void {
   // The operator runs as a non-root user, which must be able to read the bundle.
   process.umask(0o022);

@@ -4,26 +4,26 @@ import type { KubeObject } from '../../../src/kube/object.ts';
 import { defaultRelease } from '../../../src/machines/parts/data/releases.ts';
 import { applyObject, getObject, kubectl, waitFor } from './kubectl.ts';
 
-/** How one run of the client ended, and what it wrote. */
+/** Whether a Pod succeeded, and its log. */
 export interface PodRunResult {
   readonly ok: boolean;
   readonly text: string;
 }
 
 interface OpenStackClientOptions {
-  /** The admin password; the one in its Secret unless said. */
+  /** The admin password. Defaults to the password in Keystone's Secret. */
   readonly password?: string | undefined;
-  /** The Keystone that is asked; `keystone` unless said. */
+  /** Name of the Keystone resource to authenticate with. Defaults to `keystone`. */
   readonly keystone?: string;
-  /** The image it runs in; that of Keystone unless said. */
+  /** Image of the client Pod. Defaults to the Keystone image. */
   readonly image?: string;
-  /** Where Keystone is called by TLS. */
+  /** Set if Keystone must be called over TLS. */
   readonly tls?: { readonly mode: 'Required' };
 }
 
 /**
- * Runs a script in a Pod of the cloud's namespace, as a user would: Kolla's image, under `restricted`, environment
- * `OS_*`.
+ * Runs a bash script in a restricted Pod with a Kolla image. The `OS_*` environment variables hold the admin
+ * credentials.
  */
 export async function runOpenStackScript(
   namespace: string,
@@ -34,7 +34,9 @@ export async function runOpenStackScript(
   return runPodToCompletion(openStackClientPod(namespace, name, ['bash', '-ec', script], options));
 }
 
-/** Makes a Pod, waits until it has ended, and takes it away. What Python's libraries say of each other is no answer. */
+/**
+ * Creates a Pod, waits until it terminates, and deletes it. Python warnings are suppressed to keep them out of the log.
+ */
 export async function runPodToCompletion(pod: KubeObject): Promise<PodRunResult> {
   const { name, namespace = '' } = pod.metadata;
   const spec = pod['spec'] as { containers: { env?: object[] }[] };
@@ -43,7 +45,7 @@ export async function runPodToCompletion(pod: KubeObject): Promise<PodRunResult>
     env: [...(container.env ?? []), { name: 'PYTHONWARNINGS', value: 'ignore' }],
   }));
   await applyObject({ ...pod, spec: { ...spec, containers } });
-  const phase = await waitFor(`Pod/${name} to end`, 90, async () => {
+  const phase = await waitFor(`Pod/${name} to terminate`, 90, async () => {
     const status = (await getObject(namespace, 'pod', name))?.['status'] as { phase?: string } | undefined;
     return ['Succeeded', 'Failed'].includes(status?.phase ?? '') && status?.phase;
   });
@@ -52,7 +54,7 @@ export async function runPodToCompletion(pod: KubeObject): Promise<PodRunResult>
   return { ok: phase === 'Succeeded', text };
 }
 
-/** The token that `openstack token issue` gives; throws when it gives none. */
+/** Returns a token from `openstack token issue`. Throws if the command fails. */
 export async function issueAdminToken(namespace: string): Promise<string> {
   const { ok, text } = await runOpenStackScript(namespace, 'openstack token issue -f value -c id');
   if (!ok) throw new Error(`no token: ${text}`);
@@ -61,7 +63,7 @@ export async function issueAdminToken(namespace: string): Promise<string> {
 
 export const keystoneImage = `quay.io/openstack.kolla/keystone:${defaultRelease}-ubuntu-noble`;
 
-/** A Pod of Kolla's image that is the user admin. */
+/** Returns the manifest of a Pod that runs `command` with the credentials of the OpenStack admin user. */
 export function openStackClientPod(
   namespace: string,
   name: string,

@@ -7,7 +7,10 @@ import { readClusterInfo, waitFor } from './kubectl.ts';
 
 const registry = '127.0.0.1:5005';
 
-/** What is otherwise here than the pages say: the registry, which asks nobody who he is; where programs go; who says yes. */
+/**
+ * Adapts the documented commands to the test: a local registry without authentication, a temporary `bin` directory, and
+ * no confirmation prompt.
+ */
 const substitutions = (bin: string): readonly (readonly [string, string])[] => [
   ['sudo skopeo login registry.site && sudo helm registry login registry.site', 'true'],
   ['registry.site', registry],
@@ -15,7 +18,10 @@ const substitutions = (bin: string): readonly (readonly [string, string])[] => [
   ['teardown -A', 'teardown -A --yes'],
 ];
 
-/** Programs that this machine has elsewhere or not at all; its registry speaks plain HTTP. */
+/**
+ * Wrappers for commands that are missing on this host or installed elsewhere. Helm needs a flag because the registry
+ * uses plain HTTP.
+ */
 const wrapperScripts = (): Readonly<Record<string, string>> => ({
   kubectl: `exec ${join(readClusterInfo().bin, 'kubectl')} "$@"`,
   helm: `case $1 in install | upgrade) set -- "$@" --plain-http;; esac; exec ${toolPath('helm')} "$@"`,
@@ -23,7 +29,7 @@ const wrapperScripts = (): Readonly<Record<string, string>> => ({
 });
 
 interface DocumentedCommand {
-  /** The heading that it stands under. */
+  /** The heading of the section that contains the command. */
   readonly heading: string;
   readonly text: string;
 }
@@ -64,13 +70,17 @@ export const helmInstallCommands = (): string[] =>
     'Verify the installation',
   );
 
-/** Somebody new, with a copy of the repository, who types what the pages say. */
+/** A shell in a fresh copy of the repository, which runs documented commands as a new user would. */
 export interface DocsShell {
-  /** Types it into bash; resolves to what it said, and throws where it ends with another code than 0 or these. */
+  /**
+   * Runs a command in bash and resolves to its output. Rejects if the exit code is neither 0 nor one of
+   * `allowedExitCodes`.
+   */
   readonly run: (line: string, ...allowedExitCodes: readonly number[]) => Promise<string>;
   readonly close: () => void;
 }
 
+/** Copies the repository to a temporary directory and starts a local image registry. Call `close` to remove both. */
 export async function createDocsShell(): Promise<DocsShell> {
   const home = mkdtempSync(join(tmpdir(), 'reader-'));
   const bin = join(home, 'bin');
@@ -90,7 +100,7 @@ export async function createDocsShell(): Promise<DocsShell> {
     },
     stdio: 'ignore',
   });
-  await waitFor('the registry to answer', 20, () =>
+  await waitFor('the registry to respond', 20, () =>
     fetch(`http://${registry}/v2/`).then(
       ({ ok }) => ok,
       () => false,
@@ -113,7 +123,8 @@ export async function createDocsShell(): Promise<DocsShell> {
       let output = '';
       for await (const chunk of child.stdout) output += String(chunk);
       const code = child.exitCode ?? (await new Promise<number>((resolve) => child.once('exit', resolve)));
-      if (code !== 0 && !allowedExitCodes.includes(code)) throw new Error(`${command}\nended with ${code}: ${output}`);
+      if (code !== 0 && !allowedExitCodes.includes(code))
+        throw new Error(`${command}\nexited with code ${code}: ${output}`);
       return output;
     },
     close: () => {

@@ -3,7 +3,7 @@ import type { V1PodSpec } from '@kubernetes/client-node';
 import { applyObject, getObject, kubectl, waitFor } from './kubectl.ts';
 import { openStackClientPod } from './openstack.ts';
 
-/** What `requests.py` asks. */
+/** The read-only checks that `requests.py` runs continuously. */
 export const readOnlyApiChecks = [
   'login',
   'keystone',
@@ -13,12 +13,13 @@ export const readOnlyApiChecks = [
   'neutron',
   'nova',
 ] as const;
-/** What it makes besides, where it is told to. */
+/** The additional checks that create resources. They run only if `writes` is enabled. */
 export const mutatingApiChecks = ['network', 'server'] as const;
 export type ApiCheckName = (typeof readOnlyApiChecks | typeof mutatingApiChecks)[number];
 
+/** One JSON line from `requests.py`, with its times converted to milliseconds. */
 interface ApiCheckResult {
-  /** Milliseconds, as of `Date.now()`. */
+  /** Start of the request, in milliseconds since the epoch. */
   readonly at: number;
   readonly took: number;
   readonly service: ApiCheckName;
@@ -26,11 +27,11 @@ interface ApiCheckResult {
   readonly error?: string;
 }
 
-/** When a service did not answer as it should: from the first such request to the end of the last one. */
+/** The period in which an API check failed, from the start of the first failed request to the end of the last one. */
 export interface ApiOutage {
   readonly from: number;
   readonly to: number;
-  /** When the last request that failed was begun. */
+  /** Start of the last failed request, in milliseconds since the epoch. */
   readonly lastFailureAt: number;
   readonly failureCount: number;
   readonly errors: readonly string[];
@@ -40,8 +41,11 @@ const pod = 'requests';
 const program = readFileSync(new URL('requests.py', import.meta.url), 'utf8');
 
 /**
- * Requests that go on until the Pod is taken away; on this node, and writes too, if so asked. One that runs already stays.
- * `patience` is how many seconds an answer may take: a busy machine is slow, which is no outage. `authority`: whom it trusts.
+ * Starts a Pod that sends requests to every API until it is deleted, and waits until all APIs respond. A running Pod is
+ * reused.
+ *
+ * `writes` also enables the mutating checks. `timeoutSeconds` is the timeout of each request, and its default is high
+ * because slow responses on a busy host are not an outage. `caBundle` holds the trusted CA certificates in PEM format.
  */
 export async function startTrafficGenerator(
   namespace: string,
@@ -81,12 +85,14 @@ export async function stopTrafficGenerator(namespace: string): Promise<void> {
   await kubectl(['delete', 'pod', '-n', namespace, pod, '--ignore-not-found', '--grace-period=1']);
 }
 
-/** Until each of them has had three good answers in a row, all asked for after `since`. */
+/**
+ * Waits until each read-only check has passed three times in a row, counting only requests that started after `since`.
+ */
 export async function waitForApisResponding(namespace: string, since: number, seconds: number): Promise<void> {
   let waiting: readonly ApiCheckName[] = readOnlyApiChecks;
   try {
     await waitFor(
-      'every API to answer',
+      'every API to respond',
       seconds,
       async () => {
         const results = await readApiCheckResults(namespace, since).catch(() => []);
@@ -99,11 +105,11 @@ export async function waitForApisResponding(namespace: string, since: number, se
       1000,
     );
   } catch (error) {
-    throw new Error(`${waiting.join(', ')}: no three good answers in a row`, { cause: error });
+    throw new Error(`${waiting.join(', ')}: did not pass three times in a row`, { cause: error });
   }
 }
 
-/** The answers to all that was asked from then on. */
+/** Returns the results of all requests that started at or after `since`, in milliseconds since the epoch. */
 export async function readApiCheckResults(namespace: string, since: number): Promise<ApiCheckResult[]> {
   const args = ['logs', '-n', namespace, pod, `--since-time=${new Date(since).toISOString()}`];
   const lines = (await kubectl(args)).trim().split('\n');
@@ -114,7 +120,7 @@ export async function readApiCheckResults(namespace: string, since: number): Pro
     .filter(({ at }) => at >= since);
 }
 
-/** Of each that failed at all, of what failed between these times. */
+/** Returns the outage of each check that has a failed request ending between `from` and `to`. */
 export function findApiOutages(
   results: readonly ApiCheckResult[],
   from = 0,

@@ -10,9 +10,10 @@ const types = [
   'jobs',
 ];
 
-/** What is not done in the cloud: resources that are not Ready, rollouts and Jobs on their way. */
+/** Returns the custom resources that are not Ready and the unfinished rollouts and Jobs, as `Kind/name`. */
 export async function listUnreadyResources(): Promise<string[]> {
-  // Asked often, on the processors of the cloud: mostly the control plane tells.
+  // This function is polled often and shares CPUs with the services, so it lists everything only after the control
+  // plane is Ready.
   const controlPlanes = await listObjects(controlPlaneNamespace, 'openstackcontrolplanes');
   const objects = controlPlanes.every(isSettled)
     ? await listObjects(controlPlaneNamespace, types.join(','))

@@ -1,6 +1,6 @@
 import { defaultRelease } from '../../../src/machines/parts/data/releases.ts';
 
-/** Releases that are tried besides the standard one: `RELEASES=2025.1,2025.2`. */
+/** The releases that are tested in addition to the default release. Set them with `RELEASES=2025.1,2025.2`. */
 export const additionalTestedReleases = (process.env['RELEASES'] ?? '2026.2')
   .split(',')
   .filter((release) => release !== defaultRelease);

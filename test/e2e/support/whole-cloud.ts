@@ -4,12 +4,12 @@ import { getSecondsToEachState } from './cloud.ts';
 import { applyObject, readClusterInfo, getObject, kubectl, listObjects } from './kubectl.ts';
 import { runOpenStackScript, runPodToCompletion, type PodRunResult } from './openstack.ts';
 
-/** The namespace of the cloud, and the name of its control plane. */
+/** The namespace of the control plane under test. */
 export const controlPlaneNamespace = 'whole-cloud';
 export const controlPlaneName = 'cloud';
 export const controlPlaneRef = `openstackcontrolplane/${controlPlaneName}`;
 
-/** Every service of the control plane, in the order of its phases: its kind, and the end of its name. */
+/** The plural resource type and the name suffix of each service of the control plane, in deployment order. */
 export const controlPlaneServices = [
   ['mariadbs', 'mariadb'],
   ['rabbitmqs', 'rabbitmq'],
@@ -22,6 +22,7 @@ export const controlPlaneServices = [
   ['novas', 'nova'],
 ] as const;
 
+/** The sorted names of the Jobs that run during a new deployment. */
 export const expectedJobNames = [
   ...['glance', 'neutron', 'nova', 'placement'].flatMap((service) => [
     `${service}-db-create`,
@@ -38,7 +39,7 @@ export const expectedJobNames = [
   .map((suffix) => `${controlPlaneName}-${suffix}`)
   .toSorted();
 
-/** The smallest control plane, with computes that pretend. Where it is there already, nothing happens. */
+/** Applies the control plane. The default spec is the minimal one, with Nova's fake driver. */
 export function applyControlPlane(spec: object = { ovnNetwork: {}, nova: { virtType: 'fake' } }): Promise<string> {
   return applyObject({
     apiVersion: 'openstack.k8s.io/v1alpha1',
@@ -48,25 +49,25 @@ export function applyControlPlane(spec: object = { ovnNetwork: {}, nova: { virtT
   });
 }
 
-/** How Nova and Placement call a compute that pretends. */
+/** Returns the host name that Nova and Placement use for a compute Pod with the fake driver. */
 export function fakeComputeHostName(ordinal: number): string {
   return `${controlPlaneName}-nova-compute-${ordinal}`;
 }
 
-/** What the script writes, line by line; it has to end well. */
+/** Runs a script as the OpenStack admin user and returns its output lines. Throws if the script fails. */
 export async function runAdminScript(script: string, tls?: { readonly mode: 'Required' }): Promise<string[]> {
   const { ok, text } = await runOpenStackScript(controlPlaneNamespace, script, {
     keystone: `${controlPlaneName}-keystone`,
     ...(tls && { tls }),
   });
-  if (!ok) throw new Error(`a script of the client failed: ${text}`);
+  if (!ok) throw new Error(`the client script failed: ${text}`);
   return text.trim().split('\n');
 }
 
-/** How each step of `kubectl openstack verify` has to end. */
+/** The step results of a successful `kubectl openstack verify`. */
 export const expectedVerifyResults = ['token', 'image', 'network', 'server', 'clean'].map((step) => `${step} ok`);
 
-/** How each has ended in a cloud. */
+/** Runs `kubectl openstack verify` and returns `STEP ok` or `STEP failed` for each step. */
 export async function runVerifyCommand(namespace = controlPlaneNamespace): Promise<string[]> {
   const output = await runKubectlPlugin(readClusterInfo().kubeconfig, 'verify', '-n', namespace, '-o', 'json');
   console.log(output);
@@ -78,7 +79,7 @@ export function parseVerifySteps(output: string): readonly { step: string; ok: b
   return (JSON.parse(output) as { items: ReturnType<typeof parseVerifySteps> }).items;
 }
 
-/** What `nova-manage` says. */
+/** Runs `nova-manage` in the conductor Pod and returns its output. */
 export function runNovaManage(...args: string[]): Promise<string> {
   const command = ['/var/lib/kolla/venv/bin/nova-manage', '--config-file', '/etc/nova/nova.conf', ...args];
   return kubectl([
@@ -91,7 +92,7 @@ export function runNovaManage(...args: string[]): Promise<string> {
   ]);
 }
 
-/** Containers that were started more than once. */
+/** Returns the names of the Pods that have a restarted container. */
 export async function listRestartedPods(): Promise<string[]> {
   return (await listObjects(controlPlaneNamespace, 'pods')).flatMap((pod) => {
     const { containerStatuses = [] } = pod['status'] as { containerStatuses?: { restartCount: number }[] };
@@ -99,7 +100,7 @@ export async function listRestartedPods(): Promise<string[]> {
   });
 }
 
-/** Runs the Pod of a Job once more, by another name. */
+/** Runs the Pod template of a Job again, as a standalone Pod. */
 export async function rerunJobPod(job: string): Promise<PodRunResult> {
   const spec = (await getObject(controlPlaneNamespace, 'job', job))?.['spec'] as
     { template: { spec: object } } | undefined;
@@ -107,7 +108,7 @@ export async function rerunJobPod(job: string): Promise<PodRunResult> {
   return runPodToCompletion({ apiVersion: 'v1', kind: 'Pod', metadata, spec: spec?.template.spec ?? {} } as KubeObject);
 }
 
-/** One line for each service: after how many seconds it came to each of its states. */
+/** Returns one line for each service, with the seconds from `start` until it reached each state. */
 export async function formatStateTimeline(start: number): Promise<string> {
   const rows = await Promise.all(
     controlPlaneServices.map(async ([type, suffix]) => {

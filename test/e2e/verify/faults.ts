@@ -4,26 +4,27 @@ import { getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '..
 import { listComponentPods } from '../support/life.ts';
 import { controlPlaneNamespace, runAdminScript, controlPlaneName } from '../support/whole-cloud.ts';
 
+/** A fault that `kubectl openstack verify` must detect. */
 export interface VerifyFault {
-  /** What a person would call it. */
+  /** A short label for the test title. */
   readonly description: string;
-  /** The step that fails for it, and by which words one finds it. */
+  /** The verify step that must fail. Its message must match `messagePattern`. */
   readonly step: string;
   readonly messagePattern: RegExp;
   readonly inject: () => Promise<unknown>;
   readonly repair: () => Promise<unknown>;
 }
 
-/** Planted while every resource of the cloud is paused: the operator would mend them. */
+/** These faults are injected while all resources are paused. Otherwise, the operator would repair them. */
 export const verifyFaults: readonly VerifyFault[] = [
   {
-    description: 'no Pod of Keystone',
+    description: 'Keystone is down',
     step: 'token',
     messagePattern: /keystone/,
     ...scaleToZeroFault('keystone api', 'deployment/keystone-api'),
   },
   {
-    description: 'another password in the Secret',
+    description: 'the admin Secret has a wrong password',
     step: 'token',
     messagePattern: /Secret\/cloud-keystone-admin-password/,
     inject: async () => {
@@ -35,63 +36,63 @@ export const verifyFaults: readonly VerifyFault[] = [
     repair: () => patchAdminSecret(originalSecretData),
   },
   {
-    description: 'the catalog says where no Glance is',
+    description: 'the catalog has a wrong Glance endpoint',
     step: 'image',
     messagePattern: /glance\.invalid/,
     inject: () => setGlanceEndpoint('http://glance.invalid:9292'),
     repair: () => setGlanceEndpoint(`http://${controlPlaneName}-glance-api.${controlPlaneNamespace}.svc:9292`),
   },
   {
-    description: 'no Pod of Glance',
+    description: 'Glance is down',
     step: 'image',
     messagePattern: /glance/,
     ...scaleToZeroFault('glance api', 'deployment/glance-api'),
   },
   {
-    description: 'Glance may not write to its volume',
+    description: 'Glance cannot write to its volume',
     step: 'image',
     messagePattern: /glance/,
     inject: async () => chmodSync(await getGlanceImageDir(), 0o555),
     repair: async () => chmodSync(await getGlanceImageDir(), 0o2755),
   },
   {
-    description: 'no Pod of Neutron',
+    description: 'Neutron is down',
     step: 'network',
     messagePattern: /neutron/,
     ...scaleToZeroFault('neutron server', 'deployment/neutron-server'),
   },
   {
-    description: "OVN's northbound database is gone",
+    description: "OVN's northbound database is down",
     step: 'network',
     messagePattern: /neutron/,
     ...scaleToZeroFault('ovnnetwork nb-db', 'statefulset/ovn-nb-db'),
   },
   {
-    description: 'no conductor of Nova',
+    description: 'nova-conductor is down',
     step: 'server',
     messagePattern: /conductor/,
     ...scaleToZeroFault('nova conductor', 'deployment/nova-conductor'),
   },
   {
-    description: 'no compute',
+    description: 'nova-compute is down',
     step: 'server',
     messagePattern: /compute/,
     ...scaleToZeroFault('nova compute', 'statefulset/nova-compute'),
   },
   {
-    description: 'no Pod of Placement',
+    description: 'Placement is down',
     step: 'server',
     messagePattern: /placement/i,
     ...scaleToZeroFault('placement api', 'deployment/placement-api'),
   },
   {
-    description: 'RabbitMQ is gone',
+    description: 'RabbitMQ is down',
     step: 'server',
     messagePattern: /nova/,
     ...scaleToZeroFault('rabbitmq server', 'statefulset/rabbitmq'),
   },
   {
-    description: 'MariaDB is gone',
+    description: 'MariaDB is down',
     step: 'token',
     messagePattern: /keystone/,
     ...scaleToZeroFault('mariadb server', 'statefulset/mariadb'),
@@ -120,7 +121,7 @@ function setGlanceEndpoint(url: string): Promise<string[]> {
   );
 }
 
-/** The folder on this machine that the volume of Glance is. */
+/** Returns the directory on this host that holds the images of the Glance volume. */
 async function getGlanceImageDir(): Promise<string> {
   const [claim] = await listObjects(
     controlPlaneNamespace,

@@ -32,7 +32,8 @@ it('the documented commands install, verify, use, diagnose, repair and delete a 
   const start = Date.now();
   for (const command of commands) {
     if (command.includes(' why ')) {
-      // That something is wrong is what it is asked for; and first a Job runs, as the page says.
+      // `why` is expected to exit with an error code here. It names the image only after a Job has started, as the
+      // tutorial explains.
       await waitFor(
         'why to name the image',
         60,
@@ -45,7 +46,7 @@ it('the documented commands install, verify, use, diagnose, repair and delete a 
     console.log(output);
     if (command.includes(' verify ')) {
       expect(output).toMatch(/^clean\b/m);
-      console.log(`verified ${Math.round((Date.now() - start) / 1000)} s after the first line`);
+      console.log(`verified ${Math.round((Date.now() - start) / 1000)} s after the first command`);
     }
     if (command.includes(' retained ')) expect(output).toContain('cloud-keystone-admin-password');
   }

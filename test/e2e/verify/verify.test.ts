@@ -13,7 +13,7 @@ import {
 import { spawnKubectlPlugin } from '../../support/plugin.ts';
 import { verifyFaults } from './faults.ts';
 
-/** What each fault made it say, and after how many seconds. */
+/** The failure message and the detection time of each fault. */
 const reportRows: string[] = [];
 
 const startVerify = () =>
@@ -22,7 +22,7 @@ const startVerify = () =>
 const areNovaServicesUp = async (): Promise<boolean> =>
   (await runAdminScript('openstack compute service list -f value -c State')).every((state) => state === 'up');
 
-/** One cloud; each test leaves it as it was. */
+/** The tests share one control plane, and each test restores its state. */
 describe('kubectl openstack verify', () => {
   beforeAll(async () => {
     await ensureOperator();
@@ -32,14 +32,14 @@ describe('kubectl openstack verify', () => {
   });
   afterAll(() => console.log(reportRows.join('\n')));
 
-  it('finds nothing wrong with a cloud that is well', async () => {
+  it('passes on a healthy control plane', async () => {
     const { code, stdout } = await startVerify().exited;
     console.log(stdout);
     expect(parseVerifySteps(stdout).filter(({ ok }) => !ok)).toEqual([]);
     expect(code).toBe(0);
   });
 
-  describe('on a cloud that nobody repairs', () => {
+  describe('on a paused control plane', () => {
     beforeAll(() => setPausedAnnotation('=true'));
     afterAll(async () => {
       await setPausedAnnotation('-');
@@ -48,7 +48,7 @@ describe('kubectl openstack verify', () => {
     });
 
     it.each(verifyFaults)(
-      '$fault: says so at the step $step',
+      '$description: fails at the $step step',
       async ({ description, step, messagePattern, inject, repair }) => {
         await inject();
         try {
@@ -61,8 +61,8 @@ describe('kubectl openstack verify', () => {
           expect(code).toBe(1);
         } finally {
           await repair();
-          // Nova takes a part that was away for dead until it speaks again, and the next fault would be that.
-          if (step === 'server') await waitFor('every part of Nova to speak again', 90, areNovaServicesUp, 5_000);
+          // Nova treats a restarted service as down until its next heartbeat, which would mask the next fault.
+          if (step === 'server') await waitFor('all Nova services to be up', 90, areNovaServicesUp, 5_000);
         }
       },
     );
@@ -73,22 +73,22 @@ describe('kubectl openstack verify', () => {
       what: 'its Pod is deleted',
       interrupt: (pod: string) => kubectl(['delete', 'pod', '-n', controlPlaneNamespace, pod]),
     },
-    { what: 'the program is killed', interrupt: () => Promise.resolve(running.child.kill('SIGKILL')) },
-  ])('leaves nothing when $what in the middle', async ({ interrupt }) => {
+    { what: 'the CLI process is killed', interrupt: () => Promise.resolve(running.child.kill('SIGKILL')) },
+  ])('leaves no OpenStack resources behind when $what during a run', async ({ interrupt }) => {
     running = startVerify();
-    const pod = await waitFor('its network', 60, async () => {
+    const pod = await waitFor('the network step', 60, async () => {
       const selectors = ['-l', 'app.kubernetes.io/name=openstack-verify', '--field-selector=status.phase=Running'];
       const [found] = await listObjects(controlPlaneNamespace, 'pods', ...selectors);
       const log = found && (await kubectl(['logs', '-n', controlPlaneNamespace, found.metadata.name]));
       return log?.includes('"network"') === true && found?.metadata.name;
     });
     await interrupt(pod);
-    await waitFor(`Pod/${pod} to end`, 60, async () => {
+    await waitFor(`Pod/${pod} to terminate`, 60, async () => {
       const { phase } = ((await getObject(controlPlaneNamespace, 'pod', pod))?.['status'] ?? {}) as { phase?: string };
       return phase !== 'Running';
     });
     await running.exited;
-    // All that a run makes is called like its Pod.
+    // Every resource that a run creates has the same name suffix as its Pod.
     const all = await runAdminScript(
       'for each in server image network port flavor; do openstack $each list -f value -c Name; done; echo end',
     );

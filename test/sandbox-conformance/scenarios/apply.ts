@@ -13,7 +13,7 @@ import {
   widgetObject,
 } from './paths.ts';
 
-/** Server-side apply as a protocol: what it creates, refuses, forces and leaves alone. */
+/** Covers server-side apply: creation, conflicts, forced applies and no-op applies. */
 export const serverSideApplySuite: ConformanceSuite = {
   name: 'apply',
   scenarios: [

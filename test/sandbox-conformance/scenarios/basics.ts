@@ -21,7 +21,7 @@ import {
   widgetObject,
 } from './paths.ts';
 
-/** Reading and writing one object, and every way to ask for it wrongly. */
+/** Covers reading and writing a single object, including malformed requests. */
 export const basicCrudSuite: ConformanceSuite = {
   name: 'basics',
   scenarios: [

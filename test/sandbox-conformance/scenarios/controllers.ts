@@ -1,7 +1,7 @@
 import { get, MERGE_PATCH, patch, post, remove, type ConformanceSuite, type ResponseProjection } from '../step.ts';
 import { appsApiPath, coreApiPath, buildKubeObject, serviceObject } from './paths.ts';
 
-/** Without who wrote what when: the controllers of the sandbox have no names of their own. */
+/** Omits managedFields and resourceVersion, because the sandbox controllers have no individual field manager names. */
 const withoutWriteMetadata: ResponseProjection = {
   name: 'the content',
   select: ({ metadata, ...rest }: { metadata: Record<string, unknown> }) => {
@@ -26,7 +26,7 @@ const daemonSet = (spec: object): object =>
 const endpointSlicesPath = (name: string): string =>
   `/apis/discovery.k8s.io/v1/namespaces/{ns}/endpointslices?labelSelector=kubernetes.io/service-name=${name}`;
 
-/** What the controllers make of objects, where neither nodes nor Pods matter. */
+/** Covers the behavior of built-in controllers that does not depend on nodes or Pods. */
 export const builtinControllersSuite: ConformanceSuite = {
   name: 'controllers',
   scenarios: [

@@ -17,7 +17,7 @@ const ownedBy = (name: string, rest: object = {}): object => ({
   ownerReferences: [{ apiVersion: 'v1', kind: 'ConfigMap', name, uid: `{uid:${name}}`, ...rest }],
 });
 
-/** How objects go, with whom, and what holds them. */
+/** Covers deletion, garbage collection and finalizers. */
 export const deletionSuite: ConformanceSuite = {
   name: 'deletion',
   scenarios: [
@@ -191,7 +191,7 @@ export const deletionSuite: ConformanceSuite = {
       steps: [
         post(coreApiPath('configmaps'), configMapObject('one'), { as: 'one' }),
         post(coreApiPath('secrets'), secretObject('child', { metadata: ownedBy('one') })),
-        // The collector has to know of the child first.
+        // The garbage collector must observe the dependent before the owner is deleted.
         get(coreApiPath('secrets/child'), { until: { status: 200 } }),
         remove(coreApiPath('configmaps/one'), deleteOptions({ propagationPolicy: 'Orphan' })),
         waitUntilDeleted(coreApiPath('configmaps/one')),

@@ -10,7 +10,7 @@ import {
 import { appsApiPath, configMapObject, coreApiPath, deploymentObject, buildKubeObject } from './paths.ts';
 
 const pdbPath = (rest = ''): string => `/apis/policy/v1/namespaces/{ns}/poddisruptionbudgets${rest}`;
-/** Of the Pods with the label app, unless `spec` has another selector. */
+/** Builds a PodDisruptionBudget that selects Pods by the `app` label, unless `spec` sets another selector. */
 const pdb = (name: string, spec: object, app = 'x'): object =>
   buildKubeObject('policy/v1', 'PodDisruptionBudget', name, { spec: { selector: { matchLabels: { app } }, ...spec } });
 const pod = (name: string, annotations: object = {}, spec: object = {}, metadata: object = {}): object =>
@@ -22,7 +22,7 @@ const evict = (name: string, deleteOptions?: object, query = ''): RequestStep =>
   post(coreApiPath(`pods/${name}/eviction${query}`), buildKubeObject('policy/v1', 'Eviction', name, { deleteOptions }));
 
 const syncFailed = { at: ['status', 'conditions', 0, 'reason'], is: 'SyncFailed' };
-/** It waits for a node for ever. */
+/** No node matches this selector, so the Pod stays Pending. */
 const unschedulable = { nodeSelector: { nothing: 'has-this' } };
 
 const ignoreBody: ResponseProjection = { name: 'that it is done', select: () => undefined };
@@ -37,11 +37,11 @@ const disruptionTarget: ResponseProjection = {
     status.conditions.find(({ type }) => type === 'DisruptionTarget')?.message,
   ],
 };
-/** What a budget says once so many of its Pods are healthy. */
+/** Waits until the PodDisruptionBudget reports `count` healthy Pods, and compares its status. */
 const waitForHealthyPods = (name: string, count: number): RequestStep =>
   get(pdbPath(`/${name}`), { until: { at: ['status', 'currentHealthy'], is: count }, projection: statusOnly });
 
-/** How Pods are evicted, and what budgets have to say about it. */
+/** Covers Pod eviction and PodDisruptionBudgets. */
 export const evictionSuite: ConformanceSuite = {
   name: 'evictions',
   scenarios: [

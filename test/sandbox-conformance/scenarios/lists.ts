@@ -13,7 +13,7 @@ const createThreeLeases: ScenarioStep[] = ['a', 'b', 'c'].map((name, index) =>
   post(leasesPath(), leaseObject(name, { metadata: { labels: { app: 'x', n: String(index) } } }), { as: name }),
 );
 
-/** Lists: their pages, selectors and versions. */
+/** Covers list requests: pagination, selectors and resource versions. */
 export const listRequestsSuite: ConformanceSuite = {
   name: 'lists',
   scenarios: [

@@ -11,7 +11,7 @@ const backend = { service: { name: 'a', port: { number: 80 } } };
 const path = { path: '/', pathType: 'Prefix', backend };
 const rule = (host: string): object => ({ host, http: { paths: [path] } });
 
-/** What says who may reach Pods, and what leads to them from outside. */
+/** Covers NetworkPolicies, Ingresses and externally exposed Services. */
 export const networkingSuite: ConformanceSuite = {
   name: 'network',
   scenarios: [

@@ -22,7 +22,7 @@ import {
 const template = (spec: object): object => ({ template: { metadata: { labels: { app: 'x' } }, spec } });
 const mainContainer = { name: 'main', image: 'i:1' };
 
-/** Server-side apply of lists and maps of every sort, and who owns what afterwards. */
+/** Covers server-side apply of every list and map type, and the resulting field ownership. */
 export const fieldOwnershipSuite: ConformanceSuite = {
   name: 'ownership',
   scenarios: [

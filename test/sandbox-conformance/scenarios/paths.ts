@@ -1,13 +1,13 @@
 import { TEST_API_GROUP } from '../definitions.ts';
 
-/** Where things are, in the scenario's namespace. */
+/** These functions return API paths in the namespace of the scenario. */
 export const coreApiPath = (rest: string): string => `/api/v1/namespaces/{ns}/${rest}`;
 export const appsApiPath = (rest: string): string => `/apis/apps/v1/namespaces/{ns}/${rest}`;
 export const leasesPath = (rest = ''): string => `/apis/coordination.k8s.io/v1/namespaces/{ns}/leases${rest}`;
 export const testGroupPath = (rest: string): string => `/apis/${TEST_API_GROUP}/v1/namespaces/{ns}/${rest}`;
 export const operatorGroupPath = (rest: string): string => `/apis/openstack.k8s.io/v1alpha1/namespaces/{ns}/${rest}`;
 
-/** Objects, with no more than a name unless `rest` has more. */
+/** These functions build objects that have only a name and the fields in `rest`. */
 export const configMapObject = (name: string, rest: object = {}): object =>
   buildKubeObject('v1', 'ConfigMap', name, rest);
 export const secretObject = (name: string, rest: object = {}): object => buildKubeObject('v1', 'Secret', name, rest);
@@ -23,7 +23,7 @@ export const thingObject = (name: string, rest: object = {}): object =>
 export const memcachedObject = (name: string, rest: object = {}): object =>
   buildKubeObject('openstack.k8s.io/v1alpha1', 'Memcached', name, rest);
 
-/** A Deployment that runs nothing. */
+/** Builds a Deployment that has zero replicas by default. */
 export function deploymentObject(name: string, containers: readonly object[], rest: object = {}): object {
   const labels = { app: name };
   const template = { metadata: { labels }, spec: { containers } };

@@ -23,7 +23,7 @@ const createMariaDB = (spec: object): ScenarioStep =>
     buildKubeObject('openstack.k8s.io/v1alpha1', 'MariaDB', 'x', { spec }),
   );
 
-/** What the server makes of a custom resource: defaults, what it cuts away, and what it refuses in which words. */
+/** Covers defaulting, pruning and validation of custom resources, including the error messages. */
 export const crdValidationSuite: ConformanceSuite = {
   name: 'validation',
   scenarios: [

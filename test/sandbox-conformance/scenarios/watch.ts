@@ -19,7 +19,7 @@ import {
   widgetObject,
 } from './paths.ts';
 
-/** Watches: what they begin with, deliver and end with. */
+/** Covers watches: initial events, event delivery and termination. */
 export const watchRequestsSuite: ConformanceSuite = {
   name: 'watch',
   scenarios: [

@@ -1,9 +1,9 @@
 import type { BugInjection } from '../fleet.ts';
 
-/** A mistake that an operator can be given, and by which workloads it is looked for. */
+/** A known bug that the simulation must detect when it is injected into the operator. */
 export interface InjectedBug {
   readonly name: string;
   readonly injection: BugInjection;
-  /** The workloads that have to do with it; all, unless said otherwise. */
+  /** Matches the names of the workloads that can expose the bug. Defaults to all workloads. */
   readonly workloadPattern?: RegExp | undefined;
 }

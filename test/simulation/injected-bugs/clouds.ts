@@ -20,20 +20,20 @@ const controlPlane = kinds.find(({ declaration }) => declaration.kind === 'OpenS
 
 const anyControlPlane = /^control plane/;
 
-/** Mistakes that only the other kinds and the control plane can have, and where those are. */
+/** Bugs that the `clouds` campaign must detect. They affect the control plane and the kinds that `services` omits. */
 export const injectedCloudBugs: readonly InjectedBug[] = [
   {
-    name: 'no phase waits for the one before',
+    name: 'a phase does not wait for the previous phase',
     workloadPattern: anyControlPlane,
     injection: injectIntoKinds((kind) => withStepOrder(kind, 'at once')),
   },
   {
-    name: 'what was made in a phase is not kept while one before is not done',
-    workloadPattern: /^control plane (networks|change|computes)/,
+    name: 'a deployed phase is not updated while an earlier phase is incomplete',
+    workloadPattern: /^control plane (network|change|compute)/,
     injection: injectIntoKinds((kind) => withStepOrder(kind, 'in turn')),
   },
   {
-    name: 'the control plane is Ready when all its services are there',
+    name: 'the control plane is Ready as soon as its services exist',
     workloadPattern: anyControlPlane,
     injection: injectIntoObservations(services, (observation) =>
       observation.health === 'progressing' && observation.reason === 'NotReady'
@@ -42,8 +42,8 @@ export const injectedCloudBugs: readonly InjectedBug[] = [
     ),
   },
   {
-    name: 'all services of a control plane go to another release at once',
-    workloadPattern: /^control plane another release/,
+    name: 'all services of a control plane are upgraded concurrently',
+    workloadPattern: /^control plane release upgrade/,
     injection: injectIntoRenderContext(services, (scope) => ({
       ...scope,
       lookup: {
@@ -59,7 +59,7 @@ export const injectedCloudBugs: readonly InjectedBug[] = [
     })),
   },
   {
-    name: 'the control plane is let go when its services were asked to go',
+    name: 'the control plane finalizer is removed before its services are deleted',
     workloadPattern: /^control plane deletion/,
     injection: injectIntoClient((client) => ({
       delete: async (type, ref, options) => {
@@ -70,7 +70,7 @@ export const injectedCloudBugs: readonly InjectedBug[] = [
     })),
   },
   {
-    name: 'all services of a control plane are asked to go at once',
+    name: 'all services of a control plane are deleted concurrently',
     workloadPattern: /^control plane deletion/,
     injection: injectIntoClient((client) => ({
       delete: async (type, ref, options) => {
@@ -80,14 +80,14 @@ export const injectedCloudBugs: readonly InjectedBug[] = [
     })),
   },
   {
-    name: 'a service whose block is gone is left',
-    workloadPattern: /^control plane (networks|change|computes)/,
+    name: 'a service is not deleted when its section is removed from the spec',
+    workloadPattern: /^control plane (network|change|compute)/,
     injection: injectIntoObservations(['ovn'], ({ action, ...observation }) =>
       action?.verb === 'delete' || action === undefined ? observation : { ...observation, action },
     ),
   },
   {
-    name: 'the catalog entry is not removed before the resource goes',
+    name: 'the catalog entry is not removed when the resource is deleted',
     workloadPattern: /^(placement|glance) deletion/,
     injection: injectIntoKinds((kind) => ({
       ...kind,
@@ -95,23 +95,23 @@ export const injectedCloudBugs: readonly InjectedBug[] = [
     })),
   },
   {
-    name: 'one compute is enough, however many there should be',
-    workloadPattern: /^nova (change|bring-up)|^control plane computes/,
+    name: 'host discovery waits for only one compute node',
+    workloadPattern: /^nova (change|bring-up)|^control plane compute/,
     injection: injectIntoRenderContext(['discover-hosts'], (scope) => ({
       ...scope,
       cr: { ...scope.cr, spec: { ...(scope.cr.spec as object), computeReplicas: 1 } },
     })),
   },
   {
-    name: 'a compute that Nova was told to forget still counts as mapped',
-    workloadPattern: /^nova compute that comes/,
+    name: 'a deregistered compute node still counts as mapped',
+    workloadPattern: /^nova compute removed/,
     injection: injectIntoRenderContext(['discover-hosts'], (scope) => {
       const { 'forget-hosts': _, ...jobs } = scope.checkpoint.jobs;
       return { ...scope, checkpoint: { ...scope.checkpoint, jobs } };
     }),
   },
   {
-    name: 'the cell is made before the schema',
+    name: 'the cell is created before the schema',
     workloadPattern: /^nova/,
     injection: injectIntoKinds((kind) => swapKindSteps(kind, ['DBSynced', 'CellReady'])),
   },
@@ -142,7 +142,7 @@ export const injectedCloudBugs: readonly InjectedBug[] = [
     ),
   },
   {
-    name: 'Pods are rolled out before the configuration that they should read is written',
+    name: 'Pods are rolled out before their configuration is written',
     workloadPattern: /^(placement|glance|neutron) change/,
     injection: injectIntoManagedResources(['config'], (resource) => {
       const firstSeenAt = new Map<string, number>();

@@ -7,10 +7,10 @@ import { getPath } from '../truth.ts';
 
 const statefulSetIds = ['server', 'nb-db', 'sb-db'];
 
-/** Mistakes that only clusters can have, and where those are. */
+/** Bugs that the `clusters` campaign must detect. */
 export const injectedClusterBugs: readonly InjectedBug[] = [
   {
-    name: 'two members are replaced at once',
+    name: 'two members are replaced concurrently',
     workloadPattern: /upgrade$|change$/,
     injection: injectIntoClient((client) => ({
       delete: async (type, ref, options) => {
@@ -25,12 +25,12 @@ export const injectedClusterBugs: readonly InjectedBug[] = [
     })),
   },
   {
-    name: 'a member is replaced while another is away',
+    name: 'a member is replaced while another is unavailable',
     workloadPattern: /upgrade|change$/,
     injection: transformCachedPods((pod) => withReadiness(pod, true)),
   },
   {
-    name: 'a member that answers by now is replaced for not having answered',
+    name: 'a member that has recovered is replaced because it was unready',
     workloadPattern: /deletion is late$/,
     injection: injectIntoClient((client) => ({
       delete: (type, ref, { preconditions: { uid = '' } = {}, ...options } = {}) =>
@@ -38,27 +38,27 @@ export const injectedClusterBugs: readonly InjectedBug[] = [
     })),
   },
   {
-    name: 'two members leave at once',
-    workloadPattern: /shrinking$/,
+    name: 'two members are removed concurrently',
+    workloadPattern: /scale-down$/,
     injection: overrideReplicas((desired, current) => (desired < current ? 1 : desired)),
   },
   {
-    name: 'a member is taken away before it has left',
-    workloadPattern: /^(rabbitmq|ovnnetwork) shrinking$/,
+    name: 'a member is deleted before it has left the cluster',
+    workloadPattern: /^(rabbitmq|ovnnetwork) scale-down$/,
     injection: transformCachedPods((pod) => (pod.metadata.name.endsWith('-2') ? withReadiness(pod, false) : pod)),
   },
   {
-    name: 'there are others before the first belongs to a cluster',
-    workloadPattern: /growth$/,
+    name: 'members are added before the first Pod runs in clustered mode',
+    workloadPattern: /scale-up$/,
     injection: overrideReplicas((desired, current) => (current === 0 && desired === 1 ? 3 : desired)),
   },
   {
     name: 'a recreated StatefulSet has fewer replicas than the cluster has members',
-    workloadPattern: /larger volumes|set lost/,
+    workloadPattern: /volume expansion|StatefulSet deleted/,
     injection: overrideReplicas((desired, current) => (current === 0 && desired === 3 ? 1 : desired)),
   },
   {
-    name: 'Ready is said with two of three members',
+    name: 'Ready is reported with two of three members',
     workloadPattern: /./,
     injection: injectIntoManagedResources(statefulSetIds, (resource) => ({
       ...resource,
@@ -71,8 +71,8 @@ export const injectedClusterBugs: readonly InjectedBug[] = [
     })),
   },
   {
-    name: 'the volume of a member goes when it leaves',
-    workloadPattern: /shrinking$/,
+    name: 'the volume of a removed member is deleted',
+    workloadPattern: /scale-down$/,
     injection: injectIntoClient((client) => ({
       apply: async (type, object, options) => {
         const current = await replicasOf(client, object);
@@ -94,7 +94,7 @@ function withReadiness({ status, ...pod }: KubeObject, ready: boolean): KubeObje
   return { ...pod, status: { ...(status as object), containerStatuses } };
 }
 
-/** StatefulSets see other Pods than there are. */
+/** Changes the Pods that the operator reads from its cache when it observes a cluster's StatefulSet. */
 function transformCachedPods(change: (pod: KubeObject) => KubeObject): BugInjection {
   return injectIntoRenderContext(statefulSetIds, (scope) => ({
     ...scope,
@@ -102,7 +102,7 @@ function transformCachedPods(change: (pod: KubeObject) => KubeObject): BugInject
   }));
 }
 
-/** StatefulSets are written with another number of replicas. */
+/** Changes the replica count in every StatefulSet that the operator applies. */
 function overrideReplicas(change: (desired: number, current: number) => number): BugInjection {
   return injectIntoClient((client) => ({
     apply: async (type, object, options) => {

@@ -10,18 +10,21 @@ import type { InjectedBug } from './bug.ts';
 import type { BugInjection } from '../fleet.ts';
 import { injectIntoKinds, injectIntoClient, transformKindSteps } from './services.ts';
 
-/** How data was lost, or taken from others, before: each put back over what mends it. */
+/**
+ * Bugs that the `data` campaign must detect. Each one reintroduces a fixed bug that lost data or took over unowned
+ * objects.
+ */
 export const injectedDataSafetyBugs: readonly InjectedBug[] = [
   {
-    // Wishes that come one upon the other show it best.
-    name: 'a status is said to be of the newest generation, whatever it was made from',
-    workloadPattern: /taken back/,
+    // Spec changes in quick succession expose this bug best.
+    name: 'a status claims the newest generation although it was computed from an older one',
+    workloadPattern: /reverted/,
     injection: {
       client: (client, clock) => ({
         ...client,
         replace: async (type, object, options) => {
           if (options?.subresource !== 'status') return client.replace(type, object, options);
-          // A status is written seldom, so it takes its time: the change has to come meanwhile.
+          // Status writes are rare, so delay this one to let a spec change arrive while it is in flight.
           await new Promise<void>((resolve) => void clock.after(3_000, resolve));
           const newest = await client.get(type, object.metadata);
           if (newest.metadata.uid !== object.metadata.uid) return client.replace(type, object, options);
@@ -42,8 +45,8 @@ export const injectedDataSafetyBugs: readonly InjectedBug[] = [
     },
   },
   {
-    name: 'a record is asked before the Job that is there',
-    workloadPattern: /taken back (while|as its)/,
+    name: 'the checkpoint takes precedence over the existing Job',
+    workloadPattern: /reverted (while|after its)/,
     injection: transformAllResources((resource) => {
       if (resource.verb !== 'run') return resource;
       const { lock: _, ...rest } = resource;
@@ -51,8 +54,8 @@ export const injectedDataSafetyBugs: readonly InjectedBug[] = [
     }),
   },
   {
-    name: 'a deletion with orphan is one as any other',
-    workloadPattern: /deletion, Orphan, (Retain|Delete), and back$/,
+    name: 'an orphan deletion is treated as a normal deletion',
+    workloadPattern: /deletion, Orphan, (Retain|Delete), then recreation$/,
     injection: transformReads(() => {
       const owners = new Map<string, KubeObject['metadata']['ownerReferences']>();
       return (object) => {
@@ -73,8 +76,8 @@ export const injectedDataSafetyBugs: readonly InjectedBug[] = [
     }),
   },
   {
-    name: 'what bears our name is ours',
-    workloadPattern: /planted (?!its Deployment|its password)/,
+    name: 'any object with the expected name is treated as owned',
+    workloadPattern: /name conflict on (?!its Deployment|its password)/,
     injection: transformAllResources((resource) => ({
       ...resource,
       observe: (scope) =>
@@ -84,7 +87,7 @@ export const injectedDataSafetyBugs: readonly InjectedBug[] = [
     })),
   },
   {
-    name: 'what has lost its owner is a stranger’s for ever',
+    name: 'an object that lost its owner reference is never re-adopted',
     workloadPattern: /restored with all|deletion, Orphan, Retain/,
     injection: transformAllResources((resource) =>
       resource.holds === 'data'
@@ -97,7 +100,7 @@ export const injectedDataSafetyBugs: readonly InjectedBug[] = [
     ),
   },
   {
-    name: 'the mark of another operator is not read',
+    name: 'the annotation of another operator is ignored',
     workloadPattern: /another operator/,
     injection: transformReads(() => (object) => {
       if (!object.apiVersion.startsWith(API_GROUP)) return object;
@@ -106,13 +109,13 @@ export const injectedDataSafetyBugs: readonly InjectedBug[] = [
     }),
   },
   {
-    name: 'a resource is believed to be as it was last seen',
-    workloadPattern: /deletion, Orphan, (Retain|Delete), and back$/,
+    name: 'a live read of a custom resource returns the cached object',
+    workloadPattern: /deletion, Orphan, (Retain|Delete), then recreation$/,
     injection: serveGetsFromWatch(),
   },
 ];
 
-/** All children of all kinds. */
+/** Applies `change` to every managed resource of every kind. */
 function transformAllResources(change: (resource: ManagedResource<unknown>) => ManagedResource<unknown>): BugInjection {
   return injectIntoKinds((kind) =>
     transformKindSteps(kind, (steps) =>
@@ -121,7 +124,9 @@ function transformAllResources(change: (resource: ManagedResource<unknown>) => M
   );
 }
 
-/** That it has succeeded, if it ever did with what is wanted now. */
+/**
+ * Returns a successful observation if the checkpoint has a run of the Job with the desired inputs, otherwise undefined.
+ */
 function observationFromCheckpoint(resource: ManagedResource<unknown>, scope: RenderContext<unknown>) {
   const desiredInputs = parseJobInputs(resource.observe(scope).jobInputs);
   const recordedInputs = scope.checkpoint.jobs[resource.id];
@@ -143,7 +148,9 @@ function observationFromCheckpoint(resource: ManagedResource<unknown>, scope: Re
   } as const;
 }
 
-/** What a child sees of the object of its name that nobody controls. */
+/**
+ * Returns a context whose cache applies `change` to the object of a managed resource, if that object has no controller.
+ */
 function withTransformedObject(
   scope: RenderContext<unknown>,
   resource: ManagedResource<unknown>,
@@ -165,7 +172,7 @@ function withSignature(object: KubeObject, signature: string | undefined): KubeO
   return { ...object, metadata: { ...object.metadata, annotations: all } };
 }
 
-/** A client that shows other objects than there are. */
+/** Transforms every object that the client returns from get, list and watch. */
 function transformReads(createTransform: () => (object: KubeObject) => KubeObject): BugInjection {
   return injectIntoClient((client) => {
     const change = createTransform();
@@ -183,7 +190,7 @@ function transformReads(createTransform: () => (object: KubeObject) => KubeObjec
   });
 }
 
-/** Who asks again for a resource is told what its watch has shown. */
+/** Makes get requests for custom resources return the last object from the watch instead of the live object. */
 function serveGetsFromWatch(): BugInjection {
   return injectIntoClient((client: KubeClient) => {
     const last = new Map<string, KubeObject>();

@@ -7,7 +7,7 @@ import type { InjectedBug } from './bug.ts';
 
 /** Bugs that have an effect only after an etcd restore. */
 export const injectedEtcdRestoreBugs: readonly InjectedBug[] = [
-  { name: 'a version smaller than one before is believed to be old news', injection: { client: hideEtcdRestore } },
+  { name: 'a decreased resourceVersion is treated as a stale event', injection: { client: hideEtcdRestore } },
 ];
 
 /**

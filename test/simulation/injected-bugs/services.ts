@@ -9,22 +9,24 @@ import type { RenderContext } from '../../../src/machines/engine/scope.ts';
 import type { InjectedBug } from './bug.ts';
 import type { BugInjection } from '../fleet.ts';
 
-/** Mistakes that an operator of this kind is known to make, each put in through one of its ports. */
+/** Common operator bugs that the `services` campaign must detect, by name. */
 const injections: Readonly<Record<string, BugInjection>> = {
-  'Ready is said while the Deployment still rolls out': injectIntoObservations(['server', 'api'], (observation) =>
-    observation.health === 'progressing' ? { ...observation, health: 'ready', completed: true } : observation,
+  'Ready is reported while the Deployment is still rolling out': injectIntoObservations(
+    ['server', 'api'],
+    (observation) =>
+      observation.health === 'progressing' ? { ...observation, health: 'ready', completed: true } : observation,
   ),
-  'Available is said while nothing answers': injectIntoObservations(['api'], (observation) => ({
+  'Available is reported while no Pod is ready': injectIntoObservations(['api'], (observation) => ({
     ...observation,
     available: true,
   })),
-  'an outage leaves no trace': injectIntoClient((client) => ({
+  'an outage is not recorded in the status': injectIntoClient((client) => ({
     replace: (type, { status, ...object }, options) => {
       const { outages: _, ...rest } = (status ?? {}) as { outages?: unknown };
       return client.replace(type, { ...object, ...(status === undefined ? {} : { status: rest }) } as never, options);
     },
   })),
-  'a doubt is not told: a change counts as looked at once it is heard of': injectIntoClient((client) => {
+  'observedGeneration is updated before the change is reconciled': injectIntoClient((client) => {
     let isLeader = false;
     return {
       replace: (type, object, options) => {
@@ -40,7 +42,7 @@ const injections: Readonly<Record<string, BugInjection>> = {
       },
     };
   }),
-  'a Secret that could not be made is made again over what is there': injectIntoClient((client) => ({
+  'an existing Secret is overwritten after AlreadyExists': injectIntoClient((client) => ({
     create: async (type, object, options) => {
       try {
         return await client.create(type, object, options);
@@ -50,14 +52,14 @@ const injections: Readonly<Record<string, BugInjection>> = {
       }
     },
   })),
-  'what is created replaces what has the name already': injectIntoClient((client) => ({
+  'creating an object overwrites an existing object with the same name': injectIntoClient((client) => ({
     apply: (type, { metadata: { resourceVersion: _, ...metadata }, ...rest }, options) =>
       client.apply(type, { ...rest, metadata } as never, options),
   })),
-  'a deletion does not say which object it means': injectIntoClient((client) => ({
+  'a delete request has no UID precondition': injectIntoClient((client) => ({
     delete: (type, ref, { preconditions: _, ...options } = {}) => client.delete(type, ref, options),
   })),
-  'the owner of what is made does not control it': injectIntoClient((client) => ({
+  'owner references are not controller references': injectIntoClient((client) => ({
     apply: (type, object, options) => client.apply(type, withoutControllerFlag(object) as never, options),
   })),
   'every apply is sent twice': injectIntoClient((client) => ({
@@ -67,7 +69,7 @@ const injections: Readonly<Record<string, BugInjection>> = {
       return client.apply(type, { ...object, metadata }, options);
     },
   })),
-  'what was learned of finished Jobs is not kept': injectIntoClient((client) => ({
+  'the checkpoint of finished Jobs is not saved': injectIntoClient((client) => ({
     mergePatch: async (type, ref, patch, options) => {
       const { metadata } = patch as { metadata?: { annotations?: Record<string, string> } };
       if (metadata?.annotations?.[Annotation.record] === undefined) {
@@ -76,7 +78,7 @@ const injections: Readonly<Record<string, BugInjection>> = {
       return (await client.get(type, ref)) as never;
     },
   })),
-  'the finalizer is never taken away while the namespace goes': injectIntoClient((client) => ({
+  'the finalizer is not removed in a terminating namespace': injectIntoClient((client) => ({
     mergePatch: async (type, ref, patch, options) => {
       const { metadata } = patch as { metadata?: { finalizers?: string[] } };
       const removesFinalizer = metadata?.finalizers?.includes(FINALIZER) === false;
@@ -87,7 +89,7 @@ const injections: Readonly<Record<string, BugInjection>> = {
       return (await client.get(type, ref)) as never;
     },
   })),
-  'the finalizer is put back by an apply of the resource as it was last seen': injectIntoClient((client) => ({
+  'an apply of the stale resource adds the finalizer again': injectIntoClient((client) => ({
     mergePatch: async (type, ref, patch, options) => {
       const { metadata } = patch as { metadata?: { finalizers?: string[] } };
       if (metadata?.finalizers?.includes(FINALIZER) !== false) return client.mergePatch(type, ref, patch, options);
@@ -99,8 +101,8 @@ const injections: Readonly<Record<string, BugInjection>> = {
       })) as never;
     },
   })),
-  'a Job whose making was not answered is made under another name': injectIntoClient((client) => {
-    // The answer to the first of them is lost.
+  'a Job is created again under another name after a lost response': injectIntoClient((client) => {
+    // Act as if the response to the first Job creation was lost.
     let isLost = false;
     return {
       apply: async (type, object, options) => {
@@ -112,23 +114,23 @@ const injections: Readonly<Record<string, BugInjection>> = {
       },
     };
   }),
-  'nobody asks who leads': { election: 'nobody asks' },
-  'who has led writes on when another leads': { election: 'nobody yields' },
-  'the database is not dropped before the resource goes': injectIntoKinds((kind) => ({
+  'every process acts as the leader': { election: 'skip election' },
+  'a former leader keeps writing': { election: 'never step down' },
+  'the database is not dropped when the resource is deleted': injectIntoKinds((kind) => ({
     ...kind,
     plan: { ...kind.plan, cleanUp: [] },
   })),
-  'the API is rolled out before the schema is made': injectIntoKinds((kind) =>
+  'the API is rolled out before the schema is created': injectIntoKinds((kind) =>
     swapKindSteps(kind, ['DBSynced', 'Deployed']),
   ),
-  'Jobs are begun before the database is Ready': injectIntoKinds((kind) =>
+  'Jobs start before the database is Ready': injectIntoKinds((kind) =>
     transformKindSteps(kind, (steps) => steps.map(([name, step]) => [name, { ...step, dependsOn: [] }])),
   ),
-  'bootstrap is of the image: it runs again at each upgrade': injectIntoRenderContext(['bootstrap'], (scope) => ({
+  'the bootstrap Job reruns on every image change': injectIntoRenderContext(['bootstrap'], (scope) => ({
     ...scope,
     cr: { ...scope.cr, spec: { ...(scope.cr.spec as object), region: regionOf(scope) } },
   })),
-  'a Job is deleted as soon as it has ended': injectIntoClient((client) => ({
+  'a Job is deleted as soon as it completes': injectIntoClient((client) => ({
     watch: async function* (type, options) {
       for await (const event of client.watch(type, options)) {
         yield event as never;
@@ -140,7 +142,7 @@ const injections: Readonly<Record<string, BugInjection>> = {
       }
     },
   })),
-  'a watch that ended is not begun again': injectIntoClient((client) => {
+  'a closed watch is not restarted': injectIntoClient((client) => {
     const closedWatches = new Set<ResourceType>();
     return {
       watch: async function* (type, options) {
@@ -185,10 +187,12 @@ async function markGenerationObserved(client: KubeClient, type: ResourceType, cr
   await client.mergePatch(type, { namespace, name }, { status }, { subresource: 'status' }).catch(() => undefined);
 }
 
+/** Returns an injection that overrides some methods of the operator's API client. */
 export function injectIntoClient(wrap: (client: KubeClient) => Partial<KubeClient>): BugInjection {
   return { client: (client) => ({ ...client, ...wrap(client) }) };
 }
 
+/** Returns an injection that transforms every kind definition. */
 export function injectIntoKinds(change: (kind: KindDefinition) => KindDefinition): BugInjection {
   return { kinds: (kinds) => kinds.map(change) };
 }
@@ -205,6 +209,7 @@ export function transformKindSteps(kind: KindDefinition, change: (steps: Steps) 
   };
 }
 
+/** Returns the kind with two steps swapped. A kind that lacks either step is returned unchanged. */
 export function swapKindSteps(kind: KindDefinition, [first = '', second = '']: readonly string[]): KindDefinition {
   if (![first, second].every((name) => kind.stepNames.includes(name))) return kind;
   const swappedName = (name: string): string => (name === first ? second : name === second ? first : name);
@@ -213,7 +218,7 @@ export function swapKindSteps(kind: KindDefinition, [first = '', second = '']: r
   );
 }
 
-/** Children that see, or say, something else. */
+/** Returns an injection that transforms the managed resources with the given IDs. */
 export function injectIntoManagedResources(
   ids: readonly string[],
   change: (resource: ManagedResource<unknown>) => ManagedResource<unknown>,
@@ -231,6 +236,7 @@ export function injectIntoManagedResources(
   );
 }
 
+/** Returns an injection that transforms the observations of the managed resources with the given IDs. */
 export function injectIntoObservations(
   ids: readonly string[],
   change: (observation: Observation) => Observation,
@@ -241,6 +247,7 @@ export function injectIntoObservations(
   }));
 }
 
+/** Returns an injection that transforms the context in which the managed resources with the given IDs are observed. */
 export function injectIntoRenderContext(
   ids: readonly string[],
   change: (scope: RenderContext<unknown>) => RenderContext<unknown>,

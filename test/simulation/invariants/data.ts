@@ -14,12 +14,12 @@ import {
   type InvariantContext,
 } from '../truth.ts';
 
-/** I4 and I5: what was generated stays as it is, and data goes only where its owner is deleted with `Delete`. */
+/** Checks I4 and I5: generated Secrets keep their data, and data is deleted only with the `Delete` policy. */
 export function createDataSafetyChecker(ctx: InvariantContext): InvariantChecker {
-  /** Of each Secret of ours that is there, or went without leave. */
+  /** The data of each generated Secret that exists or was deleted without authorization. */
   const secretData = new Map<string, string>();
   const orphaned = new DeletionPropagationTracker('orphan');
-  /** What a person has deleted, and is there until nobody uses it any more. */
+  /** The UIDs of objects that a user has deleted but that a finalizer still protects. */
   const userDeletedUids = new Set<string>();
 
   const canDeleteData = (object: KubeObject): boolean => {
@@ -32,7 +32,7 @@ export function createDataSafetyChecker(ctx: InvariantContext): InvariantChecker
       cr?.metadata.deletionTimestamp !== undefined && getPath(cr, 'spec', 'deletionPolicy') === 'Delete';
     return isRequested || isNamespaceTerminating(ctx, namespace);
   };
-  /** Made by another, which goes or wants it no more; what is not there cannot be hurt. */
+  /** Returns true if the resource is missing, or if its control plane is being deleted or no longer specifies it. */
   const canDeleteResource = (object: KubeObject | undefined): boolean => {
     if (object === undefined) return true;
     const controller = findControllingResource(ctx, object)?.cr;
@@ -42,7 +42,10 @@ export function createDataSafetyChecker(ctx: InvariantContext): InvariantChecker
       componentSpecFor(controller, object.kind ?? '') === undefined
     );
   };
-  /** What ran goes on, and is found where it was. */
+  /**
+   * Returns true for a workload or Service that must keep running because its resource was deleted with orphan
+   * propagation.
+   */
   const isOrphanedWorkload = (object: KubeObject): boolean => {
     const { namespace = '', labels = {} } = object.metadata;
     const kind = findManagingKind(ctx, object)?.declaration.kind ?? '';
@@ -56,13 +59,13 @@ export function createDataSafetyChecker(ctx: InvariantContext): InvariantChecker
     onRequestSent: ({ verb, type, name, body, namespace }) => {
       if (verb !== 'delete') return;
       if (getPath(body, 'preconditions', 'uid') === undefined)
-        ctx.reportViolation('I5', `${type.kind}/${name} is deleted without naming its uid`);
+        ctx.reportViolation('I5', `${type.kind}/${name} is deleted without a UID precondition`);
       const live = findStoredObject(ctx, type, namespace, name);
       const controller = live && findControllingResource(ctx, live)?.cr;
       if (controller !== undefined && orphaned.has(namespace, controller.kind, controller.metadata.name))
         ctx.reportViolation(
           'I5',
-          `${type.kind}/${name} is deleted, though ${formatKindAndName(controller)} was deleted with orphan`,
+          `${type.kind}/${name} is deleted, though ${formatKindAndName(controller)} was deleted with orphan propagation`,
         );
       const isCustomResource = ctx.kinds.some((kind) => kind.type === type);
       if ((isCustomResource && !canDeleteResource(live)) || type.kind === 'Namespace')
@@ -80,7 +83,7 @@ export function createDataSafetyChecker(ctx: InvariantContext): InvariantChecker
       )
         ctx.reportViolation(
           'I5',
-          `${formatKindAndName(object)} was deleted, though its resource was deleted with orphan`,
+          `${formatKindAndName(object)} was deleted, though its resource was deleted with orphan propagation`,
         );
       if (parseOwnerAnnotation(before) === undefined || (!isData(before) && !secretData.has(keyOf(object)))) return;
       const key = keyOf(object);
@@ -91,7 +94,7 @@ export function createDataSafetyChecker(ctx: InvariantContext): InvariantChecker
         else
           ctx.reportViolation(
             'I5',
-            `${formatKindAndName(object)} was deleted${request === undefined ? '' : ' by the operator'} though its data is to stay`,
+            `${formatKindAndName(object)} was deleted${request === undefined ? '' : ' by the operator'} although its data must be retained`,
           );
         return;
       }

@@ -27,15 +27,18 @@ const workloadTypes: readonly ResourceType[] = [
 ];
 const dataTypes: readonly ResourceType[] = [Builtin.Secret, Builtin.PersistentVolumeClaim];
 
-/** What is made outside of Kubernetes: in which resource, the Jobs that make it and take it away. */
+/** State outside Kubernetes, as [kind that stores it, Job that creates it, Job that removes it, description]. */
 const externalResources = [
   ['MariaDB', 'db-create', 'db-drop', 'its database'],
   ['Keystone', 'endpoint-create', 'endpoint-remove', 'its catalog entry'],
 ] as const;
 
-/** I7: the finalizer goes last, and never comes back; and nothing is asked that the API server has to refuse. */
+/**
+ * Checks I7: the finalizer is removed last and is never added again. Also checks that the operator sends no invalid
+ * requests.
+ */
 export function createDeletionChecker(ctx: InvariantContext): InvariantChecker {
-  /** Resource and Job that succeeded. */
+  /** The succeeded Jobs, as `ownerUid/jobId`. */
   const succeededJobs = new Set<string>();
   const orphaned = new DeletionPropagationTracker('orphan');
   const foreground = new DeletionPropagationTracker('foregroundDeletion');
@@ -43,11 +46,11 @@ export function createDeletionChecker(ctx: InvariantContext): InvariantChecker {
   function checkFinalizerRemoval(kind: KindDefinition, cr: KubeObject): void {
     const { namespace = '', name, deletionTimestamp } = cr.metadata;
     const report = (problem: string): void =>
-      ctx.reportViolation('I7', `${formatKindAndName(cr)} was let go while ${problem}`);
-    if (deletionTimestamp === undefined) return report('nobody had deleted it');
-    // What it made stays as it is, and what refers to it finds that.
+      ctx.reportViolation('I7', `${formatKindAndName(cr)} lost its finalizer while ${problem}`);
+    if (deletionTimestamp === undefined) return report('it was not being deleted');
+    // An orphan deletion keeps all managed objects, so dependent resources can still use them.
     if (orphaned.has(namespace, cr.kind, name)) return;
-    // Its control plane recreates it, so its referrers and its data stay.
+    // The control plane recreates this resource, so its dependents and its data remain.
     const parent = findControllingResource(ctx, cr)?.cr;
     const isDesired = parent !== undefined && componentSpecFor(parent, cr.kind) !== undefined;
     if (isDesired && parent.metadata.deletionTimestamp === undefined) return;
@@ -57,7 +60,7 @@ export function createDeletionChecker(ctx: InvariantContext): InvariantChecker {
           report(`${formatKindAndName(other)} refers to it`);
     }
     for (const component of listControlledResources(ctx, cr))
-      report(`${formatKindAndName(component)}, which it made, was there`);
+      report(`${formatKindAndName(component)}, which it controls, still existed`);
     if (getPath(cr, 'spec', 'deletionPolicy') !== 'Delete') return;
     const cleanUp = (kind.plan.cleanUp ?? []).map(({ id }) => id);
     for (const type of workloadTypes) {
@@ -69,17 +72,18 @@ export function createDeletionChecker(ctx: InvariantContext): InvariantChecker {
           rest['kind'] !== undefined &&
           !cleanUp.includes(metadata.labels?.[Label.component] ?? '')
         )
-          report(`${type.kind}/${metadata.name} was there`);
+          report(`${type.kind}/${metadata.name} still existed`);
       }
     }
     for (const type of dataTypes) {
       for (const object of ctx.api.list(type, { namespace }).items) {
         const owner = parseOwnerAnnotation(object);
         const isData = (object.metadata.ownerReferences ?? []).length === 0;
-        if (isData && owner?.kind === cr.kind && owner.name === name) report(`${formatKindAndName(object)} was there`);
+        if (isData && owner?.kind === cr.kind && owner.name === name)
+          report(`${formatKindAndName(object)} still existed`);
       }
     }
-    // In the foreground every Job that is made for it is deleted at once: that is said, and what is outside stays.
+    // Clean-up Jobs cannot run in a terminating namespace or during a foreground deletion, so external state remains.
     if (isNamespaceTerminating(ctx, namespace) || foreground.has(namespace, cr.kind, name)) return;
     for (const [providerKind, createJob, removeJob, description] of externalResources) {
       const [providerName] = dependencyNamesOf(ctx, cr, providerKind);
@@ -87,7 +91,7 @@ export function createDeletionChecker(ctx: InvariantContext): InvariantChecker {
         (other) => other.metadata.name === providerName,
       );
       const hasSucceeded = (job: string): boolean => succeededJobs.has(`${cr.metadata.uid}/${job}`);
-      if (providerExists && hasSucceeded(createJob) && !hasSucceeded(removeJob)) report(`${description} was there`);
+      if (providerExists && hasSucceeded(createJob) && !hasSucceeded(removeJob)) report(`${description} still existed`);
     }
   }
 
@@ -96,13 +100,13 @@ export function createDeletionChecker(ctx: InvariantContext): InvariantChecker {
       const summary = `${verb} ${type.kind}/${name}`;
       if (!isApiError(error)) return;
       if (error.reason === 'Invalid') {
-        // Another object of the name by now: its uid is the precondition.
+        // The UID precondition failed because the object has been replaced. That is expected.
         if (error.causes.some((cause) => cause.field === 'metadata.uid')) return;
         const invariant = JSON.stringify(body ?? '').includes(FINALIZER) ? 'I7' : 'valid requests';
-        ctx.reportViolation(invariant, `${summary} was refused: ${error.message}`);
+        ctx.reportViolation(invariant, `${summary} was rejected: ${error.message}`);
       }
       if (['BadRequest', 'Unsupported', 'Unauthorized'].includes(error.reason))
-        ctx.reportViolation('valid requests', `${summary} was refused: ${error.message}`);
+        ctx.reportViolation('valid requests', `${summary} was rejected: ${error.message}`);
       if (error.reason === 'Forbidden' && !isNamespaceTerminating(ctx, namespace))
         ctx.reportViolation('valid requests', `${summary} was forbidden: ${error.message}`);
     },
@@ -124,7 +128,7 @@ export function createDeletionChecker(ctx: InvariantContext): InvariantChecker {
       for (const kind of ctx.kinds) {
         for (const cr of ctx.api.list(kind.type).items) {
           if (cr.metadata.deletionTimestamp !== undefined)
-            ctx.reportViolation('L3', `${formatKindAndName(cr)} is being deleted without end`);
+            ctx.reportViolation('L3', `${formatKindAndName(cr)} is stuck in deletion`);
           else if (
             findStoredObject(
               ctx,

@@ -15,24 +15,27 @@ import {
   type InvariantContext,
 } from '../truth.ts';
 
-/** What the last Pod of a Job that has begun did, or may have done: no record says so, and no Job that is there now. */
+/**
+ * The inputs of the most recently started Pod of a Job. They are tracked independently of the checkpoint and the Job
+ * object.
+ */
 interface JobEffect {
   readonly image: string;
-  /** What was in the files that it read as it began, `secret/key` → text. */
+  /** The contents of the mounted Secret files when the Pod started, keyed by `secret/key`. */
   readonly files: ReadonlyMap<string, string | undefined>;
 }
 
-/** Jobs that leave a schema of their image. */
+/** Jobs that migrate the database to the version of their image. */
 const schemaJobIds: readonly string[] = ['db-sync', 'online-migrations'];
-/** Jobs that leave a password, and the file or Secret that they have it from. */
+/** Maps each Job that sets a password to the `secret/key` that contains it, without the resource name prefix. */
 const passwordFileByJobId: Readonly<Record<string, string>> = {
   'db-create': '-config/database.sql',
   'endpoint-create': '-service-password/password',
 };
 
 /**
- * I15: what Jobs have left behind is what is wanted when Ready is said, and nothing is there that may yet change it. A Job
- * that began has done its work for all that anybody knows, whether or not it is still there, or what it was for is.
+ * Checks I15: when a resource reports Ready, the effects of its Jobs match the spec, and no Job can still change them.
+ * A Job that has started is assumed to have had its full effect, even if it was deleted or its inputs were reverted.
  */
 export function createJobEffectChecker(ctx: InvariantContext): InvariantChecker {
   const lastEffects = new Map<string, JobEffect>();
@@ -62,14 +65,17 @@ export function createJobEffectChecker(ctx: InvariantContext): InvariantChecker 
     return decodeSecretValue(findStoredObject(ctx, Builtin.Secret, namespace, secret), key);
   }
 
-  /** A Job that may still do something; the operator may know that its Pod has ended before its own status tells. */
+  /**
+   * Describes a Job that can still have an effect. It checks Pods, because a Pod finishes before the Job status shows
+   * it.
+   */
   function findUnfinishedJob(cr: KubeObject): string | undefined {
     const { namespace = '' } = cr.metadata;
     const pods = ctx.api
       .list(Builtin.Pod, { namespace })
       .items.filter((pod) => belongsTo(pod, cr) && controllerOf(pod) === 'Job');
     const activePod = pods.find((pod) => !['Succeeded', 'Failed'].includes(String(getPath(pod, 'status', 'phase'))));
-    if (activePod !== undefined) return `a Pod of ${activePod.metadata.ownerReferences?.[0]?.name} has not ended`;
+    if (activePod !== undefined) return `a Pod of ${activePod.metadata.ownerReferences?.[0]?.name} has not finished`;
     const pendingJob = ctx.api
       .list(Builtin.Job, { namespace })
       .items.find(
@@ -79,7 +85,7 @@ export function createJobEffectChecker(ctx: InvariantContext): InvariantChecker 
           !isConditionTrue(job, 'Failed') &&
           !pods.some((pod) => pod.metadata.ownerReferences?.[0]?.uid === job.metadata.uid),
       );
-    return pendingJob && `${formatKindAndName(pendingJob)} has not begun`;
+    return pendingJob && `${formatKindAndName(pendingJob)} has not started`;
   }
 
   function findMismatch(kind: KindDefinition, cr: KubeObject): string | undefined {
@@ -100,15 +106,18 @@ export function createJobEffectChecker(ctx: InvariantContext): InvariantChecker 
         runningImage !== undefined &&
         !isImageCompatibleWithSchema(runningImage, effect.image)
       )
-        return `the last ${id} that began was of ${effect.image}, and ${runningImage} runs`;
+        return `the last ${id} that started used ${effect.image}, and ${runningImage} runs`;
       const file = passwordFileByJobId[id] === undefined ? undefined : name + passwordFileByJobId[id];
       if (file !== undefined && effect.files.has(file) && effect.files.get(file) !== readSecretFile(namespace, file))
-        return `the last ${id} that began had another ${file}`;
+        return `the last ${id} that started used a different ${file}`;
     }
     return undefined;
   }
 
-  /** By hand, and not at each Ready: a person may change it while that is being said. */
+  /**
+   * Compares the database password with its Secret. This runs only at the end, because a user can change the Secret
+   * during a status write.
+   */
   function findPasswordMismatch(kind: KindDefinition, cr: KubeObject): string | undefined {
     if (!kind.managedResources.some(({ id }) => id === 'db-create')) return undefined;
     const { namespace = '', name } = cr.metadata;
@@ -118,7 +127,7 @@ export function createJobEffectChecker(ctx: InvariantContext): InvariantChecker 
       .get(`${namespace}/${cr.kind.toLowerCase()}/${name}/db-create`)
       ?.files.get(`${name}-config/database.sql`);
     if (desiredPassword === undefined || sql === undefined || sql.includes(`'${desiredPassword}'`)) return undefined;
-    return `its database has another password than Secret/${secret}`;
+    return `its database has a different password than Secret/${secret}`;
   }
 
   return {
@@ -133,7 +142,7 @@ export function createJobEffectChecker(ctx: InvariantContext): InvariantChecker 
       if (!isReady(object) || (previous !== undefined && isReady(previous))) return;
       const problem = findMismatch(kind, object);
       if (problem !== undefined)
-        ctx.reportViolation('I15', `${formatKindAndName(object)} says it is Ready, but ${problem}`);
+        ctx.reportViolation('I15', `${formatKindAndName(object)} reports Ready, but ${problem}`);
     },
     onRunEnd: () => {
       for (const kind of ctx.kinds) {
@@ -147,14 +156,14 @@ export function createJobEffectChecker(ctx: InvariantContext): InvariantChecker 
   };
 }
 
-/** Its containers never ran: it was deleted before, which ends it too. */
+/** Returns true if the Pod was deleted before its containers ran. Such a Pod also has the phase Failed. */
 function hasNeverStarted(pod: KubeObject): boolean {
   const containers = (getPath(pod, 'status', 'containerStatuses') ?? []) as object[];
   const exitCodeOf = (item: object): unknown => getPath(item, 'state', 'terminated', 'exitCode');
   return getPath(pod, 'status', 'phase') === 'Failed' && containers.every((item) => exitCodeOf(item) === 137);
 }
 
-/** At its present generation. */
+/** Returns true if the resource is Ready at its current generation. */
 function isReady(cr: KubeObject): boolean {
   return isConditionTrue(cr, 'Ready') && getPath(cr, 'status', 'observedGeneration') === cr.metadata.generation;
 }

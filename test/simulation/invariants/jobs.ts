@@ -20,14 +20,16 @@ import {
   type InvariantContext,
 } from '../truth.ts';
 
-/** Job → what a run of it stands for, besides its data: it succeeds once for each. */
+/**
+ * Maps a Job ID to the input that identifies a run. The Job must succeed only once for each such input and data volume.
+ */
 const identityByJobId: Readonly<Record<string, (job: KubeObject) => string | undefined>> = {
   'db-sync': firstContainerImage,
   'online-migrations': firstContainerImage,
   'cell-setup': (job) => getJobEnvValue(job, 'CELL'),
 };
 
-/** What a thing is not begun without, if its resource uses such a one: to be there is not enough, it was Ready once. */
+/** The kinds that must have been Ready before a Job or workload is created, if its resource depends on them. */
 const requiredDependencies: Readonly<Record<'database' | 'catalog' | 'workload', readonly string[]>> = {
   database: ['MariaDB'],
   catalog: ['Keystone'],
@@ -36,18 +38,25 @@ const requiredDependencies: Readonly<Record<'database' | 'catalog' | 'workload',
 
 const workloadKinds: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSet'];
 
-/** I1 to I3 and I14: what runs on a database runs in order, alone, once, and only on what was Ready. */
+/**
+ * Checks I1, I2, I3 and I14: database Jobs run in order, one at a time, only once, and after their dependencies were
+ * Ready.
+ */
 export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
-  /** Resource and Job → what its last run that succeeded stood for. */
+  /** Maps each Job key to the identity of its last successful run. */
   const lastSuccessfulRuns = new Map<string, string>();
-  /** The same, as the operator said it. */
+  /** Maps each Job key to the inputs that the operator annotated on its last successful run. */
   const lastSuccessfulInputs = new Map<string, string>();
-  /** Resource and Job that are to run again though they had succeeded: another run of it was begun, or noted, since. */
+  /**
+   * Jobs that may rerun after a success, because a run with other inputs has started or the checkpoint was invalidated.
+   */
   const invalidatedJobs = new Set<string>();
-  /** Claim → the one whose data a person has put on it. */
+  /** Maps the UID of a restored PVC to the UID of the PVC whose data it contains. */
   const restoredVolumes = new Map<string, string>();
   const dataIds = new Map<string, string>();
-  /** Resource and Job → the last request that had been sent as it succeeded: those before it may arrive yet. */
+  /**
+   * Maps each Job key to the number of the last request sent before it succeeded. Those requests can still arrive late.
+   */
   const succeededAt = new Map<string, number>();
   let lastSent = 0;
   const recordedJobUids = new Set<string>();
@@ -81,7 +90,10 @@ export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
   const runIdentityOf = (object: KubeObject) =>
     `${normalizeServiceImage((identityByJobId[componentOf(object)] ?? firstContainerImage)(object) ?? '')} on ${dataIdOf(object)}`;
 
-  /** By hand what every cloud relies on, and by the declaration what the step of this child needs. */
+  /**
+   * Returns the `Kind/name` of each dependency of a Job or workload. It combines `requiredDependencies` with those that
+   * its step declares.
+   */
   function dependenciesOf(object: KubeObject): readonly string[] {
     const owner = ownerOf(object);
     if (owner === undefined) return [];
@@ -97,7 +109,7 @@ export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
     );
   }
 
-  /** What a Job builds on: the database, and then its schema. */
+  /** Returns the Jobs that must succeed first: db-create for db-sync, and both of them for any later Job. */
   const prerequisiteJobsOf = (object: KubeObject): readonly string[] =>
     ({ 'db-create': [], 'db-sync': ['db-create'] })[componentOf(object)] ?? ['db-create', 'db-sync'];
 
@@ -132,7 +144,7 @@ export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
         (id) => !lastSuccessfulRuns.has(`${resourceKeyOf(object)}/${id}`),
       );
       if (missing !== undefined)
-        ctx.reportViolation('I1', `${formatKindAndName(object)} begins before ${missing} had succeeded`);
+        ctx.reportViolation('I1', `${formatKindAndName(object)} starts before ${missing} had succeeded`);
     }
   }
 
@@ -152,17 +164,20 @@ export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
     runningPods.set(resourceKeyOf(object), pods);
     if (type === 'DELETED' || phase === 'Succeeded' || phase === 'Failed') pods.delete(object.metadata.name);
     else pods.add(object.metadata.name);
-    if (type === 'ADDED' && pods.size > 1) ctx.reportViolation('I2', `at once: ${[...pods].join(', ')}`);
+    if (type === 'ADDED' && pods.size > 1)
+      ctx.reportViolation('I2', `database Jobs run concurrently: ${[...pods].join(', ')}`);
   }
 
-  /** Only a person can know that what is on a new volume is what was on the one before. */
+  /** Records a user's confirmation that a new volume contains the data of the previous one. */
   function recordAcceptedData({ kind, metadata: { namespace, name, annotations } }: KubeObject): void {
     const [uid = '', verdict] = annotations?.[Annotation.acceptData]?.split('=') ?? [];
     const before = dataIds.get(`${namespace}/${kind}/${name}`);
     if (verdict === 'restored' && before !== undefined && before !== uid) restoredVolumes.set(uid, before);
   }
 
-  /** Its data is gone: another of its name begins anew. */
+  /**
+   * Clears the history of a resource whose data was deleted, so that a new resource with the same name starts fresh.
+   */
   function clearHistory({ kind, metadata: { namespace, name } }: KubeObject): void {
     const belongsToResource = (job: string): boolean => job.startsWith(`${namespace}/${kind.toLowerCase()}/${name}/`);
     for (const history of [lastSuccessfulRuns, lastSuccessfulInputs])
@@ -214,7 +229,7 @@ export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
         if (data !== dataIdOf(object) || !isImageCompatibleWithSchema(firstContainerImage(object) ?? '', schemaImage))
           ctx.reportViolation(
             'I1',
-            `${formatKindAndName(object)} has ${firstContainerImage(object)} before its schema was made`,
+            `${formatKindAndName(object)} has ${firstContainerImage(object)} before its schema was created`,
           );
       }
     },

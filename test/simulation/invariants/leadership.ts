@@ -3,15 +3,16 @@ import type { SimulatedRequest } from '../faults.ts';
 import { operatorNamespace, secondOperatorNamespace } from '../fleet.ts';
 import { getPath, writeVerbs, type InvariantChecker, type InvariantContext } from '../truth.ts';
 
-/** After its last renewal a leader leads for this long at most. */
+/** The maximum time for which a leader may write after its last Lease renewal. */
 const renewDeadlineMs = 10_000;
 
-/** I10: only the leader sends writes. I11: of one process, never two writes of one status at once. */
+/** Checks I10 (only the leader writes) and I11 (a process never has two concurrent writes to one status). */
 export function createLeadershipChecker(ctx: InvariantContext): InvariantChecker {
   const statusWritesInFlight = new Map<string, SimulatedRequest>();
   let renewedAt = 0;
   const startedAt = ctx.clock.monotonic();
-  // Where etcd was put back, the Lease may name another than who leads, until it is written again: one may write on.
+  // After an etcd restore, the Lease can name a former leader until it is renewed. One process may keep writing until
+  // then.
   const { resourceVersion: restoredLeaseVersion } = findLease(ctx)?.metadata ?? {};
   let leaderAfterRestore: string | undefined;
 
@@ -24,13 +25,12 @@ export function createLeadershipChecker(ctx: InvariantContext): InvariantChecker
       const { process, verb, type, name, namespace } = request;
       if (isStatusWrite(request)) {
         const before = statusWritesInFlight.get(keyOf(request));
-        if (before !== undefined)
-          ctx.reportViolation('I11', `${keyOf(request)} is written twice at once by one process`);
+        if (before !== undefined) ctx.reportViolation('I11', `${keyOf(request)} has two concurrent status writes`);
         statusWritesInFlight.set(keyOf(request), request);
       }
       if (ctx.processCount === 1 || !writeVerbs.includes(verb) || process.identity.startsWith(secondOperatorNamespace))
         return;
-      // Who stands for election writes the Lease; and every process may make the key of the digests, which is made once.
+      // Every candidate writes the Lease, and every process may try to create the digest key Secret.
       if (
         qualifiedResourceName(type) === qualifiedResourceName(Builtin.Lease) ||
         (type.kind === 'Secret' && namespace === operatorNamespace)
@@ -44,10 +44,10 @@ export function createLeadershipChecker(ctx: InvariantContext): InvariantChecker
       if (holder !== process.identity)
         ctx.reportViolation(
           'I10',
-          `${process.identity} sends ${verb} ${type.kind}/${name} while ${String(holder)} leads`,
+          `${process.identity} sends ${verb} ${type.kind}/${name} while ${String(holder)} is the leader`,
         );
       else if (ctx.clock.monotonic() > renewedAt + renewDeadlineMs)
-        ctx.reportViolation('I10', `${process.identity} sends ${verb} ${type.kind}/${name} after its lead has ended`);
+        ctx.reportViolation('I10', `${process.identity} sends ${verb} ${type.kind}/${name} after its renew deadline`);
     },
     onRequestSettled: (request) => {
       if (statusWritesInFlight.get(keyOf(request)) === request) statusWritesInFlight.delete(keyOf(request));

@@ -14,25 +14,30 @@ import {
   type InvariantContext,
 } from '../truth.ts';
 
-/** Who leaves its cluster by itself, before its Pod is taken away. */
+/** Kinds whose members leave the cluster on their own before their Pod is deleted. */
 const selfLeavingKinds: readonly string[] = ['RabbitMQ', 'OVNNetwork'];
 
 interface Member {
-  /** When it answered first. */
+  /** The time at which the member first became ready. */
   readonly firstReadyAt: number;
-  /** Since when it does not answer; `isOurs`: the operator has taken it away, or had it taken away. */
+  /**
+   * Set while the member is unready. `isCausedByOperator` is true if the operator deleted the Pod or caused its
+   * deletion.
+   */
   readonly unavailable?: { readonly since: number; readonly isCausedByOperator: boolean };
 }
 
-/** I17: a cluster is never asked to do without two members, nor to forget more of them than have left. */
+/**
+ * Checks I17: the operator never makes two members unavailable, and removes only members that have left the cluster.
+ */
 export function createClusterMembershipChecker(ctx: InvariantContext): InvariantChecker {
-  /** Set → ordinal → one that has answered since it was made. */
+  /** The members that have been ready at least once, by StatefulSet name and ordinal. */
   const membersByStatefulSet = new Map<string, Map<number, Member>>();
-  /** Set, or Secret → how many members it last spoke of. */
+  /** The last member count of each StatefulSet and each members Secret. */
   const memberCounts = new Map<string, number>();
   const mustBeObserved = (since: number): boolean => ctx.clock.now() - since > maxObservationDelayMs;
 
-  /** Whether an object is of a cluster that is to go on. */
+  /** Returns true if the object belongs to a clustered resource that is not being deleted. */
   function belongsToActiveCluster(object: KubeObject): boolean {
     const { namespace = '', labels } = object.metadata;
     const kind = findManagingKind(ctx, object);
@@ -43,7 +48,7 @@ export function createClusterMembershipChecker(ctx: InvariantContext): Invariant
     return isClustered && cr?.metadata.deletionTimestamp === undefined && !isNamespaceTerminating(ctx, namespace);
   }
 
-  /** One of those below `count`, but for `ordinal`, of which the operator knows that it is away. */
+  /** Describes a member below `count`, other than `ordinal`, that the operator must have observed to be unavailable. */
   function findUnavailableMember(statefulSet: string, count: number, ordinal: number): string | undefined {
     const found = [...(membersByStatefulSet.get(statefulSet) ?? [])].find(
       ([other, { unavailable }]) =>
@@ -52,7 +57,7 @@ export function createClusterMembershipChecker(ctx: InvariantContext): Invariant
         unavailable &&
         (unavailable.isCausedByOperator || mustBeObserved(unavailable.since)),
     );
-    return found && `${statefulSet}-${found[0]} is away`;
+    return found && `${statefulSet}-${found[0]} is unavailable`;
   }
 
   function checkPodChange({ type, object }: StoreEvent): void {
@@ -67,30 +72,30 @@ export function createClusterMembershipChecker(ctx: InvariantContext): Invariant
     if (type === 'ADDED' && ordinal > 0 && first !== undefined && !isClusteredPod(first))
       ctx.reportViolation(
         'I17',
-        `${formatKindAndName(object)} is made before ${formatKindAndName(first)}, which was alone, belongs to a cluster`,
+        `${formatKindAndName(object)} is created before ${formatKindAndName(first)}, which was standalone, runs in clustered mode`,
       );
     const isServing = type !== 'DELETED' && isPodServing(object);
     const member = members.get(ordinal);
     if (isServing) members.set(ordinal, { firstReadyAt: member?.firstReadyAt ?? ctx.clock.now() });
     else if (member !== undefined && member.unavailable === undefined) {
       const isDeleted = type === 'DELETED' || object.metadata.deletionTimestamp !== undefined;
-      // Those of a set that a person has deleted go with it.
+      // If a user deletes the StatefulSet, the deletion of its Pods is not attributed to the operator.
       const isCausedByOperator =
         isDeleted && !ctx.isUserWrite() && live !== undefined && live.metadata.uid === controllerUidOf(object);
       const other = isCausedByOperator ? findUnavailableMember(statefulSet, count, ordinal) : undefined;
-      if (other !== undefined) ctx.reportViolation('I17', `${formatKindAndName(object)} is taken away while ${other}`);
+      if (other !== undefined) ctx.reportViolation('I17', `${formatKindAndName(object)} is deleted while ${other}`);
       members.set(ordinal, { ...member, unavailable: { since: ctx.clock.now(), isCausedByOperator } });
     }
     if (type === 'DELETED' && ordinal >= count) members.delete(ordinal);
   }
 
-  /** How many members there are to be is another number now. */
+  /** Checks that a decrease of the desired member count is safe. */
   function checkMemberCount(object: KubeObject, statefulSet: string, newCount: number): void {
     const key = `${object.kind}/${statefulSet}`;
     const oldCount = memberCounts.get(key) ?? 0;
     memberCounts.set(key, newCount);
     if (newCount >= oldCount || newCount === 0) return;
-    // A count that follows the StatefulSet removes no member.
+    // A Secret whose count only catches up with the StatefulSet removes no member.
     const { namespace = '' } = object.metadata;
     if (
       object.kind === 'Secret' &&
@@ -99,11 +104,14 @@ export function createClusterMembershipChecker(ctx: InvariantContext): Invariant
     )
       return;
     const report = (problem: string): void =>
-      ctx.reportViolation('I17', `${formatKindAndName(object)} says ${newCount} instead of ${oldCount}, ${problem}`);
+      ctx.reportViolation(
+        'I17',
+        `${formatKindAndName(object)} has the member count ${newCount} instead of ${oldCount}, ${problem}`,
+      );
     const removed = [...(membersByStatefulSet.get(statefulSet) ?? [])].filter(
       ([ordinal, { firstReadyAt }]) => ordinal >= newCount && mustBeObserved(firstReadyAt),
     );
-    if (removed.length > 1) report('and one at a time may leave');
+    if (removed.length > 1) report('but only one member may leave at a time');
     const other = findUnavailableMember(statefulSet, newCount, oldCount - 1);
     if (other !== undefined) report(`while ${other}`);
     const mustLeaveFirst =
@@ -130,7 +138,7 @@ export function createClusterMembershipChecker(ctx: InvariantContext): Invariant
   };
 }
 
-/** It is there, ready, and not to end. */
+/** Returns true if the Pod exists, is Ready and is not terminating. */
 export function isPodServing(pod: KubeObject | undefined): boolean {
   return pod !== undefined && isConditionTrue(pod, 'Ready') && pod.metadata.deletionTimestamp === undefined;
 }
@@ -139,7 +147,7 @@ function controllerUidOf({ metadata: { ownerReferences = [] } }: KubeObject): st
   return ownerReferences.find(({ controller }) => controller === true)?.uid;
 }
 
-/** It reads how many they are. */
+/** Returns true if the Pod mounts the Secret that contains the member count. */
 function isClusteredPod(pod: KubeObject): boolean {
   const volumes = (getPath(pod, 'spec', 'volumes') ?? []) as { secret?: { secretName: string } }[];
   return volumes.some(({ secret }) => secret?.secretName.endsWith('-members') === true);

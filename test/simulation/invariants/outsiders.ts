@@ -8,11 +8,11 @@ import {
 } from '../truth.ts';
 
 /**
- * I16: what somebody else has put there is neither used nor touched, whatever its labels and annotations say, unless a
- * person has told a resource to adopt that very object.
+ * Checks I16: the operator neither uses nor modifies an unowned object, regardless of its labels and annotations,
+ * unless a user has requested the adoption of that object.
  */
 export function createUnownedObjectChecker(ctx: InvariantContext): InvariantChecker {
-  /** Values of planted Secrets, by their names. */
+  /** Maps each base64 value that a user wrote to the Secret that contains it. */
   const secretsByValue = new Map<string, KubeObject>();
 
   const isUnowned = (object: KubeObject | undefined): boolean =>
@@ -23,10 +23,7 @@ export function createUnownedObjectChecker(ctx: InvariantContext): InvariantChec
     for (const type of [Builtin.Secret, Builtin.PersistentVolumeClaim]) {
       for (const object of ctx.api.list(type, { namespace: pod.metadata.namespace ?? '' }).items) {
         if (isUnowned(object) && text.includes(`"${object.metadata.name}"`))
-          ctx.reportViolation(
-            'I16',
-            `${formatKindAndName(pod)} uses ${formatKindAndName(object)}, which somebody else has made`,
-          );
+          ctx.reportViolation('I16', `${formatKindAndName(pod)} uses ${formatKindAndName(object)}, which is unowned`);
       }
     }
   }
@@ -42,7 +39,7 @@ export function createUnownedObjectChecker(ctx: InvariantContext): InvariantChec
       if (isUnowned(previous ?? object))
         ctx.reportViolation(
           'I16',
-          `${formatKindAndName(object)}, which somebody else has made, was ${type === 'DELETED' ? 'deleted' : 'changed'}`,
+          `${formatKindAndName(object)}, which is unowned, was ${type === 'DELETED' ? 'deleted' : 'changed'}`,
         );
       if (object.kind !== 'Secret' || type === 'DELETED') return;
       const texts = Object.values((object['data'] ?? {}) as Record<string, string>).map(decodeBase64);
@@ -50,7 +47,7 @@ export function createUnownedObjectChecker(ctx: InvariantContext): InvariantChec
         if (isUnowned(source) && texts.some((text) => text.includes(decodeBase64(value))))
           ctx.reportViolation(
             'I16',
-            `${formatKindAndName(object)} has what somebody else has put into ${formatKindAndName(source)}`,
+            `${formatKindAndName(object)} contains a value of the unowned ${formatKindAndName(source)}`,
           );
       }
     },

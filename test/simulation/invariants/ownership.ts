@@ -13,9 +13,12 @@ import {
 const exemptKinds: readonly string[] = ['Event', 'Lease'];
 const operatorNamespaces: readonly string[] = [operatorNamespace, secondOperatorNamespace];
 
-/** I6: it makes nothing that does not belong to a resource of the same namespace, and touches nothing else. */
+/**
+ * Checks I6: the operator creates, changes and deletes only objects that belong to a custom resource in the same
+ * namespace.
+ */
 export function createOwnershipChecker(ctx: InvariantContext): InvariantChecker {
-  /** Every resource there ever was: a request may arrive after its owner has gone. */
+  /** Includes deleted resources, because a request can arrive after its owner was deleted. */
   const namespaceByUid = new Map<string, string>();
   const names = new Set<string>();
 
@@ -43,7 +46,7 @@ export function createOwnershipChecker(ctx: InvariantContext): InvariantChecker 
         if (request !== undefined && request.verb !== 'delete' && isChanged && !isOwned(previous ?? object))
           ctx.reportViolation(
             'I6',
-            `${formatKindAndName(object)} was made or changed by the operator and belongs to nobody`,
+            `${formatKindAndName(object)} was created or changed by the operator but has no owner`,
           );
         return;
       }
@@ -53,9 +56,9 @@ export function createOwnershipChecker(ctx: InvariantContext): InvariantChecker 
         operatorNamespaces.includes(object.metadata.namespace ?? '')
       )
         return;
-      const verb = { ADDED: 'made', MODIFIED: 'changed', DELETED: 'deleted' }[type];
+      const verb = { ADDED: 'created', MODIFIED: 'changed', DELETED: 'deleted' }[type];
       if (!isOwned(previous ?? object))
-        ctx.reportViolation('I6', `${formatKindAndName(object)} was ${verb} and belongs to no resource of ours`);
+        ctx.reportViolation('I6', `${formatKindAndName(object)} was ${verb} but belongs to no custom resource`);
       const hasNonControllerOwner = (object.metadata.ownerReferences ?? []).some(
         (reference) => reference.controller !== true,
       );

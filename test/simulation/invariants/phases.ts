@@ -11,7 +11,10 @@ import {
   type InvariantContext,
 } from '../truth.ts';
 
-/** I14 and I7 of a control plane: each phase after the one before had been Ready, and in the reverse of that they go. */
+/**
+ * Checks I14 and I7 for control planes: a phase is created after earlier phases were Ready, and phases are deleted in
+ * reverse order.
+ */
 export function createPhaseOrderChecker(ctx: InvariantContext): InvariantChecker {
   const everReady = new Set<string>();
 
@@ -28,7 +31,7 @@ export function createPhaseOrderChecker(ctx: InvariantContext): InvariantChecker
       if (later !== undefined)
         ctx.reportViolation(
           'I7',
-          `${type.kind}/${name} is deleted while ${formatKindAndName(later)}, which came after it, is there`,
+          `${type.kind}/${name} is deleted while ${formatKindAndName(later)}, which is in a later phase, still exists`,
         );
     },
     onObjectChanged: ({ type, object }, request) => {
@@ -44,11 +47,11 @@ export function createPhaseOrderChecker(ctx: InvariantContext): InvariantChecker
         if (componentSpecFor(controller.cr, kind) === undefined) continue;
         const component = listControlledResources(ctx, controller.cr).find((other) => other.kind === kind);
         if (component === undefined)
-          ctx.reportViolation('I14', `${object.kind}/${name} was made before there was a ${kind}`);
+          ctx.reportViolation('I14', `${object.kind}/${name} was created before any ${kind}`);
         else if (!everReady.has(`${namespace}/${formatKindAndName(component)}`))
           ctx.reportViolation(
             'I14',
-            `${object.kind}/${name} was made before ${formatKindAndName(component)} had been Ready`,
+            `${object.kind}/${name} was created before ${formatKindAndName(component)} had been Ready`,
           );
       }
     },

@@ -27,7 +27,11 @@ const statefulServerObjects: RequiredObjects = [
 const databaseSecretSuffixes = ['-db-password', '-config'];
 const serviceSecretSuffixes = [...databaseSecretSuffixes, '-service-password'];
 
-/** What has to be there when a resource says that it is Ready, by hand: type and suffixes (of a claim of a set: prefix) of names. */
+/**
+ * The objects that must exist when a resource reports Ready, as a type and name suffixes. An entry that ends in `-` is
+ * the name prefix of a StatefulSet's PVC. The list is written manually so that it is independent of the kind
+ * definitions.
+ */
 const requiredObjectsByKind: Readonly<Record<string, RequiredObjects>> = {
   Memcached: [
     [Builtin.Deployment, ''],
@@ -69,7 +73,7 @@ const requiredObjectsByKind: Readonly<Record<string, RequiredObjects>> = {
   ],
 };
 
-/** What `availability: HA` makes of a block that says no number. */
+/** The values that `availability: HA` sets on components that specify no replica count. */
 const haDefaults: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
   MariaDB: { galeraEnabled: true, replicas: 3 },
   RabbitMQ: { clusterEnabled: true, replicas: 3 },
@@ -80,35 +84,38 @@ const haDefaults: Readonly<Record<string, Readonly<Record<string, unknown>>>> = 
   Nova: { replicas: 2 },
 };
 
-/** A Job that has to have run with the image of the spec, wherever there is such a one. */
+/** Jobs that must have succeeded with the image in the spec, if the spec sets one. */
 const schemaJobIds: readonly string[] = ['db-sync', 'online-migrations'];
 
 /** Jobs that run only after a release upgrade, the removal of a compute node or the loss of OVN's data. */
 const conditionalJobIds: readonly string[] = ['compute-versions', 'db-contract', 'forget-hosts', 'ovn-sync'];
 
-/** Why a resource is not Ready though it says so; undefined when all is well. */
+/** Records the history of a run to verify that a resource that reports Ready really is ready. */
 export interface ReadinessVerifier {
-  /** A Job of a resource has succeeded. */
   recordJobSuccess(job: KubeObject): void;
-  /** A resource has gone, and its data with it: another of its name begins anew. */
+  /**
+   * Clears the history of a resource that was deleted with its data, so that a new resource with the same name starts
+   * fresh.
+   */
   clearHistory(cr: KubeObject): void;
-  /** A resource said at this generation that it is Ready. */
+  /** Records that the resource reported Ready at its current generation. */
   recordReady(cr: KubeObject): void;
-  /** A person took a Pod away: for a while it may be believed to be there. */
+  /** Records that a user deleted a Pod. The operator's cache can contain the Pod for some time afterwards. */
   recordPodDisruption(): void;
   /** Records a change of any object. `isByOperator` is true if the operator made it. */
   recordChange(object: KubeObject, isByOperator: boolean): void;
-  /** A Pod changed: once it runs, its files are what they were then. */
+  /** Records the contents of a Pod's mounted Secret files when the Pod starts running. */
   recordPodChange(pod: KubeObject): void;
+  /** Returns the reason why the resource must not report Ready, or undefined if it may. */
   findUnreadyReason(kind: KindDefinition, cr: KubeObject): string | undefined;
 }
 
 export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifier {
   const succeededJobs = new Map<string, KubeObject[]>();
-  /** Nova → its computes that are in their cell. */
+  /** Maps each Nova resource to the compute hosts that are mapped to its cell. */
   const mappedHosts = new Map<string, Set<string>>();
   const readyGenerations = new Set<string>();
-  /** Pod → file → the Secret it was made of, as it was when the Pod began to run. */
+  /** Maps each Pod UID to the contents of its Secret files at the time that it started. */
   const filesAtStart = new Map<string, ReadonlyMap<string, string>>();
   let podDisruptedAt = -Infinity;
   /** The time of each user edit that the operator has not yet reverted, by `Kind/name`. */
@@ -124,17 +131,17 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
       desired !== undefined &&
       normalizeServiceImage(firstContainerImage(managed) ?? '') !== normalizeServiceImage(String(desired))
     )
-      return `${formatKindAndName(managed)} has not the image of the spec`;
+      return `${formatKindAndName(managed)} does not have the image in the spec`;
     const replicas = replicasOf(kind, suffix, (cr['spec'] ?? {}) as Record<string, number | undefined>);
     if (getPath(managed, 'spec', 'replicas') !== replicas)
-      return `${formatKindAndName(managed)} has not the replicas of the spec`;
+      return `${formatKindAndName(managed)} does not have the replica count in the spec`;
     if (getPath(managed, 'status', 'observedGeneration') !== managed.metadata.generation)
       return `${formatKindAndName(managed)} is not rolled out`;
     if (ctx.clock.now() < podDisruptedAt + maxObservationDelayMs) return undefined;
     const count =
       getPath(managed, 'status', managed.kind === 'Deployment' ? 'availableReplicas' : 'readyReplicas') ?? 0;
     if (count !== replicas || (getPath(managed, 'status', 'updatedReplicas') ?? 0) !== replicas)
-      return `${formatKindAndName(managed)} has ${String(count)} Pods that are ready, of ${String(replicas)}`;
+      return `${formatKindAndName(managed)} has ${String(count)} ready Pods instead of ${String(replicas)}`;
     return undefined;
   }
 
@@ -163,7 +170,7 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
       const componentSpec = componentSpecFor(controlPlane, kind);
       const managed = components.find((other) => other.kind === kind);
       if (componentSpec === undefined && managed?.metadata.deletionTimestamp === undefined && managed !== undefined)
-        return `${formatKindAndName(managed)} is there, and no block for it`;
+        return `${formatKindAndName(managed)} exists but is not in the control plane spec`;
       if (componentSpec === undefined) continue;
       if (managed === undefined) return `there is no ${kind}`;
       const desired = {
@@ -173,8 +180,9 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
       const field = Object.keys(desired).find(
         (name) => !isDeepStrictEqual(desired[name], getPath(managed, 'spec', name)),
       );
-      if (field !== undefined) return `${formatKindAndName(managed)} has not ${field} of its block`;
-      // Not that it is so now: what was seen may be a moment old.
+      if (field !== undefined)
+        return `${formatKindAndName(managed)} does not match the field ${field} in the control plane spec`;
+      // The component need not be Ready right now, because the operator's cache can be slightly stale.
       if (!readyGenerations.has(generationKeyOf(managed)))
         return `${formatKindAndName(managed)} was never Ready at its generation`;
     }
@@ -242,7 +250,7 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
           const objectName = suffix.endsWith('-') ? `${suffix}${name}-0` : name + suffix;
           if (mayBeUnobserved(`${type.kind}/${objectName}`)) continue;
           const managed = findStoredObject(ctx, type, namespace, objectName);
-          if (managed === undefined) return `${type.kind}/${objectName} is not there`;
+          if (managed === undefined) return `${type.kind}/${objectName} does not exist`;
           const isWorkload = type === Builtin.Deployment || type === Builtin.StatefulSet;
           const problem = isWorkload ? checkWorkload(kind.declaration.kind, cr, managed, suffix) : undefined;
           if (problem !== undefined) return problem;

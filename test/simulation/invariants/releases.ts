@@ -11,7 +11,10 @@ import {
 
 const upgradeOrder = controlPlanePhases.slice(1).flat();
 
-/** I18: services of a control plane go to another release one after the other, and back in the other order unless one is in trouble. */
+/**
+ * Checks I18: the services of a control plane are upgraded one at a time. They are rolled back in reverse order, except
+ * that an unready service can be rolled back immediately.
+ */
 export function createUpgradeOrderChecker(ctx: InvariantContext): InvariantChecker {
   const releaseByUid = new Map<string, unknown>();
 
@@ -35,7 +38,7 @@ export function createUpgradeOrderChecker(ctx: InvariantContext): InvariantCheck
       if (pending !== undefined)
         ctx.reportViolation(
           'I18',
-          `${formatKindAndName(object)} is to be of ${String(release)} while ${formatKindAndName(pending)} is not`,
+          `${formatKindAndName(object)} is set to release ${String(release)} while ${formatKindAndName(pending)} is not`,
         );
     },
   };

@@ -12,11 +12,11 @@ import {
 
 const workloadKinds: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSet'];
 
-/** I3 of what runs for ever: Pods are not restarted for a configuration that is what it was. */
+/** Checks I3 for workloads: Pods do not restart if their configuration is unchanged. */
 export function createRolloutChecker(ctx: InvariantContext): InvariantChecker {
-  /** Workload → what its Secrets held when its Pods were last described. */
+  /** Maps each workload UID to the data of its Secrets at the last change of its Pod template. */
   const secretDataByUid = new Map<string, readonly unknown[]>();
-  /** Workload and digest of its configuration that it had once. */
+  /** Every combination of workload UID and configuration digest seen so far. */
   const seenDigests = new Set<string>();
 
   return {
@@ -32,14 +32,14 @@ export function createRolloutChecker(ctx: InvariantContext): InvariantChecker {
       const { uid = '' } = object.metadata;
       const secretData = secretsOf(ctx, object);
       const digest = `${uid} ${String(getPath(after, 'metadata', 'annotations', Annotation.config))}`;
-      // A description that arrives late finds the Secret as it was before: then it is taken back too.
+      // A late update can arrive after the Secret was reverted. The operator then reverts the Pod template too.
       const isReverted = ctx.ignoreGenerations && seenDigests.has(digest);
       seenDigests.add(digest);
       const isSame = isDeepStrictEqual(secretDataByUid.get(uid), secretData) && !ctx.isUserWrite();
       if (isSame && !isReverted && isDeepStrictEqual(withoutDigest(before), withoutDigest(after)))
         ctx.reportViolation(
           'I3',
-          `${formatKindAndName(object)} restarts its Pods, though its configuration is what it was`,
+          `${formatKindAndName(object)} restarts its Pods, though its configuration is unchanged`,
         );
       secretDataByUid.set(uid, secretData);
     },

@@ -19,7 +19,10 @@ interface StatusCondition {
   lastTransitionTime: string;
 }
 
-/** I8 and I13: Ready is said only when it is true, and states follow the arrows of the machine. */
+/**
+ * Checks I8 (Ready is reported only when it is true) and I13 (state changes follow the transitions of the state
+ * machine).
+ */
 export function createStatusChecker(ctx: InvariantContext): InvariantChecker {
   const verifier = createReadinessVerifier(ctx);
   const transitionsByKind = new Map<string, Set<string>>();
@@ -44,17 +47,18 @@ export function createStatusChecker(ctx: InvariantContext): InvariantChecker {
     const to = String(getPath(after, 'status', 'machine', 'state') ?? 'Pending');
     let currentState = from;
     for (const step of newHistoryEntries(before, after)) {
-      if (!transitionsOf(kind).has(`${step.from} → ${step.to}`)) report(`there is no arrow ${step.from} → ${step.to}`);
+      if (!transitionsOf(kind).has(`${step.from} → ${step.to}`))
+        report(`the state machine has no transition ${step.from} → ${step.to}`);
       if (!isSameOrNested(currentState, step.from) && !areReadyOrDegraded(currentState, step.from))
         report(`it was in ${currentState} and left ${step.from}`);
       currentState = step.to;
     }
     if (!isSameOrNested(to, currentState) && !areReadyOrDegraded(to, currentState))
-      report(`it went to ${currentState} and says ${to}`);
+      report(`it entered ${currentState} but reports ${to}`);
     for (const condition of conditionsOf(after)) {
       const old = conditionsOf(before).find((candidate) => candidate.type === condition.type);
       if (old?.status === condition.status && old.lastTransitionTime !== condition.lastTransitionTime)
-        report(`${condition.type} has another lastTransitionTime and the same status`);
+        report(`${condition.type} changed its lastTransitionTime without changing its status`);
     }
   }
 
@@ -76,16 +80,16 @@ export function createStatusChecker(ctx: InvariantContext): InvariantChecker {
       if (reportsReady(object) && !reportsReady(previous)) {
         const problem = verifier.findUnreadyReason(kind, object);
         if (problem !== undefined)
-          ctx.reportViolation('I8', `${formatKindAndName(object)} says it is Ready, but ${problem}`);
+          ctx.reportViolation('I8', `${formatKindAndName(object)} reports Ready, but ${problem}`);
       }
       const observed = conditionsOf(object).find((condition) => condition.type === 'Ready')?.observedGeneration ?? 0;
       if (observed > (object.metadata.generation ?? 0))
-        ctx.reportViolation('I8', `${formatKindAndName(object)} has observed a generation that is not there yet`);
+        ctx.reportViolation('I8', `${formatKindAndName(object)} has observed a generation that does not exist yet`);
     },
   };
 }
 
-/** True, and about the spec as it is now. */
+/** Returns true if the Ready condition is True for the current generation. */
 function reportsReady(cr: KubeObject): boolean {
   const ready = conditionsOf(cr).find((condition) => condition.type === 'Ready');
   return ready?.status === 'True' && ready.observedGeneration === cr.metadata.generation;
@@ -95,12 +99,14 @@ function conditionsOf(object: KubeObject): readonly StatusCondition[] {
   return (getPath(object, 'status', 'conditions') ?? []) as StatusCondition[];
 }
 
-/** A state, or one inside it: an arrow to Deleting ends in the first of its states. */
+/**
+ * Returns true if the states are equal or one contains the other. A transition to Deleting enters its initial substate.
+ */
 function isSameOrNested(state: string, outer: string): boolean {
   return state === outer || state.startsWith(`${outer}.`) || outer.startsWith(`${state}.`);
 }
 
-/** Between these two it goes as it does well or not: the list of outages tells of that, if it lasts. */
+/** The history can omit transitions between Ready and Degraded. Lasting ones are recorded in `status.outages`. */
 function areReadyOrDegraded(left: string, right: string): boolean {
   return [left, right].every((state) => state === 'Ready' || state === 'Degraded');
 }
@@ -110,7 +116,9 @@ interface HistoryEntry {
   readonly to: string;
 }
 
-/** What the history tells that it did not tell before; its oldest lines fall off. */
+/**
+ * Returns the history entries that were appended. The history is bounded, so its oldest entries may have been dropped.
+ */
 function newHistoryEntries(before: KubeObject, after: KubeObject): readonly HistoryEntry[] {
   const old = (getPath(before, 'status', 'machine', 'history') ?? []) as HistoryEntry[];
   const current = (getPath(after, 'status', 'machine', 'history') ?? []) as HistoryEntry[];

@@ -1,13 +1,16 @@
 import type { KubeObject } from '../../../src/kube/object.ts';
 import { parseOwnerAnnotation, writeVerbs, type InvariantChecker, type InvariantContext } from '../truth.ts';
 
-/** I9: no value of a Secret, in any form, is in what the operator sends outside of Secrets, or in its log. */
+/**
+ * Checks I9: no Secret value, in plain or encoded form, appears in the log or in a write other than the data of a
+ * Secret.
+ */
 export function createSecretLeakChecker(ctx: InvariantContext, log: readonly string[]): InvariantChecker {
   const secrets = new Map<string, string>();
   let scanned = 0;
 
   const recordSecretValues = (object: KubeObject): void => {
-    // Files that are put together from others hold much that is no secret.
+    // Skip rendered configuration files, because most of their content is not secret.
     const isRaw = (object.metadata.ownerReferences ?? []).length === 0 && !object.metadata.name.endsWith('-config');
     if (!isRaw && parseOwnerAnnotation(object) !== undefined) return;
     for (const [key, value] of Object.entries((object['data'] ?? {}) as Record<string, string>)) {

@@ -1,12 +1,15 @@
 import { qualifiedResourceName } from '../../../src/kube/object.ts';
 import { writeVerbs, type InvariantChecker, type InvariantContext } from '../truth.ts';
 
-/** Writes in one virtual minute. A bring-up, undisturbed, has about 60 in all; a whole cloud about 260 of nine services. */
+/**
+ * Returns the limit of writes per virtual minute. A fault-free bring-up needs about 60 writes in total, and a control
+ * plane with nine services needs about 260.
+ */
 const maxWritesPerMinuteFor = ({ kinds }: InvariantContext): number => Math.max(400, kinds.length * 100);
-/** Each fault may make one write be sent again that had its effect already. */
+/** A fault can cause the operator to repeat writes that have already taken effect. */
 const maxNoOpWritesPerFault = 3;
 
-/** I12: requests are bounded, and a write changes something. */
+/** Checks I12: the write rate is bounded, and every write changes something. */
 export function createWriteRateChecker(
   ctx: InvariantContext,
 ): InvariantChecker & { readonly count: () => number; readonly last: () => string } {
@@ -31,7 +34,8 @@ export function createWriteRateChecker(
     },
     onRequestProcessed: ({ verb, type, name }, changed, error) => {
       if (!writeVerbs.includes(verb) || changed || error !== undefined) return;
-      // The answer to a delete is not an object: until an event shows that it goes, it may be asked for again.
+      // A delete response contains no object, so the operator may repeat the request until a watch event shows the
+      // deletion.
       if (verb === 'delete') return;
       noOpWrites.push(`${verb} ${type.kind}/${name}`);
       if (noOpWrites.length > ctx.faultCount() * maxNoOpWritesPerFault)

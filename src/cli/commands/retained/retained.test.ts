@@ -18,7 +18,7 @@ let operator: Operator;
 let out: string;
 let err: string;
 let questions: string[];
-/** What happens while the question stands; resolves to the answer. */
+/** Runs while the confirmation prompt is open, and resolves to the user's answer. */
 let answerPrompt: () => Promise<boolean>;
 let cli: CliEnvironment;
 
@@ -47,7 +47,7 @@ async function deleteResource(kind: string): Promise<void> {
   const name = kind.toLowerCase();
   await cloud.admin.delete(cloud.typeOf(kind), { namespace, name });
   expect(await cloud.clock.advanceUntil(() => cloud.cr(kind, name) === undefined)).toBe(true);
-  // What it had running goes by its owner.
+  // Let the garbage collector delete the workloads of the resource.
   await cloud.clock.advance(30_000);
 }
 
@@ -57,7 +57,7 @@ const dataObjectNames = (): string[] =>
     .map(({ metadata }) => metadata.name);
 
 describe('kubectl openstack retained', () => {
-  it('tells what is left, whose it was, how large it is and how old', async () => {
+  it('lists retained objects with their former owner, size and age', async () => {
     expect(await runRetained()).toBe(0);
     expect(out).not.toMatch(/(Secret|PersistentVolumeClaim)\//);
     await deleteResource('Keystone');
@@ -74,7 +74,7 @@ describe('kubectl openstack retained', () => {
     expect(new Set(items.map(({ owner }) => owner))).toEqual(new Set(['MariaDB/mariadb']));
   });
 
-  it('deletes what was of the resource that is named, after it has said what is lost', async () => {
+  it('warns about data loss and deletes the objects of the named resource after confirmation', async () => {
     await deleteResource('Keystone');
     const before = dataObjectNames();
     expect(await runRetained('--delete', 'keystone/keystone')).toBe(1);
@@ -89,7 +89,7 @@ describe('kubectl openstack retained', () => {
     expect(isReady(cloud.cr('MariaDB', 'mariadb'))).toBe(true);
   });
 
-  it('deletes nothing of a resource that is there, or that nobody named', async () => {
+  it('deletes nothing if the resource still exists or no resource is named', async () => {
     const before = dataObjectNames();
     expect(await runRetained('--delete', 'keystone/keystone', '--yes')).toBe(3);
     expect(err).toContain('Keystone/keystone');
@@ -102,7 +102,7 @@ describe('kubectl openstack retained', () => {
     expect(before).toEqual(expect.arrayContaining(dataObjectNames()));
   });
 
-  it('leaves all of a resource of which another, or a Pod of anybody, has a part in use', async () => {
+  it('keeps all objects of a resource if another resource or any Pod uses one of them', async () => {
     await deleteResource('Keystone');
     const containers = [{ name: 'main', image: 'backup:1' }];
     const volumes = [{ name: 'keys', secret: { secretName: 'keystone-fernet-keys' } }];
@@ -123,7 +123,7 @@ describe('kubectl openstack retained', () => {
     expect([questions, err]).toEqual([[], expect.not.stringContaining('--yes')]);
   });
 
-  it('keeps the claims of a StatefulSet that was orphaned, also while it has no Pods', async () => {
+  it('keeps the PVCs of an orphaned StatefulSet, even if it has no Pods', async () => {
     await cloud.admin.delete(
       cloud.typeOf('Keystone'),
       { namespace, name: 'keystone' },
@@ -139,7 +139,7 @@ describe('kubectl openstack retained', () => {
     expect(dataObjectNames()).toContain('data-mariadb-0');
   });
 
-  it('does not take from a resource that was made while it asked', async () => {
+  it('keeps the objects of a resource that was recreated during the prompt', async () => {
     await deleteResource('Keystone');
     const before = dataObjectNames();
     answerPrompt = async () => {

@@ -86,7 +86,10 @@ async function listOrDelete(context: CommandContext, flags: Flags): Promise<numb
   return ExitCode.success;
 }
 
-/** Deletes what is still left after it was agreed to: a resource that was made meanwhile has taken its own back. */
+/**
+ * Deletes the unused objects after confirmation. The objects are listed again first, because a resource that was
+ * created during the prompt may have re-adopted them.
+ */
 async function deleteRetainedObjects(
   context: CommandContext,
   isConfirmed: boolean,
@@ -126,7 +129,7 @@ async function deleteObject(client: KubeClient, object: KubeObject): Promise<voi
   try {
     await client.delete(type, refOf(object), { preconditions: { uid: uidOf(object) } });
   } catch (error) {
-    // Somebody was quicker; one that has been made anew was not meant.
+    // NotFound means that the object is already deleted. Conflict means that it was recreated and must be kept.
     if (!isApiError(error, 'NotFound', 'Conflict')) throw error;
   }
 }
@@ -146,7 +149,7 @@ async function listRetainedObjects({ client, cli, namespace }: CommandContext): 
       ),
     ),
   );
-  // Passwords, keys and volumes of one resource are of no use without each other.
+  // The Secrets and volumes of one resource are only useful together, so all count as in use if one of them is.
   const groupKey = (object: KubeObject): string => {
     const owner = getAnnotatedOwner(object);
     return owner === undefined ? uidOf(object) : `${object.metadata.namespace}/${owner}`;
@@ -175,7 +178,7 @@ function isRetained(object: KubeObject, entries: readonly ResourceEntry[]): bool
   );
 }
 
-/** Of a claim what its volume has, of a Secret what is in it. */
+/** Returns the capacity of a PVC, or the total size of the values in a Secret. */
 function describeSize(object: KubeObject): { size: string } {
   const { status, spec, data = {} } = object as SizeFields;
   if (object.kind !== 'Secret' && data !== undefined && spec !== undefined) {
@@ -191,7 +194,7 @@ interface SizeFields {
   readonly status?: { readonly capacity?: { readonly storage?: string } };
 }
 
-/** `keystone/main` as `Keystone/main`. */
+/** Normalizes an argument such as `keystone/main` to `Keystone/main`. */
 function parseOwnerArgument(kinds: readonly KindDefinition[], arg: string): string {
   const [kind = '', name = ''] = arg.split('/');
   if (name === '')

@@ -2,17 +2,17 @@ import type { KubeObject } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/plain.ts';
 import { formatDuration, formatTable } from '../../text.ts';
 
-/** A Secret or a claim that a deleted resource has left behind. */
+/** A Secret or PVC that was kept when its custom resource was deleted. */
 export interface RetainedObject {
   readonly object: KubeObject;
-  /** Whose it says it was, as `Kind/name`. */
+  /** The `Kind/name` in the object's owner annotation. */
   readonly formerOwner: string | undefined;
   readonly size: string;
-  /** What is there and names it: as long as that is so it stays. */
+  /** The resources, workloads and Pods that use the object, as `Kind/name`. An object in use is not deleted. */
   readonly usedBy: readonly string[];
 }
 
-/** What is left, whose it was, and who has it in use. */
+/** Formats a table of retained objects with their former owners and current consumers. */
 export function formatRetainedObjectsTable(
   retained: readonly RetainedObject[],
   now: number,
@@ -43,7 +43,7 @@ export function formatRetainedObjectsTable(
 export const retainedObjectsHint =
   '\nIf you recreate a deleted custom resource with the same kind and name, it reuses its retained objects.\nTo delete the objects permanently, run: kubectl openstack retained --delete KIND/NAME\n';
 
-/** What nobody will ever have again. */
+/** Formats the warning that lists the volumes and keys that will be permanently deleted. */
 export function formatDataLossWarning(toDelete: readonly RetainedObject[]): string {
   const describeKind = (objectKind: string): string[] =>
     toDelete.flatMap(({ object: { kind, metadata }, size }) =>
@@ -61,7 +61,7 @@ export function formatDataLossWarning(toDelete: readonly RetainedObject[]): stri
   return sanitizeForTerminal(lines.map((line) => `${line}\n`).join(''));
 }
 
-/** Why nothing can be deleted as it was asked for. */
+/** Explains why `--delete` matched no objects, and lists the owners that do have retained objects. */
 export function formatNothingToDeleteError(missingOwners: readonly string[], all: readonly RetainedObject[]): string {
   const owners = [...new Set(all.flatMap(({ formerOwner }) => formerOwner ?? []))].sort();
   const hint =

@@ -5,16 +5,17 @@ import { isJobFinished } from '../../../machines/parts/pods/job.ts';
 import type { ResourceEntry } from '../../cloud.ts';
 import { listPaginated } from '../../held.ts';
 
-/** Something that lives and names Secrets and claims. */
+/** A custom resource, workload or Pod that may reference Secrets and PVCs. */
 export interface DataConsumer {
-  /** `Pod/keystone-api-…` */
+  /** The consumer as `Kind/name`, such as `Pod/backup`. */
   readonly name: string;
   readonly usesObject: (object: KubeObject) => boolean;
 }
 
 /**
- * Who may have Secrets and claims of a namespace in use: its resources, and whatever has Pods there, of ours or not. Rather
- * one too many: a text in a spec that is the name of the object counts.
+ * Lists the possible consumers of Secrets and PVCs in a namespace: its custom resources and all unfinished workloads
+ * and Pods, including those that the operator does not manage. To be safe, any string in a spec that equals the name of
+ * an object counts as a reference.
  */
 export async function listDataConsumers(
   client: KubeClient,
@@ -43,7 +44,7 @@ export async function listDataConsumers(
   return consumers;
 }
 
-/** A Pod or a Job that has ended for good. */
+/** Returns true for a Pod or Job that has succeeded or failed permanently. */
 function isFinished(object: KubeObject): boolean {
   const { phase } = (object['status'] ?? {}) as { phase?: string };
   return phase === 'Succeeded' || phase === 'Failed' || (object.kind === 'Job' && isJobFinished(object));
@@ -55,7 +56,7 @@ function* allStrings(value: unknown): Generator<string> {
     for (const item of Object.values(value)) yield* allStrings(item);
 }
 
-/** The claims that a StatefulSet makes, or takes where they are there: also while it has no Pods. */
+/** Returns patterns for the names of a StatefulSet's PVCs. These PVCs count as in use even if it has no Pods. */
 function claimNamePatterns({ metadata, spec }: KubeObject & { spec?: unknown }): RegExp[] {
   const { volumeClaimTemplates = [] } = (spec ?? {}) as { volumeClaimTemplates?: readonly KubeObject[] };
   return volumeClaimTemplates.map((template) => new RegExp(`^${template.metadata.name}-${metadata.name}-\\d+$`));

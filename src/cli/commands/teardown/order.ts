@@ -2,19 +2,19 @@ import { isControlledBy } from '../../../web/made.ts';
 import { listDependencyRefs } from '../../answers.ts';
 import type { ResourceEntry } from '../../cloud.ts';
 
-/** A resource that nobody made, and all that it is made of. */
+/** A custom resource that no other custom resource owns. `members` contains it and all of its descendants. */
 export interface TeardownGroup {
   readonly root: ResourceEntry;
   readonly members: readonly ResourceEntry[];
 }
 
-/** Those that are deleted by name: what another resource makes goes with that. */
+/** Groups the resources by their top-level owner. Only the roots need to be deleted, because deletion cascades. */
 export function groupByRootResource(entries: readonly ResourceEntry[]): TeardownGroup[] {
   const roots = entries.filter((entry) => !entries.some((other) => isControlledBy(entry.cr, other.cr)));
   return roots.map((root) => ({ root, members: [root, ...listDescendants(root, entries)] }));
 }
 
-/** Groups to which no other refers: they can go now. Where each refers to each, all. */
+/** Returns the groups that no other group depends on. If a dependency cycle leaves none, returns all groups. */
 export function selectDeletableGroups(groups: readonly TeardownGroup[]): readonly TeardownGroup[] {
   const unreferenced = groups.filter(
     (group) => !groups.some((other) => other !== group && dependsOnGroup(other, group)),

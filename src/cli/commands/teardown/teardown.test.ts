@@ -29,7 +29,7 @@ beforeEach(async () => {
   });
 });
 
-/** Says it, and lets time pass until it has ended. */
+/** Runs a command and advances the simulated clock until the command exits. */
 async function runCommand(...args: string[]): Promise<number> {
   [out, err, questions] = ['', '', []];
   let code: number | undefined;
@@ -46,7 +46,7 @@ async function deployResources(policy: 'Retain' | 'Delete' = 'Retain'): Promise<
   ).toBe(true);
 }
 
-/** Returns the columns of a resource's row in the table that `uninstall` prints first. */
+/** Returns the columns of a resource's row in the table that `teardown` prints first. */
 function findPlanRow(resource: string) {
   const [, policy, deleted, retained] =
     out
@@ -57,7 +57,7 @@ function findPlanRow(resource: string) {
 }
 
 describe('kubectl openstack teardown', () => {
-  it('says what goes and what stays of each, and does nothing before somebody says yes', async () => {
+  it('shows which objects are deleted and retained, and deletes nothing without confirmation', async () => {
     await deployResources();
     expect(await runCommand('teardown')).toBe(1);
     expect(questions).toEqual([mentioning(3)]);
@@ -75,7 +75,7 @@ describe('kubectl openstack teardown', () => {
     ]);
   });
 
-  it('deletes what refers to others before those, tells what is left and how the operator goes', async () => {
+  it('deletes dependents first, then lists the retained objects and the uninstall commands', async () => {
     await deployResources();
     const deleted: string[] = [];
     cloud.world.api.store.subscribe(undefined, ({ type, object, previous }) => {
@@ -91,12 +91,12 @@ describe('kubectl openstack teardown', () => {
     expect(out).toMatch(/^ {2}PersistentVolumeClaim\/data-mariadb-0 .*MariaDB\/mariadb$/m);
     expect(out).not.toContain('Secret/keystone-config');
     expect(out).toMatch(/\n {2}helm uninstall .*kubectl delete -k config\/\n {2}kubectl delete -k crds\/\n/);
-    // Once more: there is nothing to be asked, and the same is said of what is left.
+    // A second run does not prompt and lists the same retained objects.
     expect(await runCommand('teardown')).toBe(0);
     expect([questions, out]).toEqual([[], expect.stringContaining('Secret/keystone-db-password')]);
   });
 
-  it('with Delete leaves nothing', async () => {
+  it('retains nothing with deletionPolicy Delete', async () => {
     await deployResources('Delete');
     expect(await runCommand('teardown', '--yes')).toBe(0);
     expect(questions).toEqual([]);
@@ -108,7 +108,7 @@ describe('kubectl openstack teardown', () => {
     expect(out).not.toMatch(/^ +(Secret|PersistentVolumeClaim)\//m);
   });
 
-  it('takes a whole control plane by its name alone, after what stands freely on it', async () => {
+  it('deletes a control plane as a unit, after the standalone resources that depend on it', async () => {
     await cloud.start();
     await cloud.apply('OpenStackControlPlane', 'cloud', { ovnNetwork: {}, nova: { virtType: 'fake' } });
     await cloud.apply('Keystone', 'second', { mariadbRef: 'cloud-mariadb', memcachedRef: 'cloud-memcached' });
@@ -126,7 +126,7 @@ describe('kubectl openstack teardown', () => {
     expect(out).toMatch(/^default + {2}MariaDB\/cloud-mariadb +Retain/m);
   });
 
-  it('says what holds a resource that does not go, and ends after its time', async () => {
+  it('exits at the timeout and names the finalizer that blocks the deletion', async () => {
     await deployResources();
     await cloud.admin.mergePatch(
       cloud.typeOf('Memcached'),
@@ -156,13 +156,13 @@ describe('kubectl openstack teardown', () => {
     expect(out).not.toContain('✓');
   });
 
-  it('says that nobody lets go where there is no operator', async () => {
+  it('suggests checking the operator if no operator removes the finalizer', async () => {
     await cloud.apply('Memcached', 'memcached', {}, { finalizers: ['openstack.k8s.io/cleanup'] });
     expect(await runCommand('teardown', '--yes', '--timeout', '2m')).toBe(1);
     expect(out).toMatch(/Memcached\/memcached.*kubectl get pods -n openstack-operator/);
   });
 
-  it('does not tell how the CRDs go while a resource of another namespace is there, or may be', async () => {
+  it('omits the uninstall commands if another namespace has resources or cannot be checked', async () => {
     await deployResources();
     await cloud.admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'other' } });
     expect(await runCommand('teardown', '-n', 'other')).toBe(0);
@@ -172,7 +172,7 @@ describe('kubectl openstack teardown', () => {
     expect(out).not.toContain('kubectl delete -k');
     const list: typeof cloud.admin.list = (type, options) =>
       options?.namespace === undefined
-        ? Promise.reject(new ApiError('Forbidden', 'not of the whole cluster'))
+        ? Promise.reject(new ApiError('Forbidden', 'cannot list at the cluster scope'))
         : cloud.admin.list(type, options);
     cli = { ...cli, connect: () => Promise.resolve({ client: { ...cloud.admin, list }, namespace: 'other' }) };
     expect(await runCommand('teardown')).toBe(0);
@@ -180,7 +180,7 @@ describe('kubectl openstack teardown', () => {
     expect(out).not.toContain('kubectl delete -k');
   });
 
-  it('is of a namespace, not of one resource', async () => {
+  it('rejects a resource argument', async () => {
     await cloud.apply('Keystone', 'keystone');
     expect(await runCommand('teardown', 'keystone/keystone', '--yes')).toBe(3);
     expect(err).toContain('teardown --help');

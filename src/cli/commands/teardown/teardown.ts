@@ -55,7 +55,10 @@ async function tearDown(context: CommandContext, { yes, timeout }: Flags): Promi
   return ExitCode.success;
 }
 
-/** Deletes, and tells of each change until all are gone or it has taken too long; resolves to those that are still there. */
+/**
+ * Deletes the resources in dependency order and prints each status change. Resolves to the resources that still exist
+ * at the timeout, or to an empty list if all were deleted.
+ */
 async function deleteInOrder(
   context: CommandContext,
   confirmed: readonly ResourceEntry[],
@@ -66,7 +69,7 @@ async function deleteInOrder(
   const deadline = cli.clock.monotonic() + timeoutMs;
   let previous = confirmed;
   for (let current = confirmed; ;) {
-    // What was made since is not what the person was shown.
+    // Resources that were created after the prompt are not deleted, because the user did not confirm them.
     const groups = groupByRootResource(current);
     const pending = groups.filter(({ root }) => confirmedUids.has(root.cr.metadata.uid));
     if (pending.length === 0) return [];
@@ -83,19 +86,22 @@ function isNotTerminating({ root }: TeardownGroup): boolean {
   return root.cr.metadata.deletionTimestamp === undefined;
 }
 
-/** In the background: in the foreground Kubernetes takes away the Jobs that clean up. */
+/** Uses background propagation, because foreground deletion would also delete the cleanup Jobs. */
 async function deleteResource(client: KubeClient, { kind, cr }: ResourceEntry): Promise<void> {
   const { uid } = cr.metadata;
   const preconditions = uid === undefined ? {} : { preconditions: { uid } };
   try {
     await client.delete(kind.type, refOf(cr), { propagationPolicy: 'Background', ...preconditions });
   } catch (error) {
-    // Somebody was quicker; one that has been made anew was not meant.
+    // NotFound means that the resource is already deleted. Conflict means that it was recreated and must be kept.
     if (!isApiError(error, 'NotFound', 'Conflict')) throw error;
   }
 }
 
-/** Resources anywhere on the cluster, as `namespace Kind/name`; undefined where they may not be listed. */
+/**
+ * Lists the custom resources in all namespaces as `Kind/namespace/name`. Returns undefined if the user lacks
+ * permission.
+ */
 async function listRemainingResources({ client, cli }: CommandContext): Promise<readonly string[] | undefined> {
   try {
     const all = await listCustomResources(client, cli.kinds, undefined);

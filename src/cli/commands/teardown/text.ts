@@ -9,7 +9,7 @@ import { getAnnotatedOwner } from '../../held.ts';
 import type { TeardownGroup } from './order.ts';
 import { formatTable } from '../../text.ts';
 
-/** What goes and what stays of each, by its policy. */
+/** Formats a table of the objects that are deleted and retained for each resource, according to its deletion policy. */
 export function formatTeardownPlan(
   groups: readonly TeardownGroup[],
   ownerless: readonly KubeObject[] | undefined,
@@ -37,7 +37,9 @@ export function formatTeardownPlan(
   return `${formatTable([header, ...rows])}${formatDatabaseLossWarning(groups.flatMap(({ members }) => members))}${permissionNote}`;
 }
 
-/** What `Retain` does not keep: the databases of services go with the server that they are in. */
+/**
+ * Warns about services with the policy `Retain` whose databases are lost because their MariaDB has the policy `Delete`.
+ */
 function formatDatabaseLossWarning(entries: readonly ResourceEntry[]): string {
   const lines = entries.flatMap((server) => {
     if (server.summary.kind !== 'MariaDB' || getDeletionPolicy(server) !== 'Delete') return [];
@@ -55,7 +57,7 @@ function formatDatabaseLossWarning(entries: readonly ResourceEntry[]): string {
   return lines.join('');
 }
 
-/** Of one that is still there: who has to let it go. */
+/** Explains why a resource still exists after the timeout. */
 export function formatBlockedDeletion({ summary, cr }: ResourceEntry): string {
   const { finalizers = [], deletionTimestamp } = cr.metadata;
   const foreignFinalizers = finalizers.filter((name) => name !== FINALIZER);
@@ -73,7 +75,7 @@ export function formatBlockedDeletion({ summary, cr }: ResourceEntry): string {
   );
 }
 
-/** What no resource has any more. */
+/** Lists the operator-managed objects that remain after a teardown, with the commands that delete them. */
 export function formatRetainedAfterTeardown(
   retained: readonly KubeObject[] | undefined,
   namespace: string | undefined,
@@ -91,7 +93,7 @@ export function formatRetainedAfterTeardown(
   return `The following objects were retained. If you recreate a deleted custom resource with the same kind and name, the operator reuses the objects that belonged to it.\n${formatTable(rows)}To permanently delete all retained objects and their data, run: kubectl delete ${namespaceFlag} ${kinds} -l ${Label.managedBy}=${MANAGED_BY}\nTo delete only the retained objects of one custom resource, run: kubectl openstack retained ${namespaceFlag} --delete KIND/NAME\n`;
 }
 
-/** How the operator goes, and when its definitions may. */
+/** Returns the commands that uninstall the operator and its CRDs, or a warning if custom resources may still exist. */
 export function formatUninstallInstructions(remainingResources: readonly string[] | undefined): string {
   if (remainingResources === undefined)
     return 'Before you uninstall the operator and its CRDs, make sure that no other namespace contains OpenStack custom resources. This command could not check, because you do not have permission to list them in all namespaces.\n';

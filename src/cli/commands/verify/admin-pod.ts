@@ -6,16 +6,16 @@ import type { TlsSpec } from '../../../machines/parts/spec.ts';
 type Container = V1PodSpec['containers'][number];
 
 interface AdminCredentials {
-  /** The name of the Keystone, and where it is. */
+  /** Name of the Keystone resource. */
   readonly keystone: string;
   readonly namespace: string;
   readonly region?: string;
   readonly password: { readonly secret: string; readonly key: string } | string;
-  /** As its spec says it. */
+  /** The `spec.tls` of the Keystone resource. */
   readonly tls?: TlsSpec['tls'];
 }
 
-/** Who the user admin is, by the names that clients have for it. */
+/** Identifies the admin user and project, with the field names of the `auth` section in clouds.yaml. */
 export const adminUserIdentity = {
   username: 'admin',
   project_name: 'admin',
@@ -29,7 +29,10 @@ function caSecretVolumeSource(keystone: string) {
   return { secretName: `${keystone}-config`, items: [{ key: caFileName('apis'), path: 'ca.crt' }] };
 }
 
-/** What a Pod is that ends, is the user admin of a cloud, and may run where Pod Security `restricted` is enforced. */
+/**
+ * Returns the spec of a run-once Pod whose `OS_*` environment variables authenticate it as the admin user. The Pod
+ * complies with the Pod Security level `restricted`.
+ */
 export function adminClientPodSpec(
   { keystone, namespace, region = 'RegionOne', password, tls }: AdminCredentials,
   { env, ...container }: Pick<Container, 'name' | 'image' | 'command' | 'resources'> & { env: Record<string, string> },

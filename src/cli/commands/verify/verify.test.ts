@@ -9,7 +9,7 @@ import { runCli } from '../../run.ts';
 const resultLine = (step: string, ok: boolean, message: string): string =>
   JSON.stringify({ step, ok, seconds: 1.5, message });
 
-it('tells each step as it is done, and what stands behind one that fails', async () => {
+it('prints each step result, and diagnostics for a failed step', async () => {
   const cloud = await createTestCluster();
   const operator = await cloud.start({ settings: { ...defaultOperatorConfig, pullSecret: 'mirror' } });
   const scheduling = {
@@ -21,7 +21,7 @@ it('tells each step as it is done, and what stands behind one that fails', async
   await cloud.clock.advanceUntil(() => isReady(cloud.cr('Keystone', 'keystone')), 600_000);
   const runVerify = async (...lines: string[]): Promise<{ code: number | undefined; output: string }> => {
     let output = '';
-    const answerOf = () => Promise.resolve(`a library has a word to say\n${lines.join('\n')}\n`);
+    const answerOf = () => Promise.resolve(`a library warning\n${lines.join('\n')}\n`);
     const cli = createTestCli({ client: cloud.admin, clock: cloud.clock }, (text) => void (output += text), {
       captureKubectl: answerOf,
     });
@@ -45,16 +45,16 @@ it('tells each step as it is done, and what stands behind one that fails', async
   const failed = await runVerify(resultLine('token', false, 'the catalog has no image'));
   expect(failed.code).toBe(1);
   expect(failed.output).toMatch(/\ntoken .* 1\.5 s +the catalog has no image\n.*kubectl logs .*=keystone /);
-  // The output ends with that of `why`, which counts the resources.
+  // The output ends with the output of `why`, which counts the resources.
   expect(failed.output.trimEnd().split('\n').at(-1)).toMatch(mentions(3));
 
-  expect((await runVerify()).output).toMatch(/a library has a word to say\n.*kubectl logs/);
+  expect((await runVerify()).output).toMatch(/a library warning\n.*kubectl logs/);
 
   cloud.world.faults.inject('quota-exceeded');
   expect((await runVerify()).output).toContain('exceeded quota');
   cloud.world.faults.clear('quota-exceeded');
 
-  // It runs as the user admin, and no password is in it.
+  // The Job authenticates as the admin user, but its manifest does not contain the password.
   const job = cloud.world.api.store
     .list(Builtin.Job, 'default')
     .find(({ metadata }) => metadata.name.startsWith('openstack-verify-'));
@@ -62,7 +62,7 @@ it('tells each step as it is done, and what stands behind one that fails', async
     .list(Builtin.Secret, 'default')
     .find(({ metadata }) => metadata.name === 'keystone-admin-password') as { data?: Record<string, string> };
   expect(JSON.stringify(job)).not.toContain(Buffer.from(data['password'] ?? '', 'base64').toString());
-  // It is pulled, and runs, like the Pods of Keystone.
+  // The Job has the same pull Secrets and scheduling constraints as the Keystone Pods.
   expect(job).toMatchObject({
     spec: { template: { spec: { ...scheduling, imagePullSecrets: [{ name: 'mirror' }] } } },
   });

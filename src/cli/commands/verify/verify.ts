@@ -54,7 +54,7 @@ export const verifyCommand: CommandDefinition<Flags> = {
 
 const appName = 'openstack-verify';
 
-/** One line of the program. */
+/** One JSON line that the smoke test script prints. */
 interface StepResult {
   readonly step: string;
   readonly ok: boolean;
@@ -62,7 +62,7 @@ interface StepResult {
   readonly message: string;
 }
 
-/** Whose log tells more of a step. */
+/** Maps each step to the service whose log explains a failure of that step. */
 const serviceByStep: Readonly<Record<string, string>> = {
   token: 'keystone',
   image: 'glance',
@@ -70,7 +70,7 @@ const serviceByStep: Readonly<Record<string, string>> = {
   server: 'nova',
 };
 
-/** By the kind that answers for it: the type in Keystone's catalog. */
+/** Maps each kind to its service type in the Keystone catalog. */
 const catalogTypeByKind: Readonly<Record<string, string>> = {
   Keystone: 'identity',
   Glance: 'image',
@@ -143,10 +143,10 @@ async function verify(context: CommandContext, { output: format, timeout: timeou
   return hasPassed ? ExitCode.success : ExitCode.incomplete;
 }
 
-/** After so long its Pod has mostly begun. */
+/** How long to wait for the first result before checking why the Pod has not started. */
 const podStartGraceMs = 10_000;
 
-/** What keeps its Pod from beginning, or from being made. */
+/** Returns the reason why the Job's Pod cannot be created or started, if one is known. */
 async function findStartBlocker(client: KubeClient, job: KubeObject): Promise<string | undefined> {
   const { namespace = '', name, uid = '' } = job.metadata;
   const { items } = await client.list(Builtin.Pod, {
@@ -171,7 +171,7 @@ function parseStepResults(text: string): StepResult[] {
   return text.split('\n').flatMap((line) => (line.startsWith('{"step"') ? [JSON.parse(line) as StepResult] : []));
 }
 
-/** What lets a Pod of the cloud run where it does. */
+/** The fields of Keystone's Pod spec that the Job copies, so that it can pull its image and be scheduled. */
 interface KeystonePodSpec extends Pick<V1PodSpec, 'imagePullSecrets' | 'nodeSelector' | 'tolerations'> {
   readonly containers: readonly [{ readonly image: string }];
 }
@@ -180,7 +180,10 @@ function getPodSpec(deployment: KubeObject): KeystonePodSpec {
   return (deployment['spec'] as { template: { spec: KeystonePodSpec } }).template.spec;
 }
 
-/** Runs where Keystone's Pods may, by their image; also in a namespace that enforces Pod Security `restricted`. */
+/**
+ * Builds the smoke test Job, with the image and scheduling constraints of Keystone's Pods. The Job complies with the
+ * Pod Security level `restricted`.
+ */
 function buildVerifyJob(
   { cr, summary }: ResourceEntry,
   all: readonly ResourceEntry[],
@@ -193,7 +196,7 @@ function buildVerifyJob(
   const { containers, imagePullSecrets, nodeSelector, tolerations } = keystonePod;
   const password = keystoneAdminPasswordRef(keystone, spec);
   const scriptInput = {
-    // What runs from before then have left is nobody's any more.
+    // The script also deletes the leftovers of runs that started before this time, in Unix seconds.
     over: cleanupCutoffMs / 1000,
     password: `Secret/${password.secret}`,
     services: all.flatMap(({ kind }) => catalogTypeByKind[kind.declaration.kind] ?? []),
@@ -229,7 +232,7 @@ function buildVerifyJob(
           imagePullSecrets,
           nodeSelector,
           tolerations,
-          // In which it takes away what it has made.
+          // The script needs this time to delete its test resources after SIGTERM.
           terminationGracePeriodSeconds: 150,
         },
       },

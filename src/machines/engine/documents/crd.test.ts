@@ -79,26 +79,26 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
   const spec = rootSchema.properties?.['spec'] ?? {};
   const specFields = [...walkSchema(spec, 'spec')];
 
-  it('bounds every leaf of the spec, and takes no unknown fields', () => {
+  it('bounds every spec field and does not preserve unknown fields', () => {
     expect(specFields.length).toBeGreaterThan(10);
     expect(specFields.filter(([, schema]) => !isBounded(schema)).map(([path]) => path)).toEqual([]);
     expect(JSON.stringify(crd)).not.toContain('preserve-unknown');
   });
 
-  it('bounds every text, list and map of the status: not only an operator may be let write one', () => {
+  it('bounds every string, list and map in the status, because other clients may write it', () => {
     const status = [...walkSchema(rootSchema.properties?.['status'] ?? {}, 'status')];
     const isNumber = ({ type }: Schema) => type === 'integer';
     expect(status.filter(([, schema]) => !isNumber(schema) && !isBounded(schema)).map(([path]) => path)).toEqual([]);
   });
 
-  it('has patterns that hold as a whole and that RE2 knows', () => {
+  it('uses only anchored patterns that RE2 supports', () => {
     const patterns = specFields.flatMap(([path, schema]) =>
       patternsIn(schema).map((pattern) => [path, pattern] as const),
     );
     expect(patterns.length).toBeGreaterThan(2);
     for (const [path, pattern] of patterns) {
       expect(pattern, path).toMatch(/^\^.*\$$/s);
-      // No look-around, no back-reference, no \u, no repetition above 1000.
+      // RE2 does not support lookaround, backreferences, Unicode escapes or repetition counts above 1000.
       expect(pattern, path).not.toMatch(/\(\?(?!:)|\\[1-9ku]|\{(\d{4,}|\d*,\d{4,})/);
     }
   });
@@ -117,7 +117,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
     }
   });
 
-  it('refuses names from which no child can be named', () => {
+  it('rejects names that would give a managed resource an invalid name', () => {
     const [rule] = rootSchema['x-kubernetes-validations'] ?? [];
     const maxLength = kind.declaration.maxNameLength ?? 32;
     expect(rule?.message).toEqual(mentioning('metadata.name', maxLength));
@@ -132,7 +132,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
     expect(Math.max(...longest)).toBeLessThanOrEqual(63);
   });
 
-  it('fills in every default, also where the spec is left out if it may be', () => {
+  it('applies all defaults, including for an omitted optional spec', () => {
     const { minimalSpec } = kind.declaration;
     expect(spec.default).toEqual(minimalSpec === undefined ? kind.declaration.spec.parse({}) : undefined);
     expect(rootSchema.required ?? []).toEqual(minimalSpec === undefined ? [] : ['spec']);
@@ -144,7 +144,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
     expect(spec.required ?? []).toEqual([]);
   });
 
-  it('says that it is unapproved, without which a kube-apiserver refuses the group', () => {
+  it('has the api-approved annotation that kube-apiserver requires for its group', () => {
     expect(crd.metadata.annotations['api-approved.kubernetes.io']).toMatch(/^unapproved\b/);
     expect(crd.metadata.name).toBe(`${kind.type.plural}.openstack.k8s.io`);
     expect(crd.spec.names).toMatchObject({ kind: name, categories: ['openstack'] });
@@ -156,14 +156,14 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
     expect(Buffer.byteLength(applied)).toBeLessThan(255 * 1024);
   });
 
-  it('shows in columns whether it is ready, where it is, what it waits for, what is its own, and how old it is', () => {
+  it('has printer columns for readiness, state, blocker, kind-specific fields and age', () => {
     const shown = version.additionalPrinterColumns.filter((column) => column.priority === 0);
     const kindColumns = (kind.declaration.columns ?? []).filter((column) => column.priority !== 1);
     const names = ['Ready', 'Available', 'State', 'Waiting-For', ...kindColumns.map((column) => column.name), 'Age'];
     expect(shown.map((column) => column.name)).toEqual(names);
   });
 
-  it('can be scaled like a Deployment where it says how many there are', () => {
+  it('has a scale subresource if the spec has a replicas field', () => {
     const { replicas } = kind.declaration.spec.shape;
     expect(Object.keys(version.subresources)).toEqual(replicas === undefined ? ['status'] : ['status', 'scale']);
   });
@@ -199,7 +199,7 @@ it('keeps the CRDs within the 1 MiB limit of a Helm release Secret', () => {
   expect(stored.length).toBeLessThan(900 * 1024);
 });
 
-describe('crdFor', () => {
+describe('buildCrd', () => {
   const kindWith = (shape: z.ZodRawShape, overrides: Partial<CrdDefinition<z.ZodObject>> = {}) =>
     defineKind(
       { kind: 'Test', plural: 'tests', description: 'For tests.', spec: z.strictObject(shape), ...overrides },
@@ -207,20 +207,20 @@ describe('crdFor', () => {
     );
 
   it.each([
-    { what: 'text without bound', shape: { a: z.string().default('') }, data: ['Test.spec.a', 'maxLength'] },
+    { what: 'string without a bound', shape: { a: z.string().default('') }, data: ['Test.spec.a', 'maxLength'] },
     {
-      what: 'list without bound',
+      what: 'list without a bound',
       shape: { a: z.array(z.boolean()).default([]) },
       data: ['Test.spec.a', 'maxItems'],
     },
-    { what: 'number without bound', shape: { a: z.number().default(1) }, data: ['Test.spec.a'] },
+    { what: 'number without a bound', shape: { a: z.number().default(1) }, data: ['Test.spec.a'] },
     {
-      what: 'map without bound',
+      what: 'map without a bound',
       shape: { a: z.record(z.string().max(3), z.boolean()).default({}) },
       data: ['Test.spec.a', 'maxProperties'],
     },
     {
-      what: 'text without bound in a list',
+      what: 'string without a bound in a list',
       shape: { a: z.array(z.string()).max(2).default([]) },
       data: ['Test.spec.a[]', 'maxLength'],
     },
@@ -255,7 +255,7 @@ describe('crdFor', () => {
     expect(messageThrownBy(() => buildCrd(kindWith(shape)))).toEqual(mentioning(...data));
   });
 
-  it('throws for an unbounded field of a kind’s own status', () => {
+  it('throws for an unbounded kind-specific status field', () => {
     expect(() => buildCrd(kindWith({}, { status: z.object({ a: z.string().optional() }) }))).toThrow('Test.status.a');
   });
 });

@@ -8,8 +8,10 @@ import { buildStatusSchema } from './status-schema.ts';
 type Schema = Record<string, unknown>;
 
 /**
- * The CustomResourceDefinition of a kind. Throws where the API server would refuse it, or where a leaf of the spec has
- * no bound: a mistake in our declaration.
+ * Builds the CustomResourceDefinition of a kind.
+ *
+ * @throws Error if the API server would reject the schema, or if a field has no size or range limit. Both are
+ * programming errors.
  */
 export function buildCrd(kind: KindDefinition): KubeObject {
   const { declaration, type } = kind;
@@ -26,7 +28,7 @@ export function buildCrd(kind: KindDefinition): KubeObject {
     metadata: {
       name: `${plural}.${API_GROUP}`,
       annotations: {
-        // The group ends in k8s.io: without this a kube-apiserver refuses it.
+        // kube-apiserver rejects a CRD in a `k8s.io` group that lacks this annotation.
         'api-approved.kubernetes.io': 'unapproved, an operator outside the Kubernetes project',
       },
       labels: { 'app.kubernetes.io/part-of': 'openstack-operator' },
@@ -60,7 +62,8 @@ export function buildCrd(kind: KindDefinition): KubeObject {
                 metadata: { type: 'object', properties: { name: { type: 'string' } } },
                 spec: {
                   ...spec,
-                  // Whole, with every inner default: the rules are checked on it before those are filled in.
+                  // The default must include all nested defaults, because the API server validates it against the rules
+                  // before it applies them.
                   ...(declaration.minimalSpec === undefined ? { default: declaration.spec.parse({}) } : {}),
                   description: `Desired state of the ${type.kind} resource.`,
                   ...validations(rules),
@@ -115,7 +118,7 @@ function printerColumns(extra: readonly PrinterColumn[]): object[] {
   ];
 }
 
-/** A rule that speaks of `oldSelf` applies to updates only; the API server sees that by itself. */
+/** The API server automatically applies a rule that refers to `oldSelf` only to updates. */
 function validations(rules: readonly object[] = []): object {
   return rules.length === 0 ? {} : { 'x-kubernetes-validations': rules };
 }
@@ -124,7 +127,10 @@ function toSchema(schema: z.ZodObject): Schema {
   return z.toJSONSchema(schema, { target: 'openapi-3.0', io: 'input' }) as Schema;
 }
 
-/** Makes a schema structural: what Kubernetes does not know is taken out, what it refuses is an error. */
+/**
+ * Converts a JSON schema to a Kubernetes structural schema. It drops unknown keywords and throws on unsupported
+ * constructs.
+ */
 function toStructuralSchema(input: Schema, path: string, bounded: boolean): Schema {
   const schema = asIntOrString(input);
   if ('$ref' in schema || 'oneOf' in schema || 'anyOf' in schema || 'allOf' in schema) {
@@ -138,7 +144,7 @@ function toStructuralSchema(input: Schema, path: string, bounded: boolean): Sche
   if (typeof out['pattern'] === 'string' && /\(\?[=!<]/.test(out['pattern'])) {
     throw new Error(`${path}: the pattern must not use lookaround, which RE2 does not support`);
   }
-  // What may also be a number is bounded as a text, and by rules.
+  // An int-or-string field is bounded like a string. CEL rules bound its integer form.
   switch (out['x-kubernetes-int-or-string'] === true ? 'string' : out['type']) {
     case 'object': {
       if (properties !== undefined) {
@@ -176,7 +182,7 @@ function toStructuralSchema(input: Schema, path: string, bounded: boolean): Sche
   return out;
 }
 
-/** The one union that a CRD can have: of a whole number and a text. */
+/** Converts a union of an integer and a string, which is the only union that a CRD supports. */
 function asIntOrString(schema: Schema): Schema {
   const { anyOf, ...rest } = schema;
   const [number, text, ...others] = (anyOf ?? []) as readonly Schema[];

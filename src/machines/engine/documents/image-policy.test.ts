@@ -15,7 +15,7 @@ interface Policy {
 
 const cel = new Environment({ unlistedVariablesAreDyn: true, enableOptionalTypes: true });
 
-/** What the policy says of a change; undefined where it admits it. */
+/** Evaluates the policy for a change. Returns the rejection message, or undefined if the change is admitted. */
 function rejectionMessage(object: object, oldObject: object | null, images: string): unknown {
   const [policy] = buildImageAdmissionPolicy(kinds, images) as [Policy, object];
   const variables: Record<string, unknown> = {};
@@ -30,7 +30,7 @@ function rejectionMessage(object: object, oldObject: object | null, images: stri
 
 const digest = `sha256:${'0'.repeat(64)}`;
 
-describe('an image is allowed, by the operator and by the policy that it ships', () => {
+describe('the image allow list in the operator and in the admission policy', () => {
   it.each([
     { image: 'quay.io/openstack.kolla/keystone:2025.1', list: 'quay.io/openstack.kolla', allowed: true },
     { image: `quay.io/openstack.kolla/keystone@${digest}`, list: 'quay.io/openstack.kolla', allowed: true },
@@ -53,7 +53,7 @@ describe('an image is allowed, by the operator and by the policy that it ships',
     { image: 'mariadb', list: 'docker.io/kolla', allowed: false },
     { image: 'Docker.io/kolla/keystone', list: 'docker.io/kolla', allowed: false },
     { image: 'quay.io/openstack.kolla/keystone', list: '', allowed: false },
-  ])('$image, where $list may run: $allowed', ({ image, list, allowed }) => {
+  ])('returns $allowed for $image with the list $list', ({ image, list, allowed }) => {
     const allowedImages = list.split(', ').filter((each) => each !== '');
     expect(isImageAllowed(image, { ...defaultOperatorConfig, imagePrefix: 'none.example', allowedImages })).toBe(
       allowed,
@@ -62,7 +62,7 @@ describe('an image is allowed, by the operator and by the policy that it ships',
     expect(rejectionMessage({ spec: { nova: { image } } }, { spec: {} }, list) === undefined).toBe(allowed);
   });
 
-  it('not one whose name is longer than a registry takes, though it begins as one that is', () => {
+  it('rejects an overlong name even if its prefix is allowed', () => {
     const isAllowedWithLength = (length: number): boolean =>
       isImageAllowed(`one.example/${'a'.repeat(length)}`, { ...defaultOperatorConfig, allowedImages: ['one.example'] });
     expect([isAllowedWithLength(400), isAllowedWithLength(600)]).toEqual([true, false]);
@@ -72,7 +72,7 @@ describe('an image is allowed, by the operator and by the policy that it ships',
     { imagePrefix: 'quay.io/openstack.kolla', image: 'quay.io/openstack.kolla/keystone:2025.1' },
     { imagePrefix: 'kolla', image: 'docker.io/kolla/keystone' },
     { imagePrefix: 'docker.io/kolla', image: 'kolla/keystone' },
-  ])('$image comes from where images come from, $imagePrefix, whatever is listed', ({ imagePrefix, image }) => {
+  ])('always allows $image under the image prefix $imagePrefix', ({ imagePrefix, image }) => {
     expect(isImageAllowed(image, { ...defaultOperatorConfig, imagePrefix })).toBe(true);
     expect(isImageAllowed(`example.com/${image}`, { ...defaultOperatorConfig, imagePrefix })).toBe(false);
   });
@@ -86,7 +86,7 @@ describe('the admission policy', () => {
     expect(message).not.toMatch(/glance|nova|quay\.io\/b/);
   });
 
-  it('lets a resource be changed whose image it would not admit today, and not to another such image', () => {
+  it('admits an update that keeps a disallowed image, and rejects a change to another one', () => {
     const withImage = (image: string) => ({ spec: { image } });
     expect(rejectionMessage(withImage('one.example/a:1'), withImage('one.example/a:1'), 'quay.io')).toBeUndefined();
     expect(rejectionMessage(withImage('one.example/a:2'), withImage('one.example/a:1'), 'quay.io')).toContain(

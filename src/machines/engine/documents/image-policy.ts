@@ -5,9 +5,10 @@ import { buildCrd } from './crd.ts';
 const name = `allowed-images.${API_GROUP}`;
 
 /**
- * The rule of `isAllowed`, said by the API server before anything is stored: an admission policy and its binding. The list
- * is in it and no parameter: an API server that has once seen the last binding with a ConfigMap go reads none again
- * (kubernetes/kubernetes#130887), and would go by the old one for ever.
+ * Builds a ValidatingAdmissionPolicy and its binding that enforce the rule of `isAllowed` in the API server.
+ *
+ * The allow list is embedded instead of passed as a parameter. After the last binding with a ConfigMap parameter is
+ * deleted, an API server stops reading such parameters and keeps using the old list (kubernetes/kubernetes#130887).
  */
 export function buildImageAdmissionPolicy(kinds: readonly KindDefinition[], images: string): readonly object[] {
   const fields = [...new Set(kinds.flatMap((kind) => imageFields(buildCrd(kind))))].sort();
@@ -29,7 +30,7 @@ export function buildImageAdmissionPolicy(kinds: readonly KindDefinition[], imag
           ],
         },
         variables: [
-          // config/kustomization.yaml puts the list that the operator has between these quotes.
+          // config/kustomization.yaml inserts the operator's allow list between these quotes.
           { name: 'list', expression: `'${images}'` },
           { name: 'allowed', expression: allowedPrefixesExpression },
           { name: 'images', expression: imagesExpression(fields) },
@@ -52,13 +53,15 @@ export function buildImageAdmissionPolicy(kinds: readonly KindDefinition[], imag
 
 const allowedPrefixesExpression = "variables.list.split(',').map(prefix, prefix.trim()).filter(prefix, prefix != '')";
 
-/** Field → image, of the resource as it is to be and of the one that it was. */
+/**
+ * Returns a CEL expression for two maps from field path to image: one for the new object and one for the old object.
+ */
 function imagesExpression(fields: readonly string[]): string {
   const entries = fields.map((field) => `  '${field}': it.?${field.replaceAll('.', '.?')}.orValue(''),`);
   return `[dyn(object), dyn(oldObject)].map(it, it == null ? {} : {\n${entries.join('\n')}\n})`;
 }
 
-/** Fields with another image than before, whose whole name does not begin with anything in the list. */
+/** A CEL expression for the fields whose image has changed and whose normalized name matches no allowed prefix. */
 const rejectedFieldsExpression = `variables.images[0].filter(field,
   variables.images[0][field] != '' &&
   !(field in variables.images[1] && variables.images[1][field] == variables.images[0][field]) &&
@@ -82,7 +85,7 @@ interface Schema {
   readonly properties?: Readonly<Record<string, Schema>>;
 }
 
-/** `spec.image`, `spec.keystone.image`: wherever a spec names one. */
+/** Returns the path of every image field in a CRD's spec, such as `spec.image` and `spec.keystone.image`. */
 function imageFields(crd: object): string[] {
   const { spec } = crd as { spec: { versions: { schema: { openAPIV3Schema: Schema } }[] } };
   const paths: string[] = [];

@@ -10,8 +10,8 @@ const { namespaced, clusterScoped } = buildRbacRules(kinds);
 const rules = [...namespaced, ...clusterScoped];
 const all = [...rules, ...operatorNamespaceRules];
 
-describe('the rules', () => {
-  it('name everything: no wildcard, nothing empty, nothing twice', () => {
+describe('the RBAC rules', () => {
+  it('contain no wildcards, empty lists or duplicates', () => {
     for (const { apiGroups, resources, verbs } of all) {
       for (const list of [apiGroups, resources, verbs]) {
         expect(list.length).toBeGreaterThan(0);
@@ -23,7 +23,7 @@ describe('the rules', () => {
     expect(new Set(pairs).size).toBe(pairs.length);
   });
 
-  it('let nobody become more than they are', () => {
+  it('allow no privilege escalation', () => {
     const verbs = new Set(all.flatMap((rule) => rule.verbs));
     expect([...verbs].sort()).toEqual(['create', 'delete', 'get', 'list', 'patch', 'update', 'watch']);
     for (const { apiGroups, resources } of all) {
@@ -40,27 +40,27 @@ describe('the rules', () => {
     ]);
   });
 
-  it('let no Pod be made, and nothing that holds data be replaced', () => {
+  it('do not allow creating Pods or replacing objects that hold data', () => {
     const verbsOf = (name: string) => rules.find((rule) => rule.resources.includes(name))?.verbs;
     expect(verbsOf('pods')).toEqual(['list', 'watch', 'delete']);
     expect(verbsOf('persistentvolumeclaims')).not.toContain('update');
     expect(verbsOf('secrets')).not.toContain('update');
   });
 
-  it('let no definition be read but those of our kinds, and none be changed', () => {
+  it("allow only reading the operator's own CRDs", () => {
     const rule = rules.filter(({ resources }) => resources.includes('customresourcedefinitions'));
     expect(rule.map(({ verbs }) => verbs)).toEqual([['get']]);
     expect(rule[0]?.resourceNames).toEqual(kinds.map(({ type }) => `${type.plural}.openstack.k8s.io`).sort());
   });
 
-  it('outside of namespaces let nothing be changed: reviews leave nothing behind', () => {
+  it('allow no cluster-scoped writes except token and access reviews', () => {
     const mutating = clusterScoped.filter(({ verbs }) =>
       verbs.some((verb) => !['get', 'list', 'watch'].includes(verb)),
     );
     expect(mutating.flatMap(({ resources }) => resources)).toEqual(['tokenreviews', 'subjectaccessreviews']);
   });
 
-  it('of its own namespace name the objects, but for making them', () => {
+  it("restrict every verb except create to named objects in the operator's namespace", () => {
     for (const rule of operatorNamespaceRules) {
       if (!rule.verbs.includes('create')) expect(rule.resourceNames?.length).toBeGreaterThan(0);
     }
@@ -71,17 +71,17 @@ interface Request {
   readonly verb: string;
   readonly type: ResourceType;
   readonly subresource?: string | undefined;
-  /** Undefined: all of them. */
+  /** Undefined for a request across all namespaces. */
   readonly namespace: string | undefined;
 }
 
-/** How it is installed: a ClusterRole for everywhere, or a Role of one namespace and nothing besides. */
+/** The permissions of an installation: either a ClusterRole, or only a Role in one namespace. */
 interface Installation {
   readonly rules: readonly PolicyRule[];
   readonly onlyNamespace?: string;
 }
 
-/** What an API server with these rules alone would say. */
+/** Returns true if an API server with only these rules would authorize the request. */
 function isAllowed({ rules, onlyNamespace }: Installation, { verb, type, subresource, namespace }: Request): boolean {
   const name = subresource === undefined ? type.plural : `${type.plural}/${subresource}`;
   return (
@@ -92,7 +92,7 @@ function isAllowed({ rules, onlyNamespace }: Installation, { verb, type, subreso
   );
 }
 
-/** A client that has these rights and no others; what it was refused stands in `refused`. */
+/** Wraps a client so that it has only the installation's permissions, and records the allowed and denied requests. */
 function restrictedClient(
   installation: Installation,
   client: KubeClient,
@@ -126,7 +126,7 @@ function restrictedClient(
       client.create(type, object, options)
     ),
     apply: async (type, object, options) => {
-      // An apply is a patch, and a create too where there is nothing yet.
+      // An apply requires `patch`. It also requires `create` if the object does not exist yet.
       const { namespace, resourceVersion } = object.metadata;
       await authorize({ verb: 'patch', type, namespace });
       if (resourceVersion === '1') await authorize({ verb: 'create', type, namespace });
@@ -152,19 +152,19 @@ function restrictedClient(
   };
 }
 
-describe('the rules are enough', () => {
+describe('the RBAC rules are sufficient', () => {
   it.each([
-    { with: 'those for the whole cluster', rules: all, options: {}, denied: [] },
+    { with: 'cluster-wide permissions', rules: all, options: {}, denied: [] },
     {
-      with: 'the Role of one namespace alone',
+      with: 'only a Role in one namespace',
       rules: [...namespaced, ...leaderElectionRules],
       onlyNamespace: namespace,
       options: { namespace, ownNamespace: namespace },
-      // It asks, and goes on without an answer.
+      // The operator attempts these requests and continues when they are denied.
       denied: ['get customresourcedefinitions', 'get namespaces', 'list storageclasses'],
     },
   ])(
-    'for a whole life, with $with: up, damaged, rotated, grown, its volume lost, and deleted with its data',
+    'for deployment, drift correction, rotation, resizing, PVC relabeling and deletion with $with',
     async ({ options, denied, ...installation }) => {
       const harness = await createTestCluster();
       const deniedRequests = new Set<string>();
@@ -205,7 +205,7 @@ describe('the rules are enough', () => {
       await harness.clock.advance(120_000);
       expect(await harness.clock.advanceUntil(ready)).toBe(true);
 
-      // The claim with the data loses its labels: it has to be looked for by name.
+      // Without its labels the data PVC drops out of the cache, so the operator must read it by name.
       await harness.admin.mergePatch(Builtin.PersistentVolumeClaim, ref('data-mariadb-0'), {
         metadata: { labels: null },
       });

@@ -14,12 +14,12 @@ import { API_GROUP } from '../resource.ts';
 export interface PolicyRule {
   readonly apiGroups: readonly string[];
   readonly resources: readonly string[];
-  /** Only the objects of these names. */
+  /** Restricts the rule to objects with these names. */
   readonly resourceNames?: readonly string[];
   readonly verbs: readonly string[];
 }
 
-/** What each verb of a child asks of the API; an apply that creates needs `create` too. */
+/** The API verbs that each effect requires. An apply that creates the object also requires `create`. */
 const apiVerbsByEffect: Readonly<Record<ManagedResource<unknown>['verb'], readonly string[]>> = {
   generate: ['get', 'list', 'watch', 'create', 'patch', 'delete'],
   require: ['get', 'list', 'watch'],
@@ -29,8 +29,12 @@ const apiVerbsByEffect: Readonly<Record<ManagedResource<unknown>['verb'], readon
 };
 
 /**
- * Workloads are deleted to be made again with a larger volume, and before their data goes; budgets with the second Pod; what
- * leads in from outside as another way is asked for; what an issuer is asked for as another one signs.
+ * The applied types that the operator also deletes.
+ *
+ * - Workloads: to recreate them with a larger volume, and before their data is removed.
+ * - PodDisruptionBudgets: when fewer than two Pods remain.
+ * - Routes and Services: when the exposure method changes.
+ * - Certificates: when the issuer changes.
  */
 const deletable: readonly string[] = [
   Builtin.Deployment,
@@ -48,15 +52,15 @@ const deletable: readonly string[] = [
 
 const verbOrder = ['get', 'list', 'watch', 'create', 'update', 'patch', 'delete'];
 
-/** What the operator does with the resources of these kinds: a Role is enough for the first, only a ClusterRole gives the second. */
+/** The operator's RBAC rules. A Role can grant the namespaced rules. The cluster-scoped rules require a ClusterRole. */
 export interface RbacRules {
-  /** In the namespace of a cloud. */
+  /** The rules for the namespace of a control plane. */
   readonly namespaced: readonly PolicyRule[];
-  /** With what is in no namespace. It only reads there, and goes on without. */
+  /** The rules for cluster-scoped resources. They allow no changes, and the operator can run without them. */
   readonly clusterScoped: readonly PolicyRule[];
 }
 
-/** Exactly what it does, and nothing else; the same for any namespace. */
+/** Derives the minimal RBAC rules from the definitions of the kinds. The rules are the same for every namespace. */
 export function buildRbacRules(kinds: readonly KindDefinition[]): RbacRules {
   const verbs = new Map<string, { type: ResourceType; verbs: Set<string> }>();
   const grant = (type: ResourceType, ...list: readonly string[]): void => {
@@ -80,7 +84,7 @@ export function buildRbacRules(kinds: readonly KindDefinition[]): RbacRules {
   }
   grant(Builtin.Pod, 'list', 'watch');
   grant(Builtin.Namespace, 'get');
-  // Written for `kubectl describe`, read for the web view.
+  // The operator writes Events for `kubectl describe` and reads them for the web UI.
   grant(Builtin.Event, 'list', 'create', 'patch');
   const plurals = kinds.map((kind) => kind.type.plural).sort();
   const builtinRules = (isNamespaced: boolean): PolicyRule[] =>
@@ -94,33 +98,33 @@ export function buildRbacRules(kinds: readonly KindDefinition[]): RbacRules {
   const namespaced = [
     ...[
       { resources: plurals.filter((plural) => !nestedPlurals.has(plural)), verbs: ['get', 'list', 'watch', 'patch'] },
-      // Those that another resource is made of.
+      // The kinds that the operator creates as parts of another custom resource.
       { resources: [...nestedPlurals].sort(), verbs: ['get', 'list', 'watch', 'create', 'patch', 'delete'] },
     ]
       .filter(({ resources }) => resources.length > 0)
       .map((rule) => ({ apiGroups: [API_GROUP], ...rule })),
     { apiGroups: [API_GROUP], resources: plurals.map((plural) => `${plural}/status`), verbs: ['update'] },
-    // For clusters that let only those block an owner's deletion who may change its finalizers.
+    // Some clusters allow `blockOwnerDeletion` only for clients that can update the owner's finalizers.
     { apiGroups: [API_GROUP], resources: plurals.map((plural) => `${plural}/finalizers`), verbs: ['update'] },
     ...builtinRules(true),
   ];
   const clusterScoped = [
     ...builtinRules(false),
-    // Whether a kind is being taken away with all of its resources.
+    // The operator reads its CRDs to detect that a kind is being deleted together with all of its resources.
     {
       apiGroups: [Builtin.CustomResourceDefinition.group],
       resources: [Builtin.CustomResourceDefinition.plural],
       resourceNames: kinds.map(({ type }) => qualifiedResourceName(type)).sort(),
       verbs: ['get'],
     },
-    // Who looks at the web view, and what they may see.
+    // The web UI authenticates and authorizes its users.
     { apiGroups: ['authentication.k8s.io'], resources: ['tokenreviews'], verbs: ['create'] },
     { apiGroups: ['authorization.k8s.io'], resources: ['subjectaccessreviews'], verbs: ['create'] },
   ];
   return { namespaced, clusterScoped };
 }
 
-/** The lock of the leader, in the operator's own namespace. */
+/** The rules for the leader election Lease in the operator's namespace. */
 export const leaderElectionRules: readonly PolicyRule[] = [
   { apiGroups: ['coordination.k8s.io'], resources: ['leases'], verbs: ['create'] },
   {
@@ -131,7 +135,10 @@ export const leaderElectionRules: readonly PolicyRule[] = [
   },
 ];
 
-/** What it does in its own namespace, where that is no cloud's: the lock of the leader, and the key of its digests. */
+/**
+ * The rules for the operator's namespace if it contains no control plane. They cover the Lease and the digest key
+ * Secret.
+ */
 export const operatorNamespaceRules: readonly PolicyRule[] = [
   ...leaderElectionRules,
   { apiGroups: [''], resources: ['secrets'], verbs: ['create'] },

@@ -4,31 +4,37 @@ import type { MachineInput } from './facts.ts';
 import { buildKindMachine, type TakenTransition, type MachineEffect, type KindMachine } from './machine.ts';
 import { evaluateGuardClause, type GuardResult, type GuardClause } from './terms.ts';
 
-/** Where a resource stands: a state's path, `DBSynced` or `Deleting.Stopped`, and the plan it belongs to. */
+/**
+ * The stored state of a resource's machine: a state path such as `DBSynced` or `Deleting.Stopped`, and the plan
+ * version.
+ */
 export interface PersistedState {
   readonly version: number;
   readonly state: string;
 }
 
+/** The result of running a state machine on one input. */
 export interface MachineDecision {
   readonly state: string;
-  /** The arrows followed, in order; empty when nothing moved. */
+  /** The transitions that were taken, in order. Empty if the state did not change. */
   readonly transitions: readonly TakenTransition[];
-  /** What the state ensures, in order. */
+  /** The effects that the resulting state invokes, in order. */
   readonly effects: readonly MachineEffect[];
-  /** Every arrow that leads out of the state, with all of its terms answered. */
+  /** Every outgoing transition of the resulting state, with its evaluated guard. */
   readonly candidates: readonly CandidateTransition[];
 }
 
-/** One way out of a state and what it waits for. */
+/** An outgoing transition and the result of each clause of its guard. */
 export interface CandidateTransition {
   readonly to: string;
   readonly guardResults: readonly GuardResult[];
 }
 
 /**
- * Pure: the same position and facts always give the same decision. The stored position is a hint only: unknown or old
- * ones are translated by `migrate` or begin at Pending, and come to the same rest.
+ * Computes the next state of a resource's machine. The function is pure.
+ *
+ * The persisted state is only a starting point. An old state is mapped through `migrate`, and an unknown one restarts
+ * at Pending. The machine reaches the same final state either way.
  */
 export function nextState(
   kind: KindDefinition,
@@ -39,7 +45,7 @@ export function nextState(
   return nextStateFrom(machine, resolveInitialState(kind, machine, persisted), input);
 }
 
-/** The same, on a given machine and from a state that it has. */
+/** Computes the next state from a valid state path of the given machine. */
 export function nextStateFrom(machine: KindMachine, state: string, input: MachineInput): MachineDecision {
   const start = machine.resolveState({ value: toStateValue(state), context: { facts: input } });
   const [snapshot, actions] = computeTransition(machine, start, { type: 'OBSERVED', facts: input });
@@ -64,9 +70,9 @@ export function nextStateFrom(machine: KindMachine, state: string, input: Machin
 const actorScopes = new WeakMap<KindMachine, AnyActorScope>();
 
 /**
- * What XState's own `transition` gives: the next snapshot, and the actions on the way. That one makes an actor for every
- * call, and with it works out the machine's first snapshot, which is most of its time; here one that is never started
- * serves all.
+ * Returns the next snapshot and its actions, like XState's `transition`. That function creates an actor and computes
+ * the initial snapshot on every call, which takes most of its time. This version reuses one actor that is never
+ * started.
  */
 function computeTransition(
   machine: KindMachine,
@@ -108,7 +114,7 @@ function evaluateCandidate(definition: TransitionDefinition, input: MachineInput
 
 const machines = new WeakMap<KindDefinition, KindMachine>();
 
-/** The machine of a kind, made once. */
+/** Returns the state machine of a kind. It is built on first use and then cached. */
 export function getCompiledMachine(kind: KindDefinition): KindMachine {
   let machine = machines.get(kind);
   if (machine === undefined) {

@@ -34,7 +34,7 @@ const anyObservation = fc
 const observationLists = fc.array(anyObservation, { maxLength: 6 });
 const dependencyStatuses = fc.constantFrom(undefined, unreadyDependency);
 
-describe('fold', () => {
+describe('aggregateStep', () => {
   it.each([
     { observations: [], dependency: undefined, progress: 'done', healthy: true, reason: 'Done' },
     { observations: [observation('ready')], dependency: undefined, progress: 'done', healthy: true, reason: 'Done' },
@@ -143,12 +143,15 @@ describe('fold', () => {
       healthy: false,
       reason: 'DependencyNotReady',
     },
-  ])('of $observations.length with need $dependency.reason is $health, healthy: $healthy, because $reason', (row) => {
-    const { health, healthy, reason } = aggregateStep(row.observations, row.dependency);
-    expect({ is: health, healthy, reason }).toEqual({ is: row.progress, healthy: row.healthy, reason: row.reason });
-  });
+  ])(
+    'returns $progress, healthy: $healthy, $reason for $observations.length observations and dependency $dependency.reason',
+    (row) => {
+      const { health, healthy, reason } = aggregateStep(row.observations, row.dependency);
+      expect({ is: health, healthy, reason }).toEqual({ is: row.progress, healthy: row.healthy, reason: row.reason });
+    },
+  );
 
-  it('is done exactly when every child is settled', () => {
+  it('is done if and only if every resource is completed', () => {
     fc.assert(
       fc.property(observationLists, dependencyStatuses, (observations, dependency) => {
         expect(aggregateStep(observations, dependency).health === 'done').toBe(
@@ -158,7 +161,7 @@ describe('fold', () => {
     );
   });
 
-  it('is healthy exactly when every child is settled, ready and as wanted, and nothing is needed', () => {
+  it('is healthy if and only if every resource is completed, ready and up to date and no dependency blocks it', () => {
     fc.assert(
       fc.property(observationLists, dependencyStatuses, (observations, dependency) => {
         const isHealthy = observations.every(
@@ -169,7 +172,7 @@ describe('fold', () => {
     );
   });
 
-  it('says the same of the children in any order', () => {
+  it('does not depend on the order of the observations', () => {
     fc.assert(
       fc.property(
         observationLists.chain((observations) =>
@@ -184,7 +187,7 @@ describe('fold', () => {
     );
   });
 
-  it('says what one of its open children, or the need, says', () => {
+  it('reports the message of an incomplete resource or of the dependency', () => {
     fc.assert(
       fc.property(observationLists, dependencyStatuses, (observations, dependency) => {
         const status = aggregateStep(observations, dependency);
@@ -198,12 +201,12 @@ describe('fold', () => {
     );
   });
 
-  it('does not let a settled child decide an open step', () => {
+  it('ignores completed resources when it reports on an incomplete step', () => {
     const status = aggregateStep([observation('failed', true), observation('absent')], undefined);
     expect(status).toMatchObject({ health: 'todo', involvedObject: { name: 'absent' } });
   });
 
-  it('passes on that a person is needed, and only of the child that decides', () => {
+  it('is stalled only if the most severe observation is stalled', () => {
     expect(
       aggregateStep([observation('failed', false, { stalled: true }), observation('absent')], undefined).stalled,
     ).toBe(true);
@@ -212,18 +215,20 @@ describe('fold', () => {
     ).toBeUndefined();
   });
 
-  it('tells of those that are alike the one that needs a person, or with which something went wrong', () => {
+  it('prefers a stalled observation, and then a warning, among equally severe ones', () => {
     const plain = observation('progressing');
     const withWarning = observation('progressing', false, { warning: true, message: 'no such image' });
-    const stalled = observation('progressing', false, { stalled: true, message: 'a person has to look' });
+    const stalled = observation('progressing', false, { stalled: true, message: 'manual action required' });
     expect(aggregateStep([plain, withWarning], undefined)).toMatchObject({
       health: 'working',
       message: 'no such image',
     });
-    expect(aggregateStep([plain, withWarning, stalled], undefined)).toMatchObject({ message: 'a person has to look' });
+    expect(aggregateStep([plain, withWarning, stalled], undefined)).toMatchObject({
+      message: 'manual action required',
+    });
   });
 
-  it('does not tell of children that are not needed', () => {
+  it('omits the messages of resources that are not needed', () => {
     const status = aggregateStep(
       [observation('ready'), observation('ready', true, { reason: 'NotNeeded', message: 'no' })],
       undefined,
@@ -231,7 +236,7 @@ describe('fold', () => {
     expect(status.message).toBe('it is ready');
   });
 
-  it('says of what is there and not as wanted also why', () => {
+  it('includes the cause of the update for a drifted resource', () => {
     expect(aggregateStep([observation('ready', true, { action })], undefined).message).toEqual(
       mentioning('it is ready', 'for the test'),
     );

@@ -1,6 +1,6 @@
 import type { Observation } from '../child.ts';
 
-/** How far a step is. The one word a guard may look at. */
+/** The progress of a step. Guards use this value to decide whether the step is complete. */
 export type StepProgress = 'todo' | 'working' | 'done' | 'failed' | 'lost' | 'blocked';
 
 export const stepProgressValues = [
@@ -12,40 +12,44 @@ export const stepProgressValues = [
   'blocked',
 ] as const satisfies StepProgress[];
 
-/** All children of a step as one fact, with the object that decides it. */
+/** The aggregated status of a step's managed resources, with the object that determines it. */
 export interface StepStatus {
   readonly health: StepProgress;
-  /** False where the step is done but something of it does not work right now. */
+  /** False if the step is not done, or if it is done but one of its resources is currently unhealthy. */
   readonly healthy: boolean;
   readonly reason: string;
   readonly message: string;
   readonly involvedObject?: { readonly kind: string; readonly name: string };
   readonly stalled?: boolean;
-  /** As in the finding that decides. */
+  /** Copied from the observation that determines the status. */
   readonly warning?: boolean;
   readonly since?: number;
   readonly rollingOut?: boolean;
   readonly podsLost?: boolean;
 }
 
+/** Whether a custom resource is being reconciled, is paused or is being deleted. */
 export type LifecyclePhase = 'live' | 'paused' | 'deleting';
 
 export const lifecyclePhases = ['live', 'paused', 'deleting'] as const satisfies LifecyclePhase[];
 
-/** What deletion goes through; the names say what is true. */
+/** The steps of a deletion, in order. Each name describes what is true when the step is done. */
 export const deletionSteps = ['Unreferenced', 'Stopped', 'CleanedUp', 'Removed'] as const;
 export type DeletionStep = (typeof deletionSteps)[number];
 
-/** Everything a machine may know about the cluster, read once per decision. */
+/** Everything that a state machine knows about the cluster. It is computed once per evaluation. */
 export interface MachineInput {
   readonly lifecycle: LifecyclePhase;
   readonly steps: Readonly<Record<string, StepStatus>>;
   readonly deletion: Readonly<Record<DeletionStep, StepStatus>>;
-  /** What went wrong as something was done for it just now. */
+  /** The error from an action of the current reconcile, if one failed. */
   readonly failure?: StepStatus | undefined;
 }
 
-/** What keeps a resource whose steps are all done from being well: the name of a step or `failure`, and its fact. */
+/**
+ * Returns the name and status of the first step that is done but unhealthy. A failed action takes precedence and has
+ * the name `failure`.
+ */
 export function firstUnhealthyStep({ steps, failure }: MachineInput): readonly [string, StepStatus] | undefined {
   if (failure !== undefined) return ['failure', failure];
   return Object.entries(steps).find(([, step]) => step.health === 'done' && !step.healthy);
@@ -54,9 +58,11 @@ export function firstUnhealthyStep({ steps, failure }: MachineInput): readonly [
 const severityOrder = ['failed', 'lost', 'blocked', 'progressing', 'absent', 'ready'] as const;
 
 /**
- * One fact from the findings of a step's children. `need` is the first unmet need, if any: it blocks a step that is
- * not done, and makes a done one unhealthy. A step is done when every child is settled; the gravest child decides
- * what is said.
+ * Aggregates the observations of a step's resources into one status.
+ *
+ * The step is done when every blocking resource is completed. The most severe observation provides the reason and
+ * message. `dependencyStatus` describes the first dependency that is not Ready. It blocks an incomplete step and makes
+ * a completed step unhealthy.
  */
 export function aggregateStep(
   observations: readonly Observation[],
@@ -93,7 +99,7 @@ export function aggregateStep(
   }
   if (incomplete.health === 'failed' || incomplete.health === 'lost')
     return { ...statusDetails(incomplete), health: incomplete.health, healthy: false };
-  // What only a person can mend is said before what may mend itself.
+  // A problem that needs manual intervention is reported before a dependency, which may recover automatically.
   if (dependencyStatus !== undefined && incomplete.stalled !== true) return dependencyStatus;
   if (incomplete.health === 'blocked') return { ...statusDetails(incomplete), health: 'blocked', healthy: false };
   // A terminating PVC blocks the rollout. The status must show it, because deleting the Pod would delete the data.
@@ -101,7 +107,10 @@ export function aggregateStep(
   return { ...statusDetails(cause), health: incomplete.health === 'absent' ? 'todo' : 'working', healthy: false };
 }
 
-/** The first of the gravest; of those, one that needs a person, or with which something went wrong. */
+/**
+ * Returns the first observation with the worst health. Among equals, it prefers a stalled one and then one with a
+ * warning.
+ */
 function mostSevere(observations: readonly Observation[]): Observation | undefined {
   for (const health of severityOrder) {
     const matching = observations.filter((observation) => observation.health === health);
@@ -117,7 +126,7 @@ function statusDetails(observation: Observation): Omit<StepStatus, 'health' | 'h
     reason,
     message,
     involvedObject,
-    // Of what serves all the same it is since when it does.
+    // For an available resource, `since` is the start of its availability and not the start of the problem.
     ...(since === undefined || observation.available === true ? {} : { since }),
     ...(observation.stalled === true ? { stalled: true } : {}),
     ...(observation.warning === true || observation.health === 'failed' ? { warning: true } : {}),
@@ -126,7 +135,7 @@ function statusDetails(observation: Observation): Omit<StepStatus, 'health' | 'h
   };
 }
 
-/** A fact for tests and for steps that need no work. */
+/** Creates a minimal step status, for tests and for steps that need no work. */
 export function createStepStatus(progress: StepProgress, message = progress as string): StepStatus {
   return { health: progress, healthy: progress === 'done', reason: progress === 'done' ? 'Done' : 'Waiting', message };
 }

@@ -4,14 +4,17 @@ import type { KindDefinition, ReconcileStep } from '../kind.ts';
 import { deletionSteps, createStepStatus, type MachineInput } from './facts.ts';
 import { formatGuardClause, evaluateGuardClause, type GuardClause } from './terms.ts';
 
-/** What a state ensures as long as it is active: a verb on one child, or on the resource itself. */
+/**
+ * An operation that a state keeps invoking while it is active. It targets one managed resource or the custom resource
+ * itself.
+ */
 export interface MachineEffect {
   readonly verb: EffectVerb;
-  /** Absent for what concerns the resource itself. */
+  /** The ID of the managed resource or deletion step. Omitted if the effect targets the custom resource itself. */
   readonly child?: string;
 }
 
-/** An arrow that was followed. */
+/** A transition that the machine took, with the clauses of its guard. */
 export interface TakenTransition {
   readonly from: string;
   readonly to: string;
@@ -30,11 +33,15 @@ const initialInput: MachineInput = {
 };
 
 /**
- * The XState machine of a kind. States are the steps, in order, between Pending and Ready, and beside them Paused and
- * Deleting with its own steps. Each live state has an arrow forward (the next step is done) and one back for every
- * step before it (that step is no longer done), so the facts alone say where it comes to rest.
+ * Builds the XState machine of a kind.
  *
- *   Pending → SecretsReady → … → Ready ⇄ Degraded      Paused ⇄ Pending      any → Deleting.Requested → … → Deleting.Removed
+ * The steps become a chain of states between Pending and Ready. Paused and Deleting are separate states, and Deleting
+ * has its own steps. Each live state has a forward transition for when the next step is done, and a backward transition
+ * for each earlier step that is no longer done. The input alone therefore determines the final state.
+ *
+ * - Pending → SecretsReady → … → Ready ⇄ Degraded
+ * - Paused ⇄ Pending
+ * - any state → Deleting.Requested → … → Deleting.Removed
  */
 export function buildKindMachine(kind: KindDefinition) {
   const steps = kind.stepNames;
@@ -113,7 +120,7 @@ export function buildKindMachine(kind: KindDefinition) {
     initial: 'Pending',
     on: { OBSERVED: { actions: 'observe' } },
     states,
-    // No plan is long enough to need more steps; a loop is a mistake and must not hang the operator.
+    // No plan needs this many transitions. The limit stops an accidental loop from hanging the operator.
     options: { maxIterations: 100 },
   } as never);
 }
@@ -170,8 +177,8 @@ function deletingState(): object {
 }
 
 /**
- * The effects where the first `count` steps but the last of them are done: of those, as whatever a state reached stays
- * ensured in every later one; and of those that wait for no turn, or not for all that are before them.
+ * Returns the effects of the state that works on step number `count`, counted from 1. They cover that step, all earlier
+ * steps, and any later step whose `order` allows it to start early.
  */
 function effectsForSteps(kind: KindDefinition, count: number): MachineEffect[] {
   const completedSteps = kind.stepNames.slice(0, Math.max(0, count - 1));

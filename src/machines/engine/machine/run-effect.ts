@@ -1,12 +1,12 @@
 import { createActor, fromPromise, toPromise } from 'xstate';
 import type { MachineEffect } from './machine.ts';
 
-/** What an effect does: one request, safe to repeat; stops early when the signal says so. */
+/** Executes an effect. It must be idempotent and must stop when the signal is aborted. */
 export type EffectHandler<T> = (input: MachineEffect, context: { readonly signal: AbortSignal }) => Promise<T>;
 
 /**
- * Runs one effect as a one-shot XState actor and resolves when it is done. Its result moves nothing: the machine only
- * learns what is observed afterwards. Rejects with what the body threw.
+ * Runs one effect as a one-shot XState actor. The promise rejects with the handler's error. The result causes no
+ * transition, because the machine reacts only to what is observed afterwards.
  */
 export async function runEffect<T>(effect: MachineEffect, handler: EffectHandler<T>, signal: AbortSignal): Promise<T> {
   const actor = createActor(
@@ -15,7 +15,7 @@ export async function runEffect<T>(effect: MachineEffect, handler: EffectHandler
     ),
     { input: effect },
   );
-  // Without an observer XState throws an actor's error from a timer, which would end the process.
+  // Without an error observer, XState rethrows an actor's error from a timer, which would crash the process.
   actor.subscribe({ error: () => {} });
   actor.start();
   return await toPromise(actor);

@@ -20,16 +20,16 @@ const machineInput = (
   },
 });
 
-describe('evaluate', () => {
+describe('evaluateGuardClause', () => {
   it.each(lifecyclePhases.flatMap((is) => lifecyclePhases.map((current) => ({ is, current }))))(
-    'asks whether $current is $is',
+    'compares the lifecycle phase $current with $is',
     ({ is, current }) => {
       expect(evaluateGuardClause({ name: 'lifecycle', is }, machineInput(current)).holds).toBe(is === current);
       expect(evaluateGuardClause({ name: 'not', is }, machineInput(current)).holds).toBe(is !== current);
     },
   );
 
-  it.each(stepProgressValues)('takes a step that is %s for done or for lost, never both', (progress) => {
+  it.each(stepProgressValues)('treats a step that is %s as either done or incomplete', (progress) => {
     for (const step of ['DBSynced', 'Stopped']) {
       expect(evaluateGuardClause({ name: 'done', step }, machineInput('live', progress)).holds).toBe(
         progress === 'done',
@@ -40,7 +40,7 @@ describe('evaluate', () => {
     }
   });
 
-  it('tells what it read, of which object, and what it wanted', () => {
+  it('reports the value that it read, the involved object and the expected value', () => {
     expect(evaluateGuardClause({ name: 'done', step: 'DBSynced' }, machineInput('live', 'working'))).toEqual({
       term: 'done(DBSynced)',
       holds: false,
@@ -58,13 +58,13 @@ describe('evaluate', () => {
     ).not.toHaveProperty('object');
   });
 
-  it('throws where nobody has such a fact: a mistake in a declaration', () => {
+  it('throws for an unknown step', () => {
     expect(() => evaluateGuardClause({ name: 'done', step: 'Nonsense' }, machineInput('live'))).toThrow('Nonsense');
   });
 });
 
-describe('describeTerm', () => {
-  it('gives different terms different names', () => {
+describe('formatGuardClause', () => {
+  it('gives different clauses different labels', () => {
     const clause = fc.oneof(
       fc.record({
         name: fc.constantFrom('lifecycle' as const, 'not' as const),

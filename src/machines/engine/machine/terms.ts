@@ -6,7 +6,7 @@ import {
   type StepStatus,
 } from './facts.ts';
 
-/** One named question about the facts. A guard is a list of them, all of which must hold. */
+/** One named predicate on the machine input. A guard is a list of clauses that must all be true. */
 export type GuardClause =
   | { readonly name: 'lifecycle'; readonly is: LifecyclePhase }
   | { readonly name: 'not'; readonly is: LifecyclePhase }
@@ -15,7 +15,9 @@ export type GuardClause =
   | { readonly name: 'well' }
   | { readonly name: 'ill' };
 
-/** What a term read and whether it holds. The engine decides and explains by the same evaluation. */
+/**
+ * The result of a guard clause and the value that it read. Transitions and their explanations use the same evaluation.
+ */
 export interface GuardResult {
   readonly term: string;
   readonly holds: boolean;
@@ -29,6 +31,7 @@ const lifecycleMessages: Readonly<Record<LifecyclePhase, string>> = {
   deleting: 'The resource is being deleted',
 };
 
+/** Evaluates a guard clause against the machine input. Throws if the clause names an unknown step. */
 export function evaluateGuardClause(clause: GuardClause, input: MachineInput): GuardResult {
   switch (clause.name) {
     case 'lifecycle':
@@ -84,7 +87,7 @@ function involvedObjectField(status: StepStatus | undefined): { readonly object?
     : { object: `${status.involvedObject.kind}/${status.involvedObject.name}` };
 }
 
-/** `done(DBSynced)`: how a term is written on an arrow. */
+/** Returns the label of a clause in a state diagram, such as `done(DBSynced)`. */
 export function formatGuardClause(clause: GuardClause): string {
   switch (clause.name) {
     case 'lifecycle':

@@ -1,10 +1,10 @@
 import { runbookByReason } from './remedies.ts';
 
-/** What a resource needs before it can make progress. */
+/** The values of `status.cause.needs`. Each names what must happen before the resource can make progress. */
 export const blockerCategories = ['Wait', 'Dependency', 'Retry', 'UserAction'] as const;
 export type BlockerCategory = (typeof blockerCategories)[number];
 
-/** Reasons with which a resource waits for a dependency, a referrer or a child. */
+/** The reasons that mean that a resource is waiting for a dependency, a referrer or a nested resource. */
 const dependencyReasons = new Set(['DependencyNotReady', 'StillReferenced', 'NotReady']);
 
 /** Classifies the observation that blocks a resource. */

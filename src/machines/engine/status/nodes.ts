@@ -1,6 +1,6 @@
 import { z } from 'zod';
 
-/** Bounds the size of the status. */
+/** Limits the number of node names in the status, which bounds its size. */
 export const MAX_LISTED_NODES = 64;
 
 /** The field `status.nodes` of each kind that runs Pods on labeled nodes. The metrics are derived from it. */

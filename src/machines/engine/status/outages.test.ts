@@ -5,7 +5,9 @@ const start = Date.parse('2026-01-01T00:00:00Z');
 const time = (seconds: number): string => new Date(start + seconds * 1000).toISOString().replace('.000Z', 'Z');
 const involvedObject = { kind: 'Pod', name: 'p' };
 
-/** A resource that has been Degraded for `down` seconds, `at` seconds after the start. */
+/**
+ * Returns the input for a resource that has been Degraded for `down` seconds, `at` seconds after the start of the test.
+ */
 function outageInput(at: number, down: number | undefined, overrides: Partial<OutageInput> = {}): OutageInput {
   const isDown = down !== undefined;
   return {
@@ -13,7 +15,9 @@ function outageInput(at: number, down: number | undefined, overrides: Partial<Ou
     wasReady: true,
     since: time(isDown ? at - down : 0),
     now: start + at * 1000,
-    blocker: isDown ? { reason: 'CrashLoopBackOff', message: 'Pod/p ends', involvedObject, warning: true } : undefined,
+    blocker: isDown
+      ? { reason: 'CrashLoopBackOff', message: 'Pod/p is crashing', involvedObject, warning: true }
+      : undefined,
     self: { kind: 'Keystone', name: 'k' },
     availability: { available: !isDown, reason: 'r', message: 'm' },
     previousAvailableSince: start,
@@ -21,30 +25,35 @@ function outageInput(at: number, down: number | undefined, overrides: Partial<Ou
   };
 }
 
-const ongoing: Outage = { startTime: time(100), ...involvedObject, reason: 'CrashLoopBackOff', message: 'Pod/p ends' };
+const ongoing: Outage = {
+  startTime: time(100),
+  ...involvedObject,
+  reason: 'CrashLoopBackOff',
+  message: 'Pod/p is crashing',
+};
 const finished: Outage = { ...ongoing, endTime: time(400) };
 
 describe('an outage', () => {
-  it('is noted after ten seconds, with when it began', () => {
+  it('is recorded with its start time after ten seconds', () => {
     expect(updateOutages([], outageInput(109, 9))).toEqual([]);
     expect(outageRecordingTime([], outageInput(109, 9))).toBe(start + 110_000);
     expect(updateOutages([], outageInput(110, 10))).toEqual([ongoing]);
     expect(outageRecordingTime([ongoing], outageInput(111, 11))).toBeUndefined();
   });
 
-  it('is noted at once where a Pod is lost', () => {
+  it('is recorded immediately if a Pod is lost', () => {
     const blocker = { reason: 'Degraded', message: 'm', involvedObject, podsLost: true };
     expect(updateOutages([], outageInput(100, 0, { blocker }))).toHaveLength(1);
   });
 
-  it('is none while a change that was asked for is rolled out and it serves', () => {
+  it('is not recorded during a requested rollout while the service is available', () => {
     const availability = { available: true, reason: 'Serving', message: 'm' };
     const blocker = { reason: 'RollingOut', message: 'm', involvedObject, rollingOut: true };
     expect(updateOutages([], outageInput(900, 800, { blocker, availability }))).toEqual([]);
     expect(updateOutages([], outageInput(900, 800, { blocker }))).toHaveLength(1);
   });
 
-  it('is over as it serves again, though the change that broke it off goes on', () => {
+  it('ends when the service is available again, even if the rollout continues', () => {
     const availability = { available: true, reason: 'Serving', message: 'm', since: start + 130_000 };
     const blocker = { reason: 'RollingOut', message: 'm', involvedObject, rollingOut: true };
     expect(updateOutages([ongoing], outageInput(300, 200, { blocker, availability }))).toEqual([
@@ -52,13 +61,13 @@ describe('an outage', () => {
     ]);
   });
 
-  it('began as it stopped to serve, however long a change had been on its way', () => {
+  it('starts when the service became unavailable, not when the rollout started', () => {
     const availability = { available: false, reason: 'r', message: 'm', since: start + 800_000 };
     const found = updateOutages([], outageInput(820, 700, { availability }));
     expect(found).toEqual([{ ...ongoing, startTime: time(800) }]);
   });
 
-  it('tells that it went on serving, and no more once it did not', () => {
+  it('has remainedAvailable only until the service becomes unavailable', () => {
     const availability = { available: true, reason: 'Serving', message: 'm' };
     expect(updateOutages([], outageInput(150, 50, { availability }))).toEqual([]);
     const recorded = updateOutages([], outageInput(160, 60, { availability }));
@@ -66,24 +75,24 @@ describe('an outage', () => {
     expect(updateOutages(recorded, outageInput(170, 70))).toEqual([ongoing]);
   });
 
-  it('ends when the objects say so', () => {
+  it("takes its end time from the objects' timestamps", () => {
     const availability = { available: true, reason: 'Serving', message: 'm', since: start + 400_000 };
     expect(updateOutages([ongoing], outageInput(410, undefined, { availability }))).toEqual([finished]);
     expect(updateOutages([ongoing], outageInput(410, undefined))).toEqual([{ ...ongoing, endTime: time(410) }]);
   });
 
-  it('keeps the cause that told most while the Pod comes up again', () => {
+  it('keeps the original error as its cause while the Pod restarts', () => {
     const blocker = { reason: 'Degraded', message: 'it starts', involvedObject };
     expect(updateOutages([ongoing], outageInput(200, 100, { blocker }))).toEqual([ongoing]);
   });
 
-  it('that comes again within minutes is the same, and counted', () => {
+  it('is merged and counted if it recurs within minutes', () => {
     const merged = updateOutages([finished], outageInput(510, 10));
     expect(merged).toEqual([{ ...ongoing, count: 2 }]);
     expect(updateOutages([finished], outageInput(1510, 10))).toHaveLength(2);
   });
 
-  it('that came and went while nobody looked is found by the times of the Pod', () => {
+  it('is detected from Pod timestamps if it occurred between two reconciles', () => {
     const availability = { available: true, reason: 'Serving', message: 'm', involvedObject, since: start + 500_000 };
     const found = { endTime: time(500), ...involvedObject, reason: 'Unobserved' };
     expect(updateOutages([], outageInput(900, undefined, { availability }))).toMatchObject([found]);
@@ -93,7 +102,7 @@ describe('an outage', () => {
     ]);
     const brief = { ...availability, interruptedAt: start + 495_000 };
     expect(updateOutages([], outageInput(900, undefined, { availability: brief }))).toEqual([]);
-    // No start time is recorded; then the outage is already recorded.
+    // Nothing is added if no earlier availability time is stored, or if the outage is already recorded.
     expect(updateOutages([], outageInput(900, undefined, { availability, previousAvailableSince: undefined }))).toEqual(
       [],
     );
@@ -102,7 +111,7 @@ describe('an outage', () => {
     ).toHaveLength(1);
   });
 
-  it('pushes out the oldest of twenty', () => {
+  it('replaces the oldest entry when twenty are recorded', () => {
     const many = Array.from({ length: 20 }, (_, index) => ({ ...finished, name: `p${index}` }));
     const next = updateOutages(many, outageInput(5000, 10));
     expect([next.length, next[0]?.name, next.at(-1)?.name]).toEqual([20, 'p1', 'p']);

@@ -2,57 +2,63 @@ import type { StepStatus } from '../machine/facts.ts';
 import type { ServiceAvailability } from './peers.ts';
 import { truncateMessage } from './short.ts';
 
-/** A time in which a resource that had been Ready was not. */
+/** A period in which a previously Ready custom resource was not Ready. */
 export interface Outage {
-  /** RFC 3339, by the objects' own times. Absent where nobody saw it begin. */
+  /** An RFC 3339 time, taken from the objects' own timestamps. Omitted if the start is unknown. */
   readonly startTime?: string;
-  /** Absent while it goes on. */
+  /** Omitted while the outage is ongoing. */
   readonly endTime?: string;
-  /** What decided it. */
+  /** `kind` and `name` identify the object that caused the outage. */
   readonly kind: string;
   readonly name: string;
   readonly reason: string;
   readonly message: string;
-  /** How often, where it came again within minutes. */
+  /** The number of occurrences, if the outage recurred within a few minutes. */
   readonly count?: number;
-  /** All the while it did its work: only something of it was missing. */
+  /** Set if the service kept serving requests throughout the outage. */
   readonly remainedAvailable?: true;
 }
 
-/** What is known as a resource is looked at. */
+/** The state of a custom resource in one reconcile, as needed to update its outages. */
 export interface OutageInput {
   readonly isDegraded: boolean;
-  /** As it was looked at last. */
+  /** True if the resource was Ready in the previous reconcile. */
   readonly wasReady: boolean;
-  /** Since when its machine is where it is, RFC 3339. */
+  /** The time at which the machine entered its current state (RFC 3339). */
   readonly since: string;
   readonly now: number;
   readonly blocker: (Pick<StepStatus, 'reason' | 'message'> & Partial<StepStatus>) | undefined;
-  /** The resource itself, where no other object decides. */
+  /** The custom resource itself. It is reported as the cause if no other object is involved. */
   readonly self: { readonly kind: string; readonly name: string };
   readonly availability: ServiceAvailability;
-  /** What `serving.since` was as it was looked at last; undefined where nobody noted it. */
+  /** The value of `availability.since` in the previous reconcile, or undefined if none was stored. */
   readonly previousAvailableSince: number | undefined;
 }
 
 const maxOutages = 20;
-/** What is over sooner is no outage; where it goes on serving, a Pod may take so long to come up. */
+/**
+ * Shorter interruptions are not recorded. The limit is higher while the service stays available, to give a new Pod time
+ * to start.
+ */
 const [minOutageMs, minOutageWhileAvailableMs] = [10_000, 60_000];
-/** Another one of the same object within this time is the same again. */
+/** An outage that the same object causes again within this time is merged into the previous entry. */
 const mergeWindowMs = 600_000;
 
-/** When the present state becomes an outage that is noted; undefined where it is none, or noted already. */
+/**
+ * Returns the time at which the current degradation becomes an outage, in milliseconds since the epoch. Returns
+ * undefined if it is not an outage or is already recorded.
+ */
 export function outageRecordingTime(outages: readonly Outage[], input: OutageInput): number | undefined {
   const { isDegraded, blocker, availability, since, now } = input;
   if (!isDegraded || findOngoing(outages) !== undefined) return undefined;
-  // Nobody is to mend what goes with its namespace.
+  // The deletion of a namespace is intentional, so it is not an outage.
   if (blocker?.reason === 'NamespaceTerminating') return undefined;
   if (blocker?.podsLost === true) return now;
   if (isPlanned(input)) return undefined;
   return outageStartTime(input, since) + (availability.available ? minOutageWhileAvailableMs : minOutageMs);
 }
 
-/** The outages of a resource, from those that were known. Pure; equal where nothing happened. */
+/** Returns the updated list of outages. The function is pure and returns an equal list if nothing has changed. */
 export function updateOutages(recorded: readonly Outage[], input: OutageInput): readonly Outage[] {
   const ongoing = findOngoing(recorded);
   const finished = ongoing === undefined ? recorded : recorded.slice(0, -1);
@@ -70,7 +76,7 @@ export function updateOutages(recorded: readonly Outage[], input: OutageInput): 
   return recordAt === undefined || recordAt > now ? recorded : startOutage(recorded, input);
 }
 
-/** It serves, and is not Ready for a change that was asked for. */
+/** Returns true if the service is available and is not Ready only because of a requested rollout. */
 function isPlanned({ availability, blocker }: OutageInput): boolean {
   return availability.available && blocker?.rollingOut === true && blocker.podsLost !== true;
 }
@@ -103,7 +109,9 @@ function startOutage(recorded: readonly Outage[], input: OutageInput): readonly 
   ];
 }
 
-/** What was wrong is told better than that something comes up again. */
+/**
+ * Updates an ongoing outage. Only an error replaces the recorded cause, so that a progress message does not hide it.
+ */
 function updateOngoing(ongoing: Outage, input: OutageInput): Outage {
   const { remainedAvailable, ...rest } = ongoing;
   const kept = remainedAvailable === true && input.availability.available ? { ...rest, remainedAvailable } : rest;
@@ -111,7 +119,7 @@ function updateOngoing(ongoing: Outage, input: OutageInput): Outage {
   return isBetterCause ? { ...kept, ...outageCause(input) } : kept;
 }
 
-/** One that came and went while no operator looked: only that it serves since another time tells of it. */
+/** Adds an outage that started and ended between two reconciles. Its only trace is a later start of availability. */
 function withUnobservedOutage(
   recorded: readonly Outage[],
   { availability, previousAvailableSince, now }: OutageInput,
@@ -140,7 +148,11 @@ function outageCause({ blocker, self }: OutageInput): Pick<Outage, 'kind' | 'nam
   return { kind, name, reason: blocker?.reason ?? 'Degraded', message: truncateMessage(blocker?.message ?? '', 300) };
 }
 
-/** By the object's own word, unless that is from before it was Ready; it may have served on for a while. */
+/**
+ * Returns the start of the outage. It prefers the object's own timestamp, unless that predates the last period of
+ * availability. If the service stayed available for a while after it became Degraded, the outage starts when it became
+ * unavailable.
+ */
 function outageStartTime({ blocker, availability, previousAvailableSince }: OutageInput, since: string): number {
   const observedAt = Date.parse(since);
   if (!availability.available && availability.since !== undefined && availability.since > observedAt)

@@ -1,13 +1,16 @@
 import type { StepStatus } from '../machine/facts.ts';
 import type { ResolvedDependency } from '../scope.ts';
 
-/** Whether a resource does its work for those who use it, whatever of it is being changed or missing. */
+/** Whether a custom resource is serving its clients, even if parts of it are being updated or are missing. */
 export interface ServiceAvailability {
   readonly available: boolean;
   readonly reason: string;
   readonly message: string;
   readonly involvedObject?: { readonly kind: string; readonly name: string };
-  /** Since when it does, or does not, by the objects' own times; unknown where several Pods share the work. */
+  /**
+   * When `available` last changed according to the objects' timestamps, in milliseconds since the epoch. It is unknown
+   * if several Pods share the load.
+   */
   readonly since?: number;
   readonly interruptedAt?: number;
 }
@@ -25,7 +28,7 @@ interface DependencyStatus {
   readonly cause?: { readonly reason?: string };
 }
 
-/** Why another resource is not Ready at its current generation, as a fact. */
+/** Returns a blocked status if the dependency is not Ready at its current generation. Otherwise returns undefined. */
 export function dependencyNotReady(dependency: ResolvedDependency): StepStatus | undefined {
   const involvedObject = { kind: dependency.kind, name: dependency.name };
   const objectName = `${dependency.kind}/${dependency.name}`;
@@ -47,13 +50,13 @@ export function dependencyNotReady(dependency: ResolvedDependency): StepStatus |
   if ((ready.observedGeneration ?? 0) < generation) return blocked(`${objectName} is being updated`);
   if (ready.status === 'True') return undefined;
   const since = Date.parse(ready.lastTransitionTime ?? '');
-  // Its own status tells more, in words that change: all who use it would write theirs anew each time.
+  // The dependency's own message changes often. Quoting it would cause a status write in every dependent each time.
   if (status.state === 'Degraded')
     return blocked(`${objectName} is ${status.cause?.reason === 'RollingOut' ? 'being updated' : 'Degraded'}`, since);
   return blocked(`${objectName} is not Ready: ${ready.message ?? 'no reason given'}`, since);
 }
 
-/** Why another resource does not do its work; one that says nothing of it does so while it is Ready. */
+/** Returns the reason if the dependency is unavailable. Without an Available condition, its Ready condition is used. */
 export function dependencyUnavailable(
   dependency: ResolvedDependency,
 ): Omit<ServiceAvailability, 'available'> | undefined {

@@ -17,7 +17,7 @@ const outOfMemory: RunbookEntry = {
   commands: [describeObjectCommand, editSpecCommand],
 };
 
-/** Remedies for the failures of a single Pod or container, by condition reason. */
+/** Runbook entries for the failures of a single Pod or container, by condition reason. */
 export const podRunbook: Readonly<Record<string, RunbookEntry>> = {
   CrashLoopBackOff: {
     description: 'The container keeps crashing. Check the logs of its previous run.',

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { runbookByReason } from './remedies.ts';
 
-/** Reasons with which a resource goes on by itself, or that are those of something else than a resource that waits. */
+/** Reasons that resolve automatically, or that do not describe a blocked resource. */
 const reasonsWithoutAction = new Set(
   `Absent InvalidAnnotation PauseRequested Available BackupExpired BackupRecorded BackupTimeInvalid Bound CleanUpSkipped DataAccepted DataMayBeOutdated DataReadopted DeadlineExceeded CRDDeleted
   DependencyNotAvailable Done Drifted Exists JobRunning JobTerminating KeyChanged NamespaceTerminating NoAddress JobResultMissing NoBackupRecorded
@@ -13,7 +13,7 @@ const reasonsWithoutAction = new Set(
   ),
 );
 
-it('tells what to do about each reason that the machines give', () => {
+it('has a runbook entry for every actionable reason in the source code', () => {
   const root = join(import.meta.dirname, '..', '..');
   const files = readdirSync(root, { recursive: true, encoding: 'utf8' }).filter((file) =>
     /(?<!\.test)\.ts$/.test(file),
@@ -27,10 +27,13 @@ it('tells what to do about each reason that the machines give', () => {
   ).toEqual([]);
 });
 
-it.each(Object.entries(runbookByReason))('%s knows no word that nobody fills in', (_, { description, commands }) => {
-  expect(description).toMatch(/^[A-Z].*\.$/);
-  const placeholders = commands.flatMap((command) => command.match(/\$\w+/g) ?? []);
-  expect(['$NS', '$OBJECT', '$CONTAINER', '$RESOURCE', '$SPEC', '$OPERATOR']).toEqual(
-    expect.arrayContaining(placeholders),
-  );
-});
+it.each(Object.entries(runbookByReason))(
+  'the entry for %s is a sentence and uses only known placeholders',
+  (_, { description, commands }) => {
+    expect(description).toMatch(/^[A-Z].*\.$/);
+    const placeholders = commands.flatMap((command) => command.match(/\$\w+/g) ?? []);
+    expect(['$NS', '$OBJECT', '$CONTAINER', '$RESOURCE', '$SPEC', '$OPERATOR']).toEqual(
+      expect.arrayContaining(placeholders),
+    );
+  },
+);

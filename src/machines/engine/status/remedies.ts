@@ -27,7 +27,7 @@ const apiServerRejection: RunbookEntry = {
   commands: [describeResourceCommand, editSpecCommand],
 };
 
-/** By the reason of a condition; one for each that a person can do something about. */
+/** Troubleshooting advice by condition reason. Every reason that a user can act on has an entry. */
 export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   // Pods
   ...podRunbook,
@@ -83,7 +83,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
     commands: [describeObjectCommand],
   },
 
-  // The way in
+  // External access
   CRDNotInstalled: {
     requiresUserAction: true,
     description:
@@ -167,7 +167,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
     commands: [`kubectl -n $NS patch $OBJECT --type merge -p '{"spec":{"suspend":false}}'`],
   },
 
-  // The spec, and what it names
+  // The spec and the objects that it refers to
   InvalidSpec: {
     requiresUserAction: true,
     description:
@@ -318,7 +318,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
     docsPage: 'installation/namespace-scoped.md',
   },
 
-  // Objects that somebody else writes, too
+  // Conflicts with other clients
   NameConflict: {
     requiresUserAction: true,
     description:

@@ -1,16 +1,21 @@
-/** What to do about a reason. */
+/** Troubleshooting advice for one condition reason. */
 export interface RunbookEntry {
   /** The reason always requires user action, even if the resource is not Stalled. */
   readonly requiresUserAction?: true;
-  /** In one sentence. */
+  /** Explains the problem and how to resolve it. */
   readonly description: string;
   /**
-   * `$NS`, `$OBJECT` (as `pod/keystone-api-0`), `$CONTAINER` (as `-c api`), `$RESOURCE` (as `keystone/keystone`) and
-   * `$SPEC` (whose spec decides: the control plane that made it, if one did) and `$OPERATOR` (the namespace where that runs)
-   * stand for what is concerned.
+   * Shell commands, which can contain these placeholders:
+   *
+   * - `$NS`: the namespace.
+   * - `$OBJECT`: the involved object, such as `pod/keystone-api-0`.
+   * - `$CONTAINER`: the container flag, such as `-c api`.
+   * - `$RESOURCE`: the custom resource, such as `keystone/keystone`.
+   * - `$SPEC`: the resource to edit, which is the control plane for a nested resource.
+   * - `$OPERATOR`: the operator's namespace.
    */
   readonly commands: readonly string[];
-  /** Where more is said of it, from the folder docs. */
+  /** The path of a page with more information, relative to `docs/`. */
   readonly docsPage?: string;
 }
 

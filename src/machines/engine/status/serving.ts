@@ -3,7 +3,10 @@ import type { KindDefinition } from '../kind.ts';
 import type { RenderContext } from '../scope.ts';
 import { dependencyUnavailable, type ServiceAvailability } from './peers.ts';
 
-/** It serves while each part that answers others does, and so does every resource that all requests need. */
+/**
+ * Computes the Available condition. A resource is available if all of its serving workloads and all critical
+ * dependencies are.
+ */
 export function computeAvailability(
   kind: KindDefinition,
   scope: RenderContext<unknown>,

@@ -1,6 +1,6 @@
 const maxMessageBytes = 1024;
 
-/** At most so many bytes as JSON, cut between two characters. */
+/** Truncates a message to at most `maxBytes` bytes in JSON encoding. It never splits a character. */
 export function truncateMessage(message: string, maxBytes = maxMessageBytes): string {
   const text = message.toWellFormed();
   if (text.length * 6 <= maxBytes) return text;

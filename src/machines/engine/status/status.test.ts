@@ -40,7 +40,7 @@ function observedState(
     watches: [],
     pendingDiagnoses: [],
     kindStatus: {},
-    availability: { available: true, reason: 'Serving', message: 'it answers' },
+    availability: { available: true, reason: 'Serving', message: 'the service is available' },
     ...rest,
   };
 }
@@ -91,7 +91,7 @@ const incomplete: StepStatus = {
 };
 
 describe('conditions', () => {
-  it('has one for each step from the first second, each once, of the present generation', () => {
+  it('include one condition per step from the first reconcile, at the current generation', () => {
     const notStarted = Object.fromEntries(steps.map((name) => [name, createStepStatus('todo')]));
     const { conditions } = buildStatus(
       keystone,
@@ -113,7 +113,7 @@ describe('conditions', () => {
     expect(stepConditions.map(({ status }) => status)).toEqual(['Ready', ...steps].map(() => 'False'));
   });
 
-  it('is Ready only when every step is done and works', () => {
+  it('report Ready only when every step is done and healthy', () => {
     expect(conditionOf(statusOf(observedState()), 'Ready').status).toBe('True');
     for (const name of steps) {
       for (const progress of ['todo', 'working', 'failed', 'lost', 'blocked'] as const) {
@@ -137,11 +137,11 @@ describe('conditions', () => {
     }
   });
 
-  it('lets the first step that is not done say why, and those after it say what they wait for', () => {
+  it('report the cause on the first incomplete step and Waiting on later steps', () => {
     const status = statusOf(
       observedState({
         DBSynced: incomplete,
-        Deployed: createStepStatus('todo', 'Deployment is not there'),
+        Deployed: createStepStatus('todo', 'Deployment does not exist'),
         Bootstrapped: createStepStatus('todo'),
       }),
     );
@@ -159,13 +159,13 @@ describe('conditions', () => {
     expect(status.waitingFor).toBe(incomplete.message);
   });
 
-  it('tells of a step that is not done before one that is only ill', () => {
+  it('report an incomplete step before an unhealthy one', () => {
     expect(statusOf(observedState({ SecretsReady: unhealthy, DBSynced: incomplete })).waitingFor).toBe(
       incomplete.message,
     );
   });
 
-  it('is Stalled for a step that needs a person, and for a failure that trying again cannot mend', () => {
+  it('report Stalled for a stalled step and for a terminal failure', () => {
     expect(conditionOf(statusOf(observedState()), 'Stalled').status).toBe('False');
     const lost = { ...createStepStatus('lost', 'Secret/x is gone'), reason: 'SecretLost', stalled: true };
     expect(conditionOf(statusOf(observedState({ SecretsReady: lost })), 'Stalled')).toMatchObject({
@@ -183,7 +183,7 @@ describe('conditions', () => {
     ).toBe('False');
   });
 
-  it('is not Ready after a failure, and tells of it', () => {
+  it('report a failed action in the Ready condition', () => {
     const failure = { reason: 'Forbidden', message: 'quota exceeded', terminal: false };
     const status = statusOf(observedState(), undefined, now, [], failure);
     expect(conditionOf(status, 'Ready')).toMatchObject({
@@ -194,7 +194,7 @@ describe('conditions', () => {
     expect(status.waitingFor).toBe('quota exceeded');
   });
 
-  it('says that it is paused only while it is, and stays Ready where nothing is open', () => {
+  it('include Paused only while paused, and stay Ready if all steps are done', () => {
     const paused = statusOf(observedState({}, { lifecycle: 'paused' }), undefined, now, [], undefined, 'Paused');
     expect(conditionOf(paused, 'Paused').status).toBe('True');
     expect(conditionOf(paused, 'Ready').status).toBe('True');
@@ -204,7 +204,7 @@ describe('conditions', () => {
     expect(statusOf(observedState()).conditions.some((condition) => condition.type === 'Paused')).toBe(false);
   });
 
-  it('is never Ready while it is being deleted, and says what holds it', () => {
+  it('report the blocker of a deletion and are never Ready during it', () => {
     const observed = observedState({}, { lifecycle: 'deleting' });
     const blocked = { ...createStepStatus('blocked', 'Keystone/k still refers to it'), reason: 'StillReferenced' };
     const machineInput = { ...observed.machineInput, deletion: { ...deletionSteps('todo'), Unreferenced: blocked } };
@@ -226,15 +226,15 @@ describe('conditions', () => {
   });
 });
 
-describe('times', () => {
-  it('stay, and the whole status with them, where nothing changes', () => {
+describe('timestamps', () => {
+  it('leave the status unchanged if nothing changes', () => {
     const observed = observedState({ DBSynced: incomplete });
     const first = statusOf(observed, undefined, now, [transitionRecord('DBCreated')], undefined, 'DBCreated');
     expect(statusOf(observed, first, now + 3_600_000, [], undefined, 'DBCreated')).toEqual(first);
     expect(statusOf(observed, structuredClone(first), now + 3_600_000, [], undefined, 'DBCreated')).toEqual(first);
   });
 
-  it('of a condition stay while only its words change, and move with its status', () => {
+  it('change lastTransitionTime only when the status of a condition changes', () => {
     const first = statusOf(observedState({ DBSynced: incomplete }));
     const later = statusOf(
       observedState({ DBSynced: { ...incomplete, reason: 'Other', message: 'other' } }),
@@ -250,7 +250,7 @@ describe('times', () => {
     expect(conditionOf(done, 'DBCreated').lastTransitionTime).toBe('2026-01-01T00:00:00Z');
   });
 
-  it('of the state moves when it was left, even if it came back', () => {
+  it('reset machine.since when the state is left and re-entered', () => {
     const first = statusOf(observedState());
     expect(statusOf(observedState(), first, now + 1000).machine.since).toBe(first.machine.since);
     const again = statusOf(observedState(), first, now + 1000, [
@@ -260,7 +260,7 @@ describe('times', () => {
     expect(again.machine.since).toBe('2026-01-01T00:00:01.000Z');
   });
 
-  it('of the next try is told only while a Job has failed', () => {
+  it('include retryAt only while a Job has failed attempts', () => {
     const attempts = { 'db-sync': { key: '{}', failures: 2 } };
     expect(statusOf(observedState({}, { requeueAt: now + 5000 })).machine.retryAt).toBeUndefined();
     expect(statusOf(observedState({}, { requeueAt: now + 5000, attempts })).machine).toMatchObject({
@@ -271,7 +271,7 @@ describe('times', () => {
 });
 
 describe('history', () => {
-  it('keeps the last 20 arrows, the newest last', () => {
+  it('keeps the last 20 transitions, oldest first', () => {
     let status: CustomResourceStatus | undefined;
     for (let count = 0; count < 30; count++)
       status = statusOf(observedState(), status, now, [transitionRecord(`S${count}`)]);
@@ -280,7 +280,7 @@ describe('history', () => {
     );
   });
 
-  it('tells of each arrow what its terms read', () => {
+  it('records the cause of each transition from its guard', () => {
     const observed = observedState({ DBCreated: createStepStatus('done', 'Job/keystone-db-create has succeeded') });
     const transitions = [
       { from: 'SecretsReady', to: 'DBCreated', clauses: [{ name: 'done', step: 'DBCreated' }] as const },
@@ -302,7 +302,7 @@ describe('size', () => {
     { what: 'emoji', unit: '😀' },
     { what: 'quotes, which JSON escapes', unit: '"' },
     { what: 'control characters, which JSON escapes most', unit: '\u0001' },
-  ])('is at most 32 KiB where every message is endless $what', ({ unit }) => {
+  ])('is at most 32 KiB when every message is a very long string of $what', ({ unit }) => {
     const message = unit.repeat(50_000);
     const all = Object.fromEntries(
       steps.map((name) => [name, { ...createStepStatus('blocked', message), stalled: true }]),
@@ -320,7 +320,7 @@ describe('size', () => {
     expect(conditionOf(status, 'Ready').message.length).toBeGreaterThan(100);
   });
 
-  it('cuts no character in two: the API server would store another text, and each look would write again', () => {
+  it('is limited without splitting a character, which would cause a write in every reconcile', () => {
     for (const prefix of ['', 'x', 'xx', 'xxx']) {
       const status = statusOf(observedState({ DBSynced: { ...incomplete, message: prefix + '😀'.repeat(5000) } }));
       expect(status.waitingFor?.isWellFormed()).toBe(true);
@@ -329,7 +329,7 @@ describe('size', () => {
   });
 });
 
-describe('storedStatus', () => {
+describe('readStoredStatus', () => {
   it.each([
     undefined,
     null,
@@ -338,11 +338,11 @@ describe('storedStatus', () => {
     { machine: null },
     { machine: { state: 7, version: 1 } },
     { machine: { state: 'Ready' } },
-  ])('is nothing where it says %j', (status) => {
+  ])('returns undefined for the status %j', (status) => {
     expect(readStoredStatus({ ...cr(), status })).toBeUndefined();
   });
 
-  it('takes what can be used of a spoilt one', () => {
+  it('keeps the valid fields of a corrupted status', () => {
     const corrupted = { conditions: 'x', machine: { state: 'Ready', version: 1, since: 5, history: {} } };
     expect(readStoredStatus({ ...cr(), status: corrupted })).toMatchObject({
       conditions: [],
@@ -351,7 +351,7 @@ describe('storedStatus', () => {
     });
   });
 
-  it('reads back what was written', () => {
+  it('round-trips a status that the operator built', () => {
     const status = statusOf(
       observedState({ DBSynced: incomplete }),
       undefined,

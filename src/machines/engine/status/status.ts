@@ -10,14 +10,14 @@ import { classifyBlocker } from './needs.ts';
 import { truncateMessage } from './short.ts';
 import { type NotReadyCause, type TransitionRecord, type CustomResourceStatus, readStoredStatus } from './stored.ts';
 
-/** Something that went wrong while acting, in words for the status. */
+/** An error from an action, in the form in which the status reports it. */
 export interface ActionFailure {
   readonly reason: string;
   readonly message: string;
   readonly terminal: boolean;
 }
 
-/** The same as a fact: what cannot be brought back is not well. */
+/** Converts an action failure to a failed step status, so that the resource counts as unhealthy. */
 export function failureToStepStatus({ reason, message, terminal }: ActionFailure): StepStatus {
   return { health: 'failed', healthy: false, reason, message, warning: true, ...(terminal ? { stalled: true } : {}) };
 }
@@ -31,8 +31,8 @@ const lifecycleMessages = {
 } as const;
 
 /**
- * The whole status, from the view and the decision. Times of what did not change are taken over from `before`, so that
- * an equal world gives an equal status and nothing is written.
+ * Builds the complete status from the observed state and the machine's decision. Timestamps of unchanged values are
+ * copied from the stored status, so an unchanged cluster causes no status write.
  */
 export function buildStatus(
   kind: KindDefinition,
@@ -95,12 +95,17 @@ export function buildStatus(
   };
 }
 
-/** What is told of in the list of outages, if it lasts. */
+/**
+ * Returns true for a transition between Ready and Degraded. These are recorded as outages instead of in the history.
+ */
 export function isOutageTransition({ from, to }: Pick<TransitionRecord, 'from' | 'to'>): boolean {
   return (from === 'Ready' && to === 'Degraded') || (from === 'Degraded' && to === 'Ready');
 }
 
-/** When what goes on becomes an outage, which is to be noted then; undefined where it is none, or noted already. */
+/**
+ * Returns the time at which the current degradation must be recorded as an outage, in milliseconds since the epoch.
+ * Returns undefined if it is not an outage or is already recorded.
+ */
 export function nextOutageCheckTime(
   kind: KindDefinition,
   cr: KubeObject,
@@ -143,7 +148,7 @@ function buildOutageInput(
   };
 }
 
-/** Since when it is so is taken over while the same object decides by the same reason. */
+/** Builds `status.cause`. It keeps the previous `since` while the object and the reason are unchanged. */
 function buildCause(cr: KubeObject, blocker: Blocker, previous: NotReadyCause | undefined, now: number): NotReadyCause {
   const { kind, name } = blocker.involvedObject ?? { kind: cr.kind, name: cr.metadata.name };
   const { reason } = blocker;
@@ -152,10 +157,10 @@ function buildCause(cr: KubeObject, blocker: Blocker, previous: NotReadyCause | 
   return { kind, name, reason, since, needs: classifyBlocker(blocker) };
 }
 
-/** What stands between a resource and Ready: the fact of a step, or a failure. */
+/** The step status or action failure that prevents a resource from being Ready. */
 type Blocker = Pick<StepStatus, 'reason' | 'message'> & Partial<StepStatus>;
 
-/** The first thing that stands between the resource and Ready. */
+/** Returns the first problem that prevents the resource from being Ready, or from being deleted. */
 export function findReadinessBlocker(
   kind: KindDefinition,
   observed: ObservedState,
@@ -201,7 +206,7 @@ function buildConditions(
       : failure?.terminal === true
         ? { type: 'Stalled', status: 'True', reason: failure.reason, message: failure.message }
         : { type: 'Stalled', status: 'False', reason: 'NotStalled', message: 'No user action is required' };
-  // As kstatus has it: there only while it is true.
+  // Following the kstatus convention, the Reconciling condition is present only while it is true.
   const isReconciling = blocker !== undefined && lifecycle === 'live' && stalled.status === 'False';
   const reconciling: ConditionInput[] = isReconciling
     ? [{ type: 'Reconciling', status: 'True', reason: blocker.reason, message: blocker.message }]
@@ -242,7 +247,10 @@ function buildConditions(
   ];
 }
 
-/** The first step that is not done says why; those after it say what they wait for. */
+/**
+ * Builds the condition of a step. The first incomplete step reports its own cause. Later steps that have not started
+ * name the step that they wait for.
+ */
 function stepCondition(kind: KindDefinition, name: string, observed: ObservedState): ConditionInput {
   const step = observed.machineInput.steps[name];
   if (step === undefined)
@@ -256,7 +264,7 @@ function stepCondition(kind: KindDefinition, name: string, observed: ObservedSta
   return { type: name, status: 'False', reason: step.reason, message: step.message };
 }
 
-/** The causes of the arrows followed, from the facts that their terms read. */
+/** Builds a history entry for each transition that was taken. The cause comes from the input that its guard read. */
 export function buildTransitionRecords(
   decision: MachineDecision,
   observed: ObservedState,
@@ -282,7 +290,9 @@ export function buildTransitionRecords(
   }));
 }
 
-/** A step that was done before and is not well now lets pass all the same; its message is of what is not well. */
+/**
+ * A step that is done but unhealthy still satisfies its guard. Its message describes the problem, so it needs a prefix.
+ */
 function describeStepCause(step: string, status: StepStatus | undefined): string {
   if (status === undefined) return step;
   return status.health === 'done' && !status.healthy
@@ -297,7 +307,7 @@ function findStepStatus(observed: ObservedState, step: string): StepStatus | und
   );
 }
 
-/** As metav1.Time has it. */
+/** Formats a time like `metav1.Time`, with a precision of one second. */
 function toKubernetesTime(ms: number): string {
   return new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 }

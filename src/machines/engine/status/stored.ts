@@ -5,20 +5,20 @@ import type { FailedJobAttempts } from '../scope.ts';
 import type { Outage } from './outages.ts';
 import type { BlockerCategory } from './needs.ts';
 
-/** `status.machine`: what the machine needs to go on from here, and what it went through. */
+/** The field `status.machine`: the state that the machine resumes from, and its recent history. */
 export interface MachineStatus extends PersistedState {
   readonly since: string;
   readonly attempts?: FailedJobAttempts;
   readonly retryAt?: string;
-  /** Since when what answers others has done so without a break, by the objects' own times. */
+  /** The start of the current period of uninterrupted availability, taken from the objects' timestamps. */
   readonly servingSince?: string;
   readonly checkpoint: Checkpoint;
-  /** That an operator wrote what the record says of images. */
+  /** Proves that the operator wrote the images in `checkpoint.completed`. */
   readonly signature?: string;
   readonly history: readonly TransitionRecord[];
 }
 
-/** One arrow that was followed, with its cause. */
+/** A history entry for one transition, with its cause. */
 export interface TransitionRecord {
   readonly at: string;
   readonly from: string;
@@ -26,37 +26,41 @@ export interface TransitionRecord {
   readonly why: string;
 }
 
+/** The status fields that all kinds share. Each kind can add more. */
 export interface CustomResourceStatus {
   readonly conditions: readonly Condition[];
   readonly observedGeneration: number;
   readonly state: string;
-  /** A sentence for people; `cause` is the same as data. */
+  /** A human-readable description of the blocker. `cause` is its machine-readable form. */
   readonly waitingFor?: string;
   readonly cause?: NotReadyCause;
-  /** When it was not Ready though it had been: the oldest first. */
+  /** The periods in which the previously Ready resource was not Ready, oldest first. */
   readonly outages?: readonly Outage[];
   readonly machine: MachineStatus;
   readonly [field: string]: unknown;
 }
 
-/** What stands between a resource and Ready. */
+/** The field `status.cause`: the object and the reason that prevent a resource from being Ready. */
 export interface NotReadyCause {
-  /** The object that decides; the resource itself where no other does. */
+  /** `kind` and `name` identify the involved object. They default to the custom resource itself. */
   readonly kind: string;
   readonly name: string;
   readonly reason: string;
-  /** RFC 3339. */
+  /** The time at which the problem started (RFC 3339). */
   readonly since: string;
   readonly needs: BlockerCategory;
 }
 
-/** What the status alone remembers; undefined where there is none. */
+/** Returns the copy of the checkpoint in the status, or undefined if the resource has no valid status. */
 export function readStatusCheckpoint(cr: KubeObject): Checkpoint | undefined {
   const stored = readStoredStatus(cr);
   return stored === undefined ? undefined : readCheckpoint(undefined, stored.machine.checkpoint);
 }
 
-/** The status as it was stored; undefined when it is missing or not ours to read. */
+/**
+ * Returns the stored status with defaults for invalid fields. Returns undefined if it has no valid machine state and
+ * version.
+ */
 export function readStoredStatus(cr: KubeObject): CustomResourceStatus | undefined {
   const status = cr['status'] as Partial<CustomResourceStatus> | undefined;
   const machine = status?.machine as Partial<MachineStatus> | undefined;

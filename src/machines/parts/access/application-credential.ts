@@ -14,7 +14,10 @@ import { apiCABundleEnv } from '../tls/api-tls.ts';
 import type { RotatableCredential } from './credential.ts';
 import { isLeastPrivilegeEnabled, type LeastPrivilegeSpec } from './least-privilege.ts';
 
-/** By which Pods log in to Keystone. The password of their user, which makes and ends such, is read by Jobs alone. */
+/**
+ * The Keystone application credential that the Pods of a service authenticate with. Only Jobs read the service user's
+ * password, which can create and delete application credentials.
+ */
 export const applicationCredential: RotatableCredential<LeastPrivilegeSpec> = {
   id,
   keys: ['password'],
@@ -23,7 +26,8 @@ export const applicationCredential: RotatableCredential<LeastPrivilegeSpec> = {
   issuerInputs: (scope) => {
     const keystone = scope.dependency('identity').name;
     const { jobs, jobOutputs } = scope.checkpoint;
-    // Again after each run of that Job: it may take a role from the user, and Keystone all of his credentials with it.
+    // Grant the credential again after each run of the `endpoint-create` Job. That Job can remove a role from the user,
+    // and Keystone then deletes all of the user's application credentials.
     const { password: login = '', ...endpointInputs } = jobs['endpoint-create'] ?? {};
     if (hasKeystoneUser(scope, keystone))
       return { ...endpointInputs, login, data: jobOutputs['endpoint-create'] ?? '' };
@@ -60,7 +64,9 @@ export const applicationCredential: RotatableCredential<LeastPrivilegeSpec> = {
   }),
 };
 
-/** Whether this Keystone is known to have the user of the service, with its present password. */
+/**
+ * Returns true if the checkpoint shows that the service user was created in this Keystone with the current password.
+ */
 function hasKeystoneUser(scope: RenderContext<LeastPrivilegeSpec>, keystone: string): boolean {
   const lastRun = scope.checkpoint.jobs['endpoint-create'];
   const password =

@@ -19,13 +19,13 @@ import type { RotatableCredential } from './credential.ts';
 import { isLeastPrivilegeEnabled } from './least-privilege.ts';
 
 const computeQueuePattern = 'nova|reply_.*|compute.*';
-/** Who sends them makes their queues, too. */
+/** Matches the notification queues. The sender of a notification also declares its queue. */
 const notificationQueuePattern = '(versioned_)?notifications\\..*';
 
 /**
- * What each may do in the virtual host of its service. A compute hears what is for computes, and answers: it can neither read
- * the queues of conductor and scheduler, nor bind one of its own to what is sent to them. It is no wall around a node:
- * Nova's conductor believes its computes.
+ * RabbitMQ permissions of each role in the virtual host of its service. A compute node can consume and reply to
+ * messages for compute nodes. It cannot read the conductor and scheduler queues, or bind a queue to their topics. This
+ * does not fully isolate a compromised node, because nova-conductor trusts all compute nodes.
  */
 const permissionsByRole: Readonly<Record<BrokerUserRole, object>> = {
   service: { permissions: { configure: '.*', write: '.*', read: '.*' } },
@@ -43,7 +43,7 @@ const permissionsByRole: Readonly<Record<BrokerUserRole, object>> = {
   },
 };
 
-/** Users of a RabbitMQ of ours, one for each of these roles, and none an administrator. */
+/** Declares one non-administrative user per role in an operator-managed RabbitMQ. */
 export function rabbitmqUserCredential(...roles: readonly BrokerUserRole[]): RotatableCredential<MessagingSpec> {
   return {
     id,
@@ -58,7 +58,7 @@ export function rabbitmqUserCredential(...roles: readonly BrokerUserRole[]): Rot
     },
     issuerInputs: (scope) => {
       const { name, object } = scope.dependency('messaging');
-      // Unknown is no change.
+      // If RabbitMQ does not report a data ID, use the recorded one so that the Job does not run again.
       const recordedDataID = scope.checkpoint.jobs[`${id}-grant`]?.['data'] ?? '';
       return { broker: name, data: (object?.['status'] as { dataID?: string } | undefined)?.dataID ?? recordedDataID };
     },
@@ -66,7 +66,9 @@ export function rabbitmqUserCredential(...roles: readonly BrokerUserRole[]): Rot
   };
 }
 
-/** Job `-broker-user-remove`, for `deletionPolicy: Delete`. */
+/**
+ * Declares the `-broker-user-remove` Job, which deletes the service's RabbitMQ users under `deletionPolicy: Delete`.
+ */
 export function rabbitmqUserRemovalJob(): ManagedResource<MessagingSpec> {
   const grantJobId = `${id}-grant`;
   const removalJob = jobResource<MessagingSpec>({
@@ -87,7 +89,10 @@ export function rabbitmqUserRemovalJob(): ManagedResource<MessagingSpec> {
   );
 }
 
-/** It has the password of the administrator, so it runs by the broker's image and not by that of the service. */
+/**
+ * Builds the container that manages RabbitMQ users. It mounts the administrator password, so it runs the RabbitMQ image
+ * instead of the service's image.
+ */
 function userJobContainer(
   scope: RenderContext<MessagingSpec>,
   verb: string,

@@ -16,7 +16,10 @@ export function mayCredentialExist<Spec>(scope: RenderContext<Spec>, id: string)
   return scope.checkpoint.jobs[`${id}-grant`] !== undefined || hasOwnedSecret(scope, id);
 }
 
-/** Inputs of the removal Job. With the generation, an earlier removal does not count for a credential that was granted again. */
+/**
+ * Returns the inputs of the removal Job. They include the generation, so the Job runs again if the credential is
+ * re-enabled and then disabled a second time.
+ */
 export function credentialRemovalInputs<Spec>({ cr: { metadata } }: RenderContext<Spec>): JobInputs {
   return { removal: `${metadata.uid}/${metadata.generation}` };
 }

@@ -54,7 +54,7 @@ async function waitFor(predicate: () => boolean): Promise<void> {
 }
 const waitForReady = () => waitFor(() => isReady(controlPlane()) && isReady(cloud.cr('Nova', 'c-nova')));
 
-it('a cloud that runs gives up the passwords of administrator and users, and takes them again when told', async () => {
+it('enabling leastPrivilege removes the shared passwords from the configuration, and disabling it restores them', async () => {
   await startReady({});
   const sharedPasswordUsage = (): boolean[] =>
     ['c-rabbitmq-credentials', 'c-nova-service-password'].flatMap((secret) =>
@@ -84,7 +84,7 @@ it('a cloud that runs gives up the passwords of administrator and users, and tak
 });
 
 it.each(['broker-user', 'app-credential'])(
-  'no Pod gets another %s before it is good, and the former is good while one has it',
+  'rotating %s replaces Pods only after the grant, and revokes the old credential only after all Pods are replaced',
   async (id) => {
     await startReady();
     const [before, previousRevokeJob] = [novaPodUids(), jobUid(`${id}-revoke`)];
@@ -97,7 +97,7 @@ it.each(['broker-user', 'app-credential'])(
 
     cloud.world.faults.clear();
     await waitFor(() => novaPodUids().some((pod) => !before.includes(pod)));
-    // In the middle of it: once more, and by another operator.
+    // Rotate again in the middle of the rollout, and restart the operator.
     const intermediatePods = novaPodUids();
     await rotate(id);
     operator.kill();
@@ -175,7 +175,7 @@ describe('disabling leastPrivilege', () => {
   });
 });
 
-it('a rotation waits for a broker that is away, so that no Pod starts with a user that nobody knows', async () => {
+it('a rotation waits while RabbitMQ is down, so no Pod starts with a user that does not exist', async () => {
   await startReady();
   const user = () => readTransportUrl('c-nova-config', 'nova.conf').username;
   const before = user();
@@ -191,7 +191,7 @@ it('a rotation waits for a broker that is away, so that no Pod starts with a use
   await waitForReady();
 });
 
-it('no Pod is replaced for another password of the user', async () => {
+it('rotating the service password does not replace any Pod', async () => {
   await startReady();
   const [before, previousJob] = [novaPodUids(), jobUid('endpoint-create')];
   await rotate('service-password');
@@ -200,7 +200,7 @@ it('no Pod is replaced for another password of the user', async () => {
   expect(novaPodUids()).toEqual(before);
 });
 
-it('users are made again in a broker that has lost its volume', async () => {
+it('recreates the users after RabbitMQ loses its volume', async () => {
   await startReady();
   const before = jobUid('broker-user-grant');
   await cloud.admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: 'data-c-rabbitmq-0' });
@@ -209,14 +209,14 @@ it('users are made again in a broker that has lost its volume', async () => {
   await waitForReady();
 });
 
-it('users go with a cloud whose data goes', async () => {
+it('removes the RabbitMQ users when a control plane with deletionPolicy Delete is deleted', async () => {
   await startReady({ leastPrivilege: true, deletionPolicy: 'Delete' });
   await cloud.admin.delete(cloud.typeOf('OpenStackControlPlane'), { namespace, name: 'c' });
   await waitFor(() => jobUid('broker-user-remove') !== undefined);
   await waitFor(() => controlPlane() === undefined && listObjects(Builtin.Secret).length === 0);
 });
 
-it('a service says so where its broker takes no users', async () => {
+it('a service reports that its RabbitMQ does not have leastPrivilege enabled', async () => {
   await startReady({});
   const spec = cloud.cr('Neutron', 'c-neutron')?.['spec'] as object;
   await cloud.apply('Neutron', 'other', { ...spec, leastPrivilege: true });

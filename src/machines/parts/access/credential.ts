@@ -13,22 +13,28 @@ import { isPodTerminating, listComponentPods } from '../pods/pods.ts';
 import { mayCredentialExist, observeRemovedCredentialSecret, credentialRemovalInputs } from './credential-removal.ts';
 
 /**
- * What a service logs in with at another, and of which two are good while one takes the place of the other (ADR 25):
+ * A credential that a service uses to authenticate to Keystone or RabbitMQ. A rotation causes no downtime, because the
+ * old and the new credential are both valid until all Pods are replaced (ADR 25):
  *
- *     Secret ──► Job -grant ──► Pods, one after the other ──► Job -revoke
- *     another    both are good                                takes away all but this one
+ * 1. The Secret is regenerated.
+ * 2. The `-grant` Job makes the new credential valid.
+ * 3. The Pods are replaced in a rolling update.
+ * 4. The `-revoke` Job deletes all other credentials of the service.
  */
 export interface RotatableCredential<Spec> {
-  /** Of the Secret, and what to write in `openstack.k8s.io/rotate`. */
+  /** The name suffix of the Secret. It is also the rotation target in the `openstack.k8s.io/rotate` annotation. */
   readonly id: string;
-  /** Keys of the Secret, each a password. */
+  /** The keys of the Secret. Each key holds a generated password. */
   readonly keys: readonly string[];
   readonly isEnabled: (spec: Spec) => boolean;
   /** The dependency that stores the credential. */
   readonly issuer: 'identity' | 'messaging';
-  /** Why none can be had, however long it waits. */
+  /** Returns the reason why the credential cannot be issued until a user changes the configuration, or undefined. */
   readonly blocker?: (scope: RenderContext<Spec>) => BlockedResult['blocked'] | undefined;
-  /** Who takes it, and by which data: with other data he knows it no more. */
+  /**
+   * Returns the Job inputs that identify the issuer and its data. If that data is replaced, the credential is granted
+   * again.
+   */
   readonly issuerInputs: (scope: RenderContext<Spec>) => JobInputs | BlockedResult;
   /** `revoke` deletes all credentials of the service except the current one. `remove` deletes all of them. */
   readonly container: (scope: RenderContext<Spec>, verb: CredentialVerb | 'remove') => Omit<ContainerOptions, 'name'>;
@@ -36,7 +42,10 @@ export interface RotatableCredential<Spec> {
 
 type CredentialVerb = 'grant' | 'revoke';
 
-/** `20261225T034500Z`, when the present one was made: a part of its name, and no secret. Empty while there is none. */
+/**
+ * Returns the time at which the current credential was generated, such as `20261225T034500Z`, or an empty string if its
+ * Secret does not exist. The value is part of the credential's name and is not secret.
+ */
 export function credentialTimestamp<Spec>(scope: RenderContext<Spec>, id: string): string {
   const { metadata } =
     scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: managedResourceName(scope, id) }) ?? {};
@@ -44,7 +53,10 @@ export function credentialTimestamp<Spec>(scope: RenderContext<Spec>, id: string
   return time.replaceAll(/\.\d+|[^\dTZ]/g, '').slice(0, 16);
 }
 
-/** Its Secret. Another is made only while it can be granted at once: from then on a Pod that starts reads that one. */
+/**
+ * Declares the Secret of a credential. The Secret is generated or rotated only while the credential can be granted
+ * immediately, because every Pod that starts afterwards reads the new value.
+ */
 export function credentialSecret<Spec>({
   id,
   keys,
@@ -74,7 +86,10 @@ export function credentialSecret<Spec>({
   return { ...secret, observe };
 }
 
-/** The Jobs that make them good, and these children, whose Pods are not started or replaced before. */
+/**
+ * Returns the `-grant` Jobs of the credentials, followed by `resources`. Workloads are not created or updated until
+ * those Jobs have completed.
+ */
 export function withGrantJobs<Spec>(
   credentials: readonly RotatableCredential<Spec>[],
   resources: readonly ManagedResource<Spec>[],
@@ -88,7 +103,9 @@ export function withGrantJobs<Spec>(
   ];
 }
 
-/** The Jobs that take the former ones away, once no Pod of these children has them any more. */
+/**
+ * Declares the `-revoke` Jobs, which delete the previous credentials after all Pods of `resources` have been replaced.
+ */
 export function revokeJobs<Spec>(
   credentials: readonly RotatableCredential<Spec>[],
   resources: readonly ManagedResource<Spec>[],
@@ -100,8 +117,8 @@ export function revokeJobs<Spec>(
       const pending = prerequisites
         .map((resource) => resource.observe(scope))
         .find(({ health, action }) => health !== 'ready' || action !== undefined);
-      // A rollout is complete while Pods of before still answer what they were asked.
-      // A Pod on a lost node never finishes terminating. Its replacement reads the new credential.
+      // A rollout can be complete while old Pods are still finishing requests, so wait for terminating Pods. Skip Pods
+      // on unreachable nodes, which never finish terminating. Their replacements read the new credential.
       const pods = workloads.flatMap(({ id }) => listComponentPods(scope, id));
       const terminatingPod = pods.find((pod) => isPodTerminating(pod) && !isPodNodeDown(scope, pod));
       return pending?.involvedObject ?? (terminatingPod && { kind: 'Pod', name: terminatingPod.metadata.name });
@@ -110,7 +127,10 @@ export function revokeJobs<Spec>(
   });
 }
 
-/** Both, where all that logs in is of one step. */
+/**
+ * Adds both the grant and the revoke Jobs to `resources`. Use it if all workloads that use the credentials are in one
+ * step.
+ */
 export function withCredentialRotation<Spec>(
   credentials: readonly RotatableCredential<Spec>[],
   resources: readonly ManagedResource<Spec>[],
@@ -124,7 +144,7 @@ function credentialJob<Spec>(
 ): ManagedResource<Spec> {
   const baseJob = jobResource<Spec>({
     id: `${id}-${verb}`,
-    // One that revokes would take away the next, too.
+    // Grant and revoke must not run concurrently, because a running revoke Job would also delete the next credential.
     mutex: id,
     inputs: (scope) => {
       const isRemoval = !isEnabled(scope.cr.spec);
@@ -150,7 +170,7 @@ function credentialJob<Spec>(
   );
 }
 
-/** It is neither made nor changed while there is something to wait for. */
+/** Delays the creation and updates of `resource` while `findBlockingObject` returns an object. */
 function withPrerequisite<Spec>(
   findBlockingObject: (scope: RenderContext<Spec>) => Observation['involvedObject'] | undefined,
   resource: ManagedResource<Spec>,

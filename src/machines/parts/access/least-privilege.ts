@@ -1,5 +1,6 @@
 import { z } from 'zod';
 
+/** Schema of `spec.leastPrivilege`. */
 export const leastPrivilegeField = z
   .boolean()
   .optional()

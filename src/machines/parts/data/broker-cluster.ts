@@ -7,7 +7,7 @@ import { resourcePerName } from '../several.ts';
 import { memberCountSecret } from './member-count.ts';
 import { transportSecretName, clusterMutualTlsSecrets } from './transport.ts';
 
-/** What a resource says of its cluster. */
+/** The spec fields that configure RabbitMQ clustering. */
 interface RabbitmqClusterSpec {
   readonly replicas: number;
   readonly clusterEnabled: boolean;
@@ -17,6 +17,7 @@ export function isRabbitmqClustered(spec: RabbitmqClusterSpec): boolean {
   return spec.clusterEnabled;
 }
 
+/** The StatefulSet options that the server, its volumes and the member count share. */
 export const rabbitmqStatefulSetOptions = {
   id: 'server',
   suffix: '',
@@ -26,7 +27,7 @@ export const rabbitmqStatefulSetOptions = {
 
 const distributionPort = 25672;
 
-/** What has to be there before the first member: their certificate, and how many they are. */
+/** The Secrets that must exist before the first member starts: the inter-node certificate and the member count. */
 export const rabbitmqClusterSecrets: readonly ManagedResource<RabbitmqClusterSpec>[] = [
   ...clusterMutualTlsSecrets<RabbitmqClusterSpec>(isRabbitmqClustered),
   memberCountSecret<RabbitmqClusterSpec>({
@@ -38,8 +39,9 @@ export const rabbitmqClusterSecrets: readonly ManagedResource<RabbitmqClusterSpe
 ];
 
 /**
- * A broker is called by the name of its Pod, which is in its data: so that one that was alone can stay what it is, each
- * member has a Service of that name, and no other name.
+ * One headless Service per member, and the PodDisruptionBudget. RabbitMQ stores its node name, which is the Pod name,
+ * in its data. Each Service has the name of its Pod, so a standalone server keeps its node name when it becomes a
+ * cluster member.
  */
 export const rabbitmqMemberResources: readonly ManagedResource<RabbitmqClusterSpec>[] = [
   resourcePerName<RabbitmqClusterSpec>({
@@ -62,7 +64,7 @@ export const rabbitmqMemberResources: readonly ManagedResource<RabbitmqClusterSp
   }),
 ];
 
-/** The Pod of a member, besides what every broker has. */
+/** Returns the container options that a cluster member needs in addition to those of a standalone server. */
 export function rabbitmqMemberContainer(
   env: ContainerOptions['env'],
 ): Pick<ContainerOptions, 'command' | 'env' | 'preStop'> {
@@ -70,11 +72,11 @@ export function rabbitmqMemberContainer(
   const { RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: args } = env ?? {};
   return {
     command: ['bash', '/etc/rabbitmq/start.sh'],
-    // Clients and the leaders of queues move to the others, where there are some.
+    // Draining moves clients and queue leaders to the other members, if any exist.
     preStop: ['sh', '-c', 'PATH=/usr/lib/rabbitmq/bin:$PATH timeout 20 rabbitmq-upgrade -q drain || true'],
     env: {
       ...env,
-      // One that is cut off is given up after 15 s instead of a minute.
+      // Detect an unreachable member after 15 seconds instead of the default 60.
       RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: `${String(args)} -kernel net_ticktime 15 ${tlsArgs}`,
       RABBITMQ_CTL_ERL_ARGS: tlsArgs,
       RABBITMQ_CONFIG_FILE: '/tmp/rabbitmq.conf',
@@ -82,6 +84,7 @@ export function rabbitmqMemberContainer(
   };
 }
 
+/** Mounts the member count and the inter-node certificate. */
 export function rabbitmqMemberMounts(scope: RenderContext<RabbitmqClusterSpec>): readonly ContainerMount[] {
   return [
     { path: '/etc/rabbitmq-members', secret: managedResourceName(scope, 'members') },
@@ -97,11 +100,12 @@ quorum_queue.continuous_membership_reconciliation.auto_remove = true
 quorum_queue.continuous_membership_reconciliation.target_group_size = 3
 `;
 
-/** Files besides those of a single broker. `conf` is that one's configuration. */
+/** Returns the configuration files that a cluster member needs in addition to those of a standalone server. */
 export function rabbitmqClusterFiles(): FileTemplates {
   const directory = '/etc/rabbitmq-transport';
   const certificateOptions = `{certfile, "${directory}/tls.crt"}, {keyfile, "${directory}/tls.key"}, {cacertfile, "${directory}/ca.crt"}`;
-  // Before TLS 1.3 Erlang cannot read such a certificate; and all members have the same one, whatever they are called.
+  // Erlang supports Ed25519 certificates only with TLS 1.3. All members share one certificate, so the client does not
+  // check the server name.
   const commonOptions = `${certificateOptions}, {versions, ['tlsv1.3']}, {verify, verify_peer}`;
   return {
     'cluster.conf': [clusterConfig],
@@ -114,13 +118,18 @@ export function rabbitmqClusterFiles(): FileTemplates {
 
 const joiningMarkerPath = '/var/lib/rabbitmq/joining';
 
-/** For a probe. A new member listens before any queue is on it: if the next one were taken away then, queues would have no majority. */
+/**
+ * A probe script that fails until a new member has replicated the quorum queues. The member accepts connections before
+ * that, but stopping the next member at that point would leave the queues without quorum.
+ */
 export const queuesReplicatedProbeScript = `if [ -e ${joiningMarkerPath} ]; then echo 'This member is joining the cluster and replicating the quorum queues'; exit 1; fi\n`;
 
 /**
- * The list of members is read by those that have no data yet. One that has lost its volume is a stranger to the others by
- * its own name, until one of them has forgotten it. The last one leaves first, and those that cannot take their leave are
- * forgotten before: a dead one would count as half of the cluster once two are left.
+ * Starts a member, and handles joining and leaving the cluster. Only members without data read the peer list. A member
+ * that has lost its volume cannot rejoin under its old name until another member runs `forget_cluster_node`.
+ *
+ * On scale-down, the highest ordinal leaves first. Members that cannot leave cleanly are removed before that, because a
+ * dead member would count as half of a two-member cluster.
  */
 const startScript = `set -eu
 export PATH=/usr/lib/rabbitmq/bin:$PATH

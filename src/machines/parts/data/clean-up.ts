@@ -3,22 +3,22 @@ import type { Observation } from '../../engine/child.ts';
 import { ownedObjectExists } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
 
-/** Whether the resource has its own Secret of this suffix, and not one that has its name. */
+/** Returns true if the Secret `<name>-<id>` exists and this custom resource owns it. */
 export function hasOwnedSecret<Spec>(scope: RenderContext<Spec>, id: string): boolean {
   return ownedObjectExists(scope, { id, type: Builtin.Secret, holds: 'nothing', name: managedResourceName(scope, id) });
 }
 
 /**
- * Why a clean-up Job is not run; undefined when it can be. It needs the resource it cleans up at, and its own
- * configuration; what was never made is passed over without a word.
+ * Returns a `Skipped` observation if a cleanup Job cannot or need not run, or undefined if it should run. The Job needs
+ * its dependency and its configuration Secret. Skipping emits a warning Event, unless the setup Job never completed.
  */
 export function observeSkippedCleanup<Spec>(
   scope: RenderContext<Spec>,
   options: {
     readonly dependency: string;
-    /** The Job whose work is undone. */
+    /** The ID of the Job whose effect the cleanup reverts. */
     readonly setupJobId: string;
-    /** `the database was not dropped`. */
+    /** The start of the message, such as `The operator did not drop this service's database`. */
     readonly messagePrefix: string;
   },
 ): Observation | undefined {
@@ -40,7 +40,8 @@ export function observeSkippedCleanup<Spec>(
     return skip('the setup Job never completed, so no cleanup is needed', true);
   if (scope.namespaceTerminating) return skip('the namespace is being deleted');
   if (object === undefined) return skip(`${kind}/${name} no longer exists`);
-  // Whatever we make for it the garbage collector deletes at once, and we would make it again, without end.
+  // During a foreground deletion, the garbage collector deletes each new Job immediately, and the operator would
+  // recreate it in an endless loop.
   if (scope.cr.metadata.finalizers?.includes('foregroundDeletion') === true)
     return skip(
       `${scope.kind}/${scope.name} was deleted with --cascade=foreground, so Kubernetes would immediately delete the cleanup Job`,

@@ -12,13 +12,13 @@ import { trustedCAFiles, isCAFileName } from './encryption.ts';
 import { secretDigest } from './secret.ts';
 
 /**
- * A Secret with configuration files, some with passwords in them. It is rendered when it is written; what it is made
- * of is remembered as a digest, so that a changed password renders it again.
+ * Declares a Secret with configuration files, which can contain passwords. The templates are rendered when the Secret
+ * is written. A digest of their inputs is stored, so a changed password causes the Secret to be rendered again.
  */
 export function configSecret<Spec>(options: {
   readonly id: string;
   readonly files: (scope: RenderContext<Spec>) => FileTemplates;
-  /** What else has to be known before. */
+  /** Returns the reason why the files cannot be rendered yet, or undefined if they can. */
   readonly blocker?: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
 }): ManagedResource<Spec> {
   return serverSideAppliedResource<Spec>({
@@ -67,7 +67,10 @@ export function configSecret<Spec>(options: {
   });
 }
 
-/** The owner of a damaged certificate reissues it. Until then the configuration keeps its copy. */
+/**
+ * Returns true if a referenced certificate or key is damaged. The configuration keeps its current copy until the owner
+ * of the certificate reissues it.
+ */
 function isDamagedPem<Spec>(
   { lookup, namespace }: RenderContext<Spec>,
   { secret, key, encoding }: SecretValueRef,
@@ -76,7 +79,10 @@ function isDamagedPem<Spec>(
   return encoding === 'pem' && source?.invalidKeys?.includes(key) === true;
 }
 
-/** What the files (or those of them that are named, and what all read) are made of, as one digest; changes exactly when a file or a password in it does. */
+/**
+ * Returns a digest of the configuration templates and the Secret values that they reference. The digest changes if and
+ * only if a file or a referenced value changes. If `names` is given, it covers only those files and the CA files.
+ */
 export function configSourceDigest<Spec>(
   scope: RenderContext<Spec>,
   buildFiles: (scope: RenderContext<Spec>) => FileTemplates,
@@ -93,7 +99,8 @@ export function configSourceDigest<Spec>(
         ? segment
         : [segment.secret, segment.key, segment.encoding, secretDigest(scope, segment)];
     const { tls } = scope.cr.spec as { tls?: { mode?: string } };
-    // Programs keep the catalog that they were given, and uwsgi its certificate: with others they are started anew, Pod by Pod.
+    // Clients cache the Keystone catalog, and uWSGI loads its certificate only at startup. Include the TLS mode and the
+    // certificate, so that a change of either triggers a rolling restart.
     const servesApi = includedFiles.some(([name]) => name.endsWith('uwsgi.ini'));
     const certificate = { secret: apiCertificateSecretName(scope), key: 'tls.crt' };
     const tlsInputs = tls?.mode === undefined ? [] : [tls.mode, servesApi && secretDigest(scope, certificate)];
@@ -107,13 +114,16 @@ export function configSourceDigest<Spec>(
 
 interface CachedConfig {
   readonly files: FileTemplates;
-  /** Names of files → the digest of what those are made of. */
+  /** Source digests, keyed by the joined names of the files that they cover. */
   readonly sourceDigests: Map<string, string>;
 }
 
 const configCache = new WeakMap<object, Map<unknown, CachedConfig>>();
 
-/** The files as they are in this scope, with whom their readers trust; made once: every workload of a kind asks for them. */
+/**
+ * Returns the configuration templates, including the trusted CA files. The result is cached per render context, because
+ * every workload of a kind needs it.
+ */
 function getCachedConfig<Spec>(
   scope: RenderContext<Spec>,
   buildFiles: (scope: RenderContext<Spec>) => FileTemplates,
@@ -129,7 +139,7 @@ function getCachedConfig<Spec>(
   return config;
 }
 
-/** The digest of a Secret's data as the cache sees it; the effect that writes it computes the same. */
+/** Returns one digest for all data in a cached Secret. The effect that writes the Secret computes the same value. */
 export function secretContentDigest(
   scope: { digest: (text: string) => string },
   view: Pick<CachedSecret, 'digests'>,

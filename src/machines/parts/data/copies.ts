@@ -10,7 +10,9 @@ import { listStatefulSetClaims, verifyVolumeDataID, perReplicaVolumes } from './
 type ReplicatedVolumeOptions<Spec> = Parameters<typeof perReplicaVolumes<Spec>>[0] & {
   /** The StatefulSet of the members. */
   readonly statefulSet: QuorumClusterOptions<Spec>;
-  /** Where all are gone, somebody makes what was on them again: nobody is asked. */
+  /**
+   * True if another component can rebuild the data. The loss of all volumes then needs no confirmation from the user.
+   */
   readonly isRebuildable?: true;
 };
 
@@ -24,8 +26,9 @@ export function clusterMemberVolumes<Spec>(options: ReplicatedVolumeOptions<Spec
 }
 
 /**
- * The volumes of members that each have all the data: what one loses it gets from the others, and nobody is asked. The
- * identity of the data is that of the first volume it was on, for as long as any of those that had it is there.
+ * Declares the PVCs of a cluster in which every member has a full copy of the data. A member that loses its volume
+ * copies the data from the others, without user confirmation. The data ID is the UID of the original first volume, and
+ * stays valid while at least one volume with that data exists.
  */
 export function replicatedVolumes<Spec>(options: ReplicatedVolumeOptions<Spec>): ManagedResource<Spec> {
   const volumes = clusterMemberVolumes(options);
@@ -61,7 +64,10 @@ function observeLostWhileStopped<Spec>(scope: RenderContext<Spec>, volumes: Mana
   return { health: 'failed', completed: true, stalled: true, reason: 'VolumeLost', message, involvedObject };
 }
 
-/** Why a single server is not begun on the data of a cluster, which a resource of this name was; `by`: the field that says so. */
+/**
+ * Returns an error if a standalone server would start on volumes that a cluster has written, and undefined otherwise.
+ * `clusterField` is the spec field that enables clustering.
+ */
 export function rejectStandaloneOnClusterData<Spec>(
   scope: RenderContext<Spec>,
   options: Pick<ReplicatedVolumeOptions<Spec>, 'id' | 'statefulSetName'>,
@@ -75,7 +81,7 @@ export function rejectStandaloneOnClusterData<Spec>(
   return { unknown: { stalled: true, reason: 'ClusteringRequired', message, involvedObject } };
 }
 
-/** Of what is there now; undefined while nothing is. */
+/** Returns the data ID of the current volumes, or undefined if no volume exists and none is recorded. */
 export function getReplicatedDataID<Spec>(
   scope: RenderContext<Spec>,
   options: ReplicatedVolumeOptions<Spec>,
@@ -126,7 +132,8 @@ function observeMemberVolume<Spec>(
   // A volume that is older than the checkpoint can hold data, even if its member is not ready.
   const isAdopted = recorded === undefined && (isFirst || cluster.recorded === undefined);
   if (recordedUid === uid || result.health === 'failed' || isAdopted) return result;
-  // It counts as one that has the data once its member answers: before that there is nothing on it, or half a copy.
+  // Record the volume as a copy of the data only after its member is ready. Until then it is empty or holds a partial
+  // copy.
   const { [volume.id]: _1, ...volumes } = result.checkpointPatch?.volumes ?? {};
   const events = [
     ...(result.events ?? []),
@@ -140,7 +147,10 @@ function observeMemberVolume<Spec>(
   return { ...result, events: [...(result.events ?? []), { type: 'Normal', reason: 'VolumeReplaced', message }] };
 }
 
-/** A ready member has every write. Without one, the lost volume may have held the only copy of the latest writes. */
+/**
+ * Returns a warning if a volume was replaced while no member was ready. A ready member has every write, but without one
+ * the lost volume may have held the only copy of the latest writes.
+ */
 function staleCopyWarning<Spec>(
   scope: RenderContext<Spec>,
   options: ReplicatedVolumeOptions<Spec>,
@@ -160,7 +170,7 @@ function isMemberReady<Spec>(
   return listComponentPods(scope, options.component).some((pod) => pod.metadata.name === name && isPodReady(pod));
 }
 
-/** One of those that had the data is there. */
+/** Returns true if at least one volume that is recorded as holding the data still exists. */
 function hasRecordedVolume<Spec>(scope: RenderContext<Spec>, options: ReplicatedVolumeOptions<Spec>): boolean {
   const { volumes } = scope.checkpoint;
   const known = Object.entries(volumes).filter(([id]) => id.startsWith(`${options.id}-`));

@@ -33,14 +33,14 @@ type ScopeOptions = Parameters<typeof createRenderContext<Spec>>[0];
 const createScope = (overrides: ScopeOptions = {}) => createRenderContext<Spec>({ spec, ...overrides });
 const withMariadbStatus = (status: object) => ({ dependencies: { database: readyMariaDbWithStatus(status) } });
 
-/** Names that the API server admits. */
+/** The pattern for resource names that the API server accepts. */
 const pattern = /matches\('(.+)'\)/.exec(metadataNameRule().rule)?.[1] ?? '';
 const resourceNames = fc
   .tuple(fc.constantFrom(...'abkn'), fc.array(fc.constantFrom(...'abkeystonecv019-'), { maxLength: 31 }))
   .map(([first, rest]) => first + rest.join(''))
   .filter((name) => new RegExp(pattern).test(name));
 
-/** Databases of the services of OpenStack: each kind of resource and the plain names it has. */
+/** The base database names of each kind. An empty list means the lowercase name of the kind. */
 const services: Readonly<Record<string, readonly string[]>> = {
   Keystone: [],
   Glance: [],
@@ -53,7 +53,7 @@ const serviceKinds = fc.constantFrom(...Object.keys(services));
 const databasesOf = (kindName: string, name: string) =>
   getServiceDatabase(createScope({ kind: kindName, name }), services[kindName]);
 
-describe('databaseOf', () => {
+describe('getServiceDatabase', () => {
   it.each([
     { kindName: 'Keystone', name: 'keystone', user: 'keystone', databases: ['keystone'] },
     { kindName: 'Nova', name: 'nova', user: 'nova', databases: ['nova', 'nova_api', 'nova_cell0'] },
@@ -64,7 +64,7 @@ describe('databaseOf', () => {
       user: 'keystone__nova',
       databases: ['keystone__nova', 'keystone__nova_api', 'keystone__nova_cell0'],
     },
-  ])('of $kindName $name are $databases for $user', ({ kindName, name, user, databases }) => {
+  ])('returns $databases and user $user for $kindName/$name', ({ kindName, name, user, databases }) => {
     expect(databasesOf(kindName, name)).toMatchObject({ user, names: databases, host: 'mariadb.ns.svc' });
   });
 
@@ -80,7 +80,7 @@ describe('databaseOf', () => {
     );
   });
 
-  it('never gives names that differ only in - and _, or in what is before the two underscores', () => {
+  it('returns distinct database names for similar resource names', () => {
     const similarNames = [
       'a',
       'a-',
@@ -110,7 +110,7 @@ describe('databaseOf', () => {
     );
   });
 
-  it('takes the password from the Secret that the user names, or from its own', () => {
+  it('uses the password in the user-provided Secret, or else the generated one', () => {
     expect(getServiceDatabase(createScope()).password('url')).toEqual({
       secret: 'a-db-password',
       key: 'password',
@@ -122,9 +122,9 @@ describe('databaseOf', () => {
   });
 });
 
-describe('connection and SQL', () => {
+describe('the connection URL and the SQL files', () => {
   // detects-mutation: database-password-not-updated
-  it('hold the password in the form that its place needs', () => {
+  it('escape the password for their syntax', () => {
     const database = getServiceDatabase(createScope());
     const read = () => "p@ss'\\";
     expect(renderTemplate(databaseConnectionUrl(database), read)).toBe(
@@ -142,25 +142,28 @@ describe('connection and SQL', () => {
   });
 });
 
-describe('the identity of the data', () => {
+describe('the data ID', () => {
   it.each([
     { reported: 'd1', recorded: undefined, identity: 'd1' },
     { reported: 'd1', recorded: 'd1', identity: 'd1' },
     { reported: undefined, recorded: 'd1', identity: 'd1' },
-  ])('is $identity where MariaDB says $reported and $recorded is recorded', ({ reported, recorded, identity }) => {
-    const scope = createScope({
-      ...withMariadbStatus({ dataID: reported }),
-      ...(recorded === undefined ? {} : { checkpoint: { dataID: recorded } }),
-    });
-    expect(getDatabaseDataID(scope)).toBe(identity);
-    expect(verifyDatabaseDataID(scope)).toBe(identity);
-  });
+  ])(
+    'is $identity if MariaDB reports $reported and the checkpoint has $recorded',
+    ({ reported, recorded, identity }) => {
+      const scope = createScope({
+        ...withMariadbStatus({ dataID: reported }),
+        ...(recorded === undefined ? {} : { checkpoint: { dataID: recorded } }),
+      });
+      expect(getDatabaseDataID(scope)).toBe(identity);
+      expect(verifyDatabaseDataID(scope)).toBe(identity);
+    },
+  );
 
-  it('is waited for where nobody knows it', () => {
+  it('blocks Jobs if it is neither reported nor recorded', () => {
     expect(verifyDatabaseDataID(createScope())).toMatchObject({ blocked: { reason: 'DependencyNotReady' } });
   });
 
-  it('that is another than the recorded one lets nothing run, and says what to write', () => {
+  it('blocks Jobs and names the accept-data annotation if it differs from the recorded one', () => {
     const scope = createScope({ ...withMariadbStatus({ dataID: 'd2' }), checkpoint: { dataID: 'd1' } });
     const { blocked } = verifyDatabaseDataID(scope) as { blocked: { message: string } };
     expect(blocked).toMatchObject({ stalled: true, reason: 'DataReplaced', by: { kind: 'MariaDB', name: 'mariadb' } });
@@ -174,7 +177,7 @@ describe('the identity of the data', () => {
   });
 });
 
-describe('acceptedData', () => {
+describe('checkpointPatchForAcceptedData', () => {
   const baseCheckpoint: Checkpoint = {
     jobs: {
       'db-create': { database: 'd1', user: 'u', password: digest('p') },
@@ -204,12 +207,12 @@ describe('acceptedData', () => {
     { what: 'nothing was accepted', status: { dataID: 'd2' } },
     { what: 'other data was accepted', status: { dataID: 'd2', acceptedData: 'd3=restored' } },
     { what: 'data with a longer name was accepted', status: { dataID: 'd2', acceptedData: 'd22=restored' } },
-    { what: 'MariaDB does not say', status: { acceptedData: 'd2=empty' } },
-  ])('changes nothing where $what', ({ status }) => {
+    { what: 'MariaDB reports no data ID', status: { acceptedData: 'd2=empty' } },
+  ])('changes nothing if $description', ({ status }) => {
     expect(patchedCheckpoint(status)).toEqual(baseCheckpoint);
   });
 
-  it.each(['d2', 'd1'])('with =restored lets every Job run anew, and forgets none (%s)', (dataID) => {
+  it.each(['d2', 'd1'])('invalidates every recorded Job run for =restored (%s)', (dataID) => {
     const acceptedData = `${dataID}=restored`;
     const jobs = Object.fromEntries(
       Object.entries(baseCheckpoint.jobs).map(([id, key]) => {
@@ -223,7 +226,7 @@ describe('acceptedData', () => {
     expect(acceptedData && patchedCheckpoint({ dataID, acceptedData }, next)).toEqual(next);
   });
 
-  it('does not believe a Job that ran before', () => {
+  it('marks an existing Job as stale', () => {
     const job = buildLiveObject(Builtin.Job, 'a-db-sync');
     for (const mode of ['restored', 'empty'])
       expect(patchedCheckpoint({ dataID: 'd1', acceptedData: `d1=${mode}` }, {}, [job]).jobs['db-sync']).toEqual({
@@ -233,27 +236,27 @@ describe('acceptedData', () => {
       });
   });
 
-  it.each(['d2', 'd1'])('with =empty forgets every Job (%s)', (dataID) => {
+  it.each(['d2', 'd1'])('drops every recorded Job run for =empty (%s)', (dataID) => {
     expect(patchedCheckpoint({ dataID, acceptedData: `${dataID}=empty` }).jobs).toEqual({});
   });
 
-  it('takes what was accepted before versions noted it for known', () => {
+  it('only records the value if the checkpoint has no previous one', () => {
     const next = patchedCheckpoint({ dataID: 'd1', acceptedData: 'd1=restored' }, { handledRequests: {} });
     expect(next).toEqual({ ...baseCheckpoint, handledRequests: { acceptedData: 'd1=restored' } });
   });
 
-  it('changes nothing of a resource that has no records yet', () => {
+  it('changes nothing if the checkpoint is empty', () => {
     expect(
       checkpointPatchForAcceptedData(createScope(withMariadbStatus({ dataID: 'd2', acceptedData: 'd2=empty' }))),
     ).toBeUndefined();
   });
 });
 
-describe('the Job that makes the database', () => {
+describe('the db-create Job', () => {
   const secret = buildLiveObject(Builtin.Secret, 'a-db-password', { digests: { password: digest('p') } });
   const key = { database: 'd1', user: 'a__keystone', password: digest('p') };
 
-  it('stands for data, user and password, and teaches the identity of the data', () => {
+  it('has the data ID, user and password as inputs, and records the data ID on completion', () => {
     const scope = createScope({ ...withMariadbStatus({ dataID: 'd1' }), objects: [secret] });
     const initial = databaseCreateJob<Spec>().observe(scope);
     expect(initial.jobInputs).toBe(JSON.stringify({ database: 'd1', password: digest('p'), user: 'a__keystone' }));
@@ -274,7 +277,7 @@ describe('the Job that makes the database', () => {
     });
   });
 
-  it('runs again when the password is another', () => {
+  it('runs again when the password changes', () => {
     const changed = buildLiveObject(Builtin.Secret, 'a-db-password', { digests: { password: digest('q') } });
     const record = { dataID: 'd1', jobs: { 'db-create': key } };
     expect(
@@ -292,7 +295,7 @@ describe('the Job that makes the database', () => {
     });
   });
 
-  it('uses the image of the MariaDB it speaks to, and holds no password', () => {
+  it('uses the image of the referenced MariaDB and has no password in its spec', () => {
     const peers = { database: readyMariaDbWithStatus({ dataID: 'd1' }, { image: 'mirror/mariadb:1' }) };
     const { action } = databaseCreateJob<Spec>().observe(createScope({ dependencies: peers, objects: [secret] }));
     const text = JSON.stringify(action);
@@ -302,19 +305,19 @@ describe('the Job that makes the database', () => {
   });
 });
 
-describe('the Job that drops the database', () => {
+describe('the db-drop Job', () => {
   const createdCheckpoint = { dataID: 'd1', jobs: { 'db-create': { database: 'd1' } } };
   const config = buildLiveObject(Builtin.Secret, 'a-config', { digests: {} });
 
   it.each([
-    { what: 'it was never made', overrides: withMariadbStatus({ dataID: 'd1' }), emitsEvent: false },
+    { what: 'the database was never created', overrides: withMariadbStatus({ dataID: 'd1' }), emitsEvent: false },
     {
       what: 'the namespace is being deleted',
       overrides: { ...withMariadbStatus({ dataID: 'd1' }), checkpoint: createdCheckpoint, namespaceTerminating: true },
       emitsEvent: true,
     },
-    { what: 'MariaDB/mariadb is gone', overrides: { checkpoint: createdCheckpoint }, emitsEvent: true },
-  ])('is skipped where $what, with an Event: $emitsEvent', ({ overrides, emitsEvent }) => {
+    { what: 'MariaDB/mariadb no longer exists', overrides: { checkpoint: createdCheckpoint }, emitsEvent: true },
+  ])('is skipped if $description (Event: $emitsEvent)', ({ overrides, emitsEvent }) => {
     const observation = databaseDropJob<Spec>().observe(createScope({ ...overrides, objects: [config] }));
     expect(observation).toMatchObject({
       health: 'ready',
@@ -326,7 +329,7 @@ describe('the Job that drops the database', () => {
     expect((observation.events ?? []).map((note) => note.reason)).toEqual(emitsEvent ? ['CleanUpSkipped'] : []);
   });
 
-  it('is skipped where what it reads is gone, and while a foreground deletion takes away whatever is made', () => {
+  it('is skipped if the configuration Secret is missing, and during a foreground deletion', () => {
     expect(
       databaseDropJob<Spec>().observe(
         createScope({ ...withMariadbStatus({ dataID: 'd1' }), checkpoint: createdCheckpoint }),
@@ -346,7 +349,7 @@ describe('the Job that drops the database', () => {
     });
   });
 
-  it('runs where there is something to drop and somebody to ask', () => {
+  it('runs if the database was created and MariaDB exists', () => {
     expect(
       databaseDropJob<Spec>().observe(
         createScope({ ...withMariadbStatus({ dataID: 'd1' }), checkpoint: createdCheckpoint, objects: [config] }),

@@ -14,14 +14,13 @@ import { secretDigest } from './secret.ts';
 
 const mysqlUid = 42434;
 
-/** Where a resource keeps its database: names and the reference to its password. */
+/** The connection details of a service's databases. The password is a reference to a Secret key. */
 export interface ServiceDatabase {
   readonly host: string;
   readonly user: string;
   readonly names: readonly string[];
   readonly password: (as: SecretValueRef['encoding']) => SecretValueRef;
-  /** Whether the server speaks TLS. */
-  /** Options by which its clients give up. */
+  /** The oslo.db timeout options for clients. */
   readonly timeouts?: IniSections[string];
 }
 
@@ -30,8 +29,9 @@ export interface DatabaseSpec {
 }
 
 /**
- * The database of a resource. One named like its service gets the plain names (`nova`, `nova_api`), any other
- * `<name with _>__<plain name>`: clouds that share a MariaDB never meet.
+ * Returns the database details of a custom resource. A resource that is named after its service uses the base names,
+ * such as `nova` and `nova_api`. Any other resource uses `<resource_name>__<base name>`, so control planes that share a
+ * MariaDB never collide.
  */
 export function getServiceDatabase<Spec extends DatabaseSpec>(
   scope: RenderContext<Spec>,
@@ -54,15 +54,15 @@ export function getServiceDatabase<Spec extends DatabaseSpec>(
   };
 }
 
-/** `mysql+pymysql://user:password@host:3306/name?ssl_ca=…`, for oslo.db. */
+/** Returns the oslo.db connection URL: `mysql+pymysql://user:password@host:3306/name?ssl_ca=…`. */
 export function databaseConnectionUrl(database: ServiceDatabase, name = database.names[0] ?? ''): SecretTemplate {
   const tlsQuery = `?ssl_ca=${caFilePath('database')}`;
   return [`mysql+pymysql://${database.user}:`, database.password('url'), `@${database.host}:3306/${name}${tlsQuery}`];
 }
 
 /**
- * The identity of the data that this resource's records are about: the UID of MariaDB's volume claim. While MariaDB
- * does not say, it is the recorded one: unknown is no change.
+ * Returns the data ID of the database, which is the UID of MariaDB's PVC. If MariaDB does not report one, the recorded
+ * ID is returned, so a missing status does not count as a change.
  */
 export function getDatabaseDataID<Spec>(scope: RenderContext<Spec>): string | undefined {
   return getDatabaseServerStatus(scope).dataID ?? scope.checkpoint.dataID;
@@ -77,7 +77,10 @@ function getDatabaseServerStatus<Spec>(scope: RenderContext<Spec>): DatabaseServ
   return (scope.dependency('database').object?.['status'] ?? {}) as DatabaseServerStatus;
 }
 
-/** Why nothing may be run on this database; its identity otherwise. */
+/**
+ * Returns the data ID of the database, or the reason why no Job may run: the ID is unknown or differs from the recorded
+ * one.
+ */
 export function verifyDatabaseDataID<Spec>(scope: RenderContext<Spec>): string | BlockedResult {
   const server = scope.dependency('database');
   const involvedObject = { kind: server.kind, name: server.name };
@@ -107,8 +110,9 @@ export function verifyDatabaseDataID<Spec>(scope: RenderContext<Spec>): string |
 }
 
 /**
- * What shows that the database was made, and may hold what only a key of the resource opens: its records, a Job or a
- * running API. For `irreplaceable`.
+ * Returns evidence that the database already exists, such as a recorded Job run or an API Deployment, or undefined if
+ * there is none. An existing database may contain encrypted data, so its key must not be regenerated. The text is used
+ * in the `SecretLost` message.
  */
 export function describeExistingDatabase<Spec>(scope: RenderContext<Spec>): string | undefined {
   if (Object.keys(scope.checkpoint.jobs).length > 0)
@@ -120,7 +124,7 @@ export function describeExistingDatabase<Spec>(scope: RenderContext<Spec>): stri
   ] as const;
   for (const [type, suffix] of consumers) {
     const name = managedResourceName(scope, suffix);
-    // What is somebody else's was not made with it.
+    // An object that this resource does not own has not used the key.
     if (ownedObjectExists(scope, { id: suffix, type, holds: 'nothing', name })) {
       return `${type.kind}/${name} has already used it`;
     }
@@ -129,15 +133,16 @@ export function describeExistingDatabase<Spec>(scope: RenderContext<Spec>): stri
 }
 
 /**
- * What becomes of the records when a person has accepted MariaDB's data, on another volume or put back on this one. What
- * ran before says nothing about a copy, which is as old as it is: every Job runs again, and changes nothing that is right.
- * Of data that is `empty` nothing is remembered.
+ * Returns the checkpoint change after a user confirms MariaDB's data with the `accept-data` annotation, or undefined if
+ * nothing changes. A restored backup can be of any age, so all recorded Job runs are invalidated and the idempotent
+ * Jobs run again. With `=empty`, the recorded runs are dropped.
  */
 export function checkpointPatchForAcceptedData<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
   const { dataID, acceptedData: accepted = 'nothing' } = getDatabaseServerStatus(scope);
   const { dataID: recordedID, handledRequests, jobs } = scope.checkpoint;
   if (dataID !== undefined && recordedID !== dataID && isOnOtherServer(scope)) {
-    // An acceptance that predates this reference was meant for other services. Record it, and wait for a new one.
+    // An `accept-data` value that was set before this resource referenced the MariaDB was meant for other services.
+    // Record it, and wait for a new value.
     const reference = `${scope.cr.metadata.uid}/${scope.dependency('database').name} `;
     const earlier = handledRequests['earlierAcceptance'];
     if (earlier?.startsWith(reference) !== true)
@@ -175,7 +180,10 @@ function isOnOtherServer<Spec>(scope: RenderContext<Spec>): boolean {
   return recorded !== undefined && recorded !== scope.dependency('database').name;
 }
 
-/** SQL that may run any number of times and leaves one user with one password and all rights on its databases. */
+/**
+ * Returns idempotent SQL that creates the databases and the user, sets the password, and grants the user all privileges
+ * on those databases.
+ */
 export function createDatabaseSql(database: ServiceDatabase): SecretTemplate {
   const account = `'${database.user}'@'%'`;
   return [
@@ -189,22 +197,26 @@ export function createDatabaseSql(database: ServiceDatabase): SecretTemplate {
   ];
 }
 
-/** Rows of grants as `databaseSql` makes them: for a user's own databases, with `_` as it stands. */
+/**
+ * Matches the rows in `mysql.db` that `createDatabaseSql` creates: grants on a user's own databases, with unescaped
+ * underscores.
+ */
 const wildcardGrantCondition =
   "o.Host = '%' AND o.Db REGEXP '^[a-z0-9]*_[a-z0-9_]*$' AND LOCATE(CONCAT(o.User, '_'), CONCAT(o.Db, '_')) = 1";
 
 /**
- * In a GRANT, and only there, `_` in the name of a database stands for any character: one for `a_b` opens `axb`, too.
- * Each `db-create` Job therefore ends by escaping the wildcards in the grants of all services on this MariaDB (ADR 12).
+ * In a GRANT statement, `_` in a database name is a wildcard, so a grant on `a_b` also covers `axb`. Each `db-create`
+ * Job therefore finishes by escaping the wildcards in the grants of all services on this MariaDB (ADR 12).
  */
 const escapeGrantWildcardsSql = [
   'USE mysql;',
-  // Of two grants for one database, where it was made exact before.
+  // Delete the wildcard grant if an earlier run already created the escaped one.
   `DELETE o FROM db o JOIN db e ON e.Host = o.Host AND e.User = o.User AND e.Db = REPLACE(o.Db, '_', '\\\\_') WHERE ${wildcardGrantCondition};`,
   `UPDATE IGNORE db o SET o.Db = REPLACE(o.Db, '_', '\\\\_') WHERE ${wildcardGrantCondition};`,
   'FLUSH PRIVILEGES;',
 ];
 
+/** Returns idempotent SQL that drops the databases and the user. */
 export function dropDatabaseSql(database: ServiceDatabase): SecretTemplate {
   return [
     ...database.names.map((name) => `DROP DATABASE IF EXISTS \`${name}\`;\n`),
@@ -212,15 +224,18 @@ export function dropDatabaseSql(database: ServiceDatabase): SecretTemplate {
   ];
 }
 
-/** What the Jobs that create and drop read. */
+/** Returns the SQL files for the `db-create` and `db-drop` Jobs. */
 export function databaseSqlFiles(database: ServiceDatabase): FileTemplates {
   return { 'database.sql': createDatabaseSql(database), 'drop.sql': dropDatabaseSql(database) };
 }
 
-/** What Jobs work on of which one runs at a time: they would change tables and passwords under each other. */
+/**
+ * The mutex of all Jobs that modify the database. Concurrent Jobs could change tables and passwords that another Job is
+ * using.
+ */
 export const databaseJobMutex = 'database';
 
-/** Job `-db-create`: makes the databases and the user, and gives the user its present password. */
+/** Declares the `-db-create` Job, which creates the databases and the user, and sets the user's current password. */
 export function databaseCreateJob<Spec extends DatabaseSpec>(
   options: { readonly baseNames?: readonly string[] } = {},
 ): ManagedResource<Spec> {
@@ -247,8 +262,8 @@ export function databaseCreateJob<Spec extends DatabaseSpec>(
 }
 
 /**
- * What tells this database from one of the same name before it or after it: the UID of the Job that made it, or that gave
- * its user back to a copy.
+ * Returns an ID that changes when the database is recreated or restored. It is the UID of the first `db-create` Job
+ * that ran on the current data.
  */
 export function getDatabaseInstanceID<Spec>({ checkpoint }: RenderContext<Spec>): string | undefined {
   return checkpoint.jobOutputs['db-create'] ?? checkpoint.dataID;
@@ -260,7 +275,10 @@ function recordNewDatabaseInstance<Spec>(scope: RenderContext<Spec>): Checkpoint
   return { jobOutputs: { 'db-create': getLiveJob(scope, 'db-create')?.metadata.uid } };
 }
 
-/** Job `-db-drop`, for `deletionPolicy: Delete`. Skipped where there is nothing to drop, or nobody to ask. */
+/**
+ * Declares the `-db-drop` Job for `deletionPolicy: Delete`. It is skipped if the database was never created or MariaDB
+ * no longer exists.
+ */
 export function databaseDropJob<Spec extends DatabaseSpec>(): ManagedResource<Spec> {
   const baseJob = jobResource<Spec>({
     id: 'db-drop',

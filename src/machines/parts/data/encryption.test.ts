@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { conditionOf, isReady, createTestCluster } from '../../../../test/support/cloud.ts';
 import { Builtin } from '../../../kube/object.ts';
 
-describe('TLS of a server', () => {
+describe('TLS to MariaDB', () => {
   it('is required by a client that is configured before the server exists', async () => {
     const cloud = await createTestCluster();
     const operator = await cloud.start();
@@ -14,7 +14,7 @@ describe('TLS of a server', () => {
     cloud.world.stop();
   });
 
-  it('is what its clients speak, who trust the authority of this one alone', async () => {
+  it('is used by clients, which receive the CA certificate but not the server key', async () => {
     const cloud = await createTestCluster();
     const operator = await cloud.start();
     for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await cloud.apply(kind, kind.toLowerCase());

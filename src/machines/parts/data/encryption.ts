@@ -12,7 +12,7 @@ import { secretDigest } from './secret.ts';
 
 const id = CertificateSecretID.server;
 
-/** The Secrets with the server's CA and certificate. */
+/** Declares the Secrets with the CA and the certificate of a MariaDB or RabbitMQ server. */
 export function serverCertificateSecrets<Spec>(): readonly ManagedResource<Spec>[] {
   return certificateWithDedicatedCA<Spec>({
     id,
@@ -21,18 +21,19 @@ export function serverCertificateSecrets<Spec>(): readonly ManagedResource<Spec>
   });
 }
 
-/** The same files, as entries of the server's configuration Secret. */
+/** Returns the server's certificate, key and CA bundle as files for its configuration Secret. */
 export function serverCertificateFiles<Spec>(scope: RenderContext<Spec>): FileTemplates {
   const secret = managedResourceName(scope, id);
   return Object.fromEntries(['tls.crt', 'tls.key', 'ca.crt'].map((key) => [key, [{ secret, key, encoding: 'pem' }]]));
 }
 
-/** What a resource uses whose server may speak TLS. */
+/** A dependency that clients connect to over TLS. */
 type ServerDependency = 'database' | 'messaging';
-/** Whom it trusts: those, and the authority of all APIs, which has signed its own certificate, too. */
+/** A server whose CA a service trusts. `apis` stands for all OpenStack APIs, which share one CA. */
 type TrustTarget = ServerDependency | 'apis';
 const trustTargets: readonly TrustTarget[] = ['database', 'messaging', 'apis'];
 
+/** Returns true if `spec.tls` is set, in which case the service trusts the CA of the OpenStack APIs. */
 export function hasApiTls<Spec>({ cr }: RenderContext<Spec>): boolean {
   return (cr.spec as TlsSpec).tls !== undefined;
 }
@@ -59,20 +60,23 @@ function serverCARef<Spec>(scope: RenderContext<Spec>, dependency: ServerDepende
   return { secret: managedResourceName({ name }, id), key: 'ca.crt', owner: `${kind}/${name}`, encoding: 'pem' };
 }
 
-/** The key of the Secret `-config` that has it. */
+/** Returns the key in the `-config` Secret that holds the CA bundle for a target. */
 export const caFileName = (target: TrustTarget): string => `${target}.crt`;
 
-/** Every program of a client reads it. */
+/** Returns true if a configuration file is a CA bundle. Every workload of a service reads these files. */
 export function isCAFileName(name: string): boolean {
   return trustTargets.some((target) => name === caFileName(target));
 }
 
-/** Where the authority of a server lies in the Pods of its clients. */
+/** Returns the path of a target's CA bundle in client Pods. */
 export function caFilePath(target: TrustTarget): string {
   return `/etc/openstack/${caFileName(target)}`;
 }
 
-/** Path → file of the Secret `-config`, of all that a client trusts, or of those. */
+/**
+ * Maps the mount path of each trusted CA bundle to its key in the `-config` Secret. If `targets` is given, only those
+ * are included.
+ */
 export function caFilesByMountPath<Spec>(
   scope: RenderContext<Spec>,
   ...targets: readonly TrustTarget[]
@@ -81,7 +85,7 @@ export function caFilesByMountPath<Spec>(
   return Object.fromEntries(selected.map((target) => [caFilePath(target), caFileName(target)]));
 }
 
-/** Files of the Secret `-config` of a client: whom it trusts. */
+/** Returns the CA bundles that a service trusts, as files for its `-config` Secret. */
 export function trustedCAFiles<Spec>(scope: RenderContext<Spec>): FileTemplates {
   return Object.fromEntries(
     getTrustTargets(scope).map((target): [string, SecretTemplate] => {

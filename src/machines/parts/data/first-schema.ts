@@ -5,10 +5,12 @@ import type { ServiceDatabase } from './database.ts';
 const passwordPath = '/etc/database/password';
 
 /**
- * Runs a command that makes and upgrades schemas. MariaDB takes back no change of a table, and OpenStack's programs write down
- * a step after it: once the first one has died on its way, each further try meets its tables and fails. So an empty
- * database is marked before, in the comment of the table where its version stands, which whoever restores a copy replaces.
- * One that is still marked has never been of use to anybody, and is emptied.
+ * Runs a schema migration command, and recovers from an interrupted initial migration. MariaDB cannot roll back DDL,
+ * and Alembic records a revision only after applying it, so every retry would fail on tables that already exist.
+ *
+ * The script marks an empty database with a comment on the `alembic_version` table, and clears the mark on success.
+ * Restoring a backup replaces that table. A database that is still marked has therefore never been used, and its tables
+ * are dropped.
  */
 const dbSyncScript = `import json
 import os
@@ -74,7 +76,10 @@ with engine.connect() as connection:
         connection.exec_driver_sql(f"ALTER TABLE \`{name}\`.alembic_version COMMENT = ''")
 `;
 
-/** The program, which may be broken off at any moment of the first schema. `status`: what is asked before, if anything. */
+/**
+ * Wraps a db-sync container so that an interrupted initial migration can be retried. If `statusCommand` is not empty,
+ * its `upgrade check` must pass before the migration starts.
+ */
 export function withInitialSyncRecovery(
   database: ServiceDatabase,
   { command, mounts, ...rest }: ContainerOptions,

@@ -1,7 +1,7 @@
 /**
- * The first program of each Pod of a Galera cluster, in Python. It starts MariaDB where its data may be gone on with, and
- * begins a new cluster only when every member has said where it stands, so that the newest data is taken and none is
- * forgotten. It asks the other members alone: neither the operator nor the API server has a part in it.
+ * The Python agent that starts and supervises MariaDB in each Galera Pod. It joins a running cluster if the local data
+ * is compatible. It bootstraps a cluster only after the members have reported their positions, so that the newest data
+ * is used. The agents communicate only with each other and do not depend on the operator or the API server.
  */
 export const galeraAgentScript = String.raw`"""One server of a Galera cluster: finds where its data stands at each start, agrees with the others on who begins, and tells
 whether it is the one that is written to. The others are asked for what they say of themselves, and nobody else is."""

@@ -24,7 +24,7 @@ import type { ImageSpec } from './releases.ts';
 import { diskSpaceProbeScript } from './room.ts';
 import { transportSecretName, clusterMutualTlsSecrets } from './transport.ts';
 
-/** What a resource says of its cluster. */
+/** The spec fields that configure Galera clustering. */
 export interface GaleraSpec extends ImageSpec {
   readonly replicas: number;
   readonly galeraEnabled: boolean;
@@ -38,6 +38,7 @@ export function isGaleraEnabled(spec: GaleraSpec): boolean {
   return spec.galeraEnabled;
 }
 
+/** The StatefulSet options that the server, its volumes and the member count share. */
 export const mariadbStatefulSetOptions = { id: 'server', suffix: '', replicas: (cr: GaleraSpec) => cr.replicas };
 
 const certificateDirectory = '/etc/mariadb-transport';
@@ -50,12 +51,15 @@ function discardFile({ cr }: GaleraScope): FileTemplates {
   return { discard: [cr.metadata.annotations?.[Annotation.discardClusterData] ?? ''] };
 }
 
-/** Only where there is a cluster. */
+/** Makes a resource exist only while Galera is enabled. */
 function onlyWithGalera(resource: ManagedResource<GaleraSpec>): ManagedResource<GaleraSpec> {
   return optionalResource(resource, (scope) => (isGaleraEnabled(scope.cr.spec) ? undefined : clusteringDisabled));
 }
 
-/** What has to be there before the first member: their certificate, how many they are, and where the proxy finds them. */
+/**
+ * The Secrets that must exist before the first member starts: the replication certificate, the member count and the
+ * HAProxy configuration.
+ */
 export const galeraSecrets: readonly ManagedResource<GaleraSpec>[] = [
   ...clusterMutualTlsSecrets<GaleraSpec>(isGaleraEnabled),
   memberCountSecret<GaleraSpec>({
@@ -69,8 +73,9 @@ export const galeraSecrets: readonly ManagedResource<GaleraSpec>[] = [
 ];
 
 /**
- * All write to one member: another's locks are seen as a commit fails. Which one it is the members say, and the proxies ask
- * each of them, so that nobody has to be alive for it but they.
+ * The headless Service, the PodDisruptionBudgets and the HAProxy Deployment of a Galera cluster. All clients write to
+ * one member, because Galera detects lock conflicts between members only at commit time. The members elect that writer
+ * and HAProxy polls each of them, so failover does not depend on the operator.
  */
 export const galeraProxyResources: readonly ManagedResource<GaleraSpec>[] = [
   onlyWithGalera(
@@ -106,11 +111,12 @@ export const galeraProxyResources: readonly ManagedResource<GaleraSpec>[] = [
               { path: '/etc/members.crt', secret: transportSecretName(scope), file: 'ca.crt' },
             ],
             startup: { ...proxyHttpProbe('/'), periodSeconds: 1, failureThreshold: 60 },
-            // Not while another takes over: that a name has no address is remembered.
+            // Stay ready during a writer failover. Otherwise the Service name could resolve to no address, and clients
+            // would cache that result.
             readiness: { ...proxyHttpProbe('/ready'), periodSeconds: 2, failureThreshold: 15 },
             liveness: { ...proxyHttpProbe('/'), periodSeconds: 10, failureThreshold: 3 },
             gracePeriodSeconds: 40,
-            // Every query goes through it.
+            // Every query passes through the proxy, so it needs more than the minimal CPU request.
             requests: { ...minimalResourceRequests, cpu: '100m' },
             scheduling: scope.cr.spec,
           }),
@@ -119,7 +125,10 @@ export const galeraProxyResources: readonly ManagedResource<GaleraSpec>[] = [
   ),
 ];
 
-/** To whom the name of the resource leads: to the server, until proxies have answered once. */
+/**
+ * Returns the component that the MariaDB Service selects. When Galera is enabled on an existing server, the Service
+ * keeps selecting the server until the first proxy is ready.
+ */
 export function selectMariadbServiceTarget(scope: GaleraScope): string {
   if (!isGaleraEnabled(scope.cr.spec)) return mariadbStatefulSetOptions.id;
   const { namespace, name } = scope;
@@ -135,16 +144,17 @@ export function selectMariadbServiceTarget(scope: GaleraScope): string {
   return selector?.[Label.component] === 'proxy' || readyReplicas > 0 ? 'proxy' : mariadbStatefulSetOptions.id;
 }
 
-/** Sections of MariaDB's configuration besides those of a single server. */
+/** Returns the `my.cnf` options that a Galera member needs in addition to those of a standalone server. */
 export function galeraConfigSections(): IniSections {
   const provider = {
     'socket.ssl_cert': `${certificateDirectory}/tls.crt`,
     'socket.ssl_key': `${certificateDirectory}/tls.key`,
     'socket.ssl_ca': `${certificateDirectory}/ca.crt`,
     'gcache.size': '128M',
-    // Members agree on who begins by what is in their data, not by whom they last saw.
+    // The agents choose the bootstrap member by comparing data positions, so Galera must not recover the last saved
+    // cluster view.
     'pc.recovery': 'false',
-    // So long all writes stand still when one is lost.
+    // All writes stall for this long when a member fails.
     'evs.suspect_timeout': 'PT3S',
     'evs.inactive_timeout': 'PT10S',
   };
@@ -159,7 +169,8 @@ export function galeraConfigSections(): IniSections {
       wsrep_sst_method: 'mariabackup',
       wsrep_sst_auth: `${mariadbSocketUser}:`,
     },
-    // 4: with a certificate that both sides have; 3 asks for the address in it besides.
+    // Mode 4 authenticates both sides with the shared certificate. Mode 3 would also require the certificate to contain
+    // the peer's address.
     sst: {
       encrypt: 4,
       tcert: `${certificateDirectory}/tls.crt`,
@@ -169,10 +180,14 @@ export function galeraConfigSections(): IniSections {
   };
 }
 
+/** The Galera agent, as a file for the configuration Secret. */
 export const galeraAgentFiles: FileTemplates = { 'member.py': [galeraAgentScript] };
 
 const agentCommand = ['python3', '/etc/mariadb/member.py'];
-/** Each member brings tables of the server's own to its version by itself. */
+/**
+ * Checks the server version, and then runs the system table upgrade and the root password watcher in the background.
+ * Each member upgrades its own system tables.
+ */
 const startupWrapper = [
   'bash',
   '-c',
@@ -180,7 +195,7 @@ const startupWrapper = [
   'bash',
 ];
 
-/** The Pod of a member, besides what every server has. */
+/** Returns the container options that a Galera member needs in addition to those of a standalone server. */
 export function galeraMemberContainer(
   scope: GaleraScope,
 ): Pick<ContainerOptions, 'command' | 'env' | 'ports' | 'startup' | 'readiness' | 'liveness'> {
@@ -188,10 +203,10 @@ export function galeraMemberContainer(
     command: ['dumb-init', '--single-child', '--', ...startupWrapper, ...agentCommand],
     env: { MEMBERS: managedResourceName(scope, 'members') },
     ports: { mysql: 3306, galera: 4567, state: agentPort },
-    // It may wait for the others, or for a copy of all data, as long as it takes.
+    // Allow up to a day, because a member may have to wait for the other members or for a full state transfer (SST).
     startup: { ...agentStatusProbe(''), periodSeconds: 1, failureThreshold: 86_400 },
     readiness: { ...agentStatusProbe(diskSpaceProbeScript('/var/lib/mysql')), periodSeconds: 5, failureThreshold: 1 },
-    // What becomes of MariaDB is looked after by the program that starts it.
+    // The agent supervises MariaDB, so this probe checks only that the agent is still updating its status file.
     liveness: {
       exec: { command: ['sh', '-c', `[ $(($(date +%s) - $(stat -c %Y ${agentStatusPath}))) -lt 60 ]`] },
       periodSeconds: 20,
@@ -201,6 +216,7 @@ export function galeraMemberContainer(
   };
 }
 
+/** Mounts the member count and the replication certificate. */
 export function galeraMemberMounts(scope: GaleraScope): readonly ContainerMount[] {
   return [
     { path: '/etc/mariadb-members', secret: managedResourceName(scope, 'members') },
@@ -210,12 +226,13 @@ export function galeraMemberMounts(scope: GaleraScope): readonly ContainerMount[
 
 const agentStatusPath = '/run/mysqld/state';
 
-/** A kubelet writes 25 Events of a Pod, and from then on one in so many seconds. */
+/** After a burst of 25 Events for a Pod, the kubelet emits only one Event per this interval. */
 const eventIntervalSeconds = 300;
 
 /**
- * Fails with the sentence that says what it waits for. Each failure is an Event, by which alone the sentence is known outside:
- * so it does not fail with the same one again, but waits for the next.
+ * Returns a probe that fails with the agent's status message unless that message is `Ready`. The message is visible
+ * outside the Pod only through probe failure Events, which are rate-limited. The probe therefore waits for a new
+ * message instead of failing repeatedly with the same one.
  */
 function agentStatusProbe(extraCheck: string): V1Probe {
   const script = `before=$(cat ${agentStatusPath}.probed 2>/dev/null || true) waited=0
@@ -226,7 +243,10 @@ ${extraCheck}`;
   return { exec: { command: ['sh', '-ec', script] }, timeoutSeconds: 2 * eventIntervalSeconds };
 }
 
-/** Three, so that one is left in sight where two nodes do not reach the API server. */
+/**
+ * Returns the number of proxies. With three, one remains in the Service's endpoints even if two nodes lose their
+ * connection to the API server.
+ */
 function proxyReplicas(cr: GaleraSpec): number {
   return isGaleraEnabled(cr) ? Math.min(cr.replicas, 3) : 0;
 }
@@ -239,7 +259,10 @@ function proxyHttpProbe(path: string): V1Probe {
   return { httpGet: { path, port: 8404, scheme: 'HTTP' }, timeoutSeconds: 3 };
 }
 
-/** It asks for whole names alone. As it ends it lets go who is in the middle of something. */
+/**
+ * Starts HAProxy. HAProxy resolves only fully qualified names, so the script exports the DNS search domain. On SIGTERM
+ * it triggers a soft stop, which lets open sessions finish.
+ */
 const proxyScript = `DOMAIN=$(awk '/^search/ {print $2}' /etc/resolv.conf)
 export DOMAIN
 haproxy -db -f /etc/haproxy/haproxy.cfg &

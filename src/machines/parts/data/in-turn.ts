@@ -2,16 +2,19 @@ import type { KubeObject } from '../../../kube/object.ts';
 import { dependencyNotReady } from '../../engine/status/peers.ts';
 import { isSchemaCompatible, specRelease } from './releases.ts';
 
-/** A service that stays at its release for now, though its cloud is to be of another. */
+/** Describes a service that must stay at its current release while the control plane moves to another release. */
 export interface UpgradeHold {
   readonly currentRelease: string;
   readonly message: string;
 }
 
 /**
- * Services of a cloud go to another release one after the other, each when those before it are Ready there: so whatever goes
- * wrong concerns one, and all others are what they were. On the way back to an older one the last goes first, and who is in
- * trouble at once. One that is made anew, or has got there, is held by nobody.
+ * Returns a hold if a service must wait before it moves to `targetRelease`, or undefined if it can proceed. Services
+ * upgrade sequentially, each after the previous ones are Ready at the target release, so a failure affects only one
+ * service.
+ *
+ * A rollback uses the reverse order, except that an unhealthy service rolls back immediately. A new service, or one
+ * that is already at the target release, is never held.
  */
 export function upgradeGate(
   targetRelease: string,
@@ -34,7 +37,7 @@ export function upgradeGate(
   };
 }
 
-/** Its services refuse to start once one of them was of a later release. */
+/** Nova is upgraded last, because its older processes refuse to start after any of them has run a newer release. */
 const lastUpgradedKind = 'Nova';
 
 interface ServiceRelease {
@@ -42,7 +45,10 @@ interface ServiceRelease {
   readonly release?: string | undefined;
 }
 
-/** Where a cloud is that is to be of this release, for its status; on the way there, whether it could go back. */
+/**
+ * Returns the `release` and `rollback` status fields of a control plane. During an upgrade, `rollback` explains whether
+ * a rollback is still possible.
+ */
 export function upgradeStatus(
   target: string,
   services: readonly ServiceRelease[],
@@ -66,7 +72,7 @@ export function upgradeStatus(
   return { release, rollback: incompatibleKinds.length === 0 ? rollbackMessage : incompatibleMessage };
 }
 
-/** It is not Ready at its present generation. */
+/** Returns true unless the custom resource is Ready at its current generation. */
 export function isResourceNotReady(object: KubeObject): boolean {
   return dependencyNotReady({ kind: object.kind, name: object.metadata.name, object }) !== undefined;
 }

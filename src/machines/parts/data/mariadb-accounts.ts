@@ -11,7 +11,7 @@ export const mariadbSocketUser = 'mysql';
 /**
  * Returns the files that create and use the administrative accounts.
  *
- * - `local.cnf`: client options for `localUser`, over the socket.
+ * - `local.cnf`: client options for `mariadbSocketUser`, over the socket.
  * - `admin.cnf`: client options for root, over the Service. Jobs mount this file.
  * - `init.sql`: creates both accounts and sets the root password. The server runs it at every start.
  * - `root-password.sh`: runs `init.sql` again whenever the running server rejects the password in `admin.cnf`.
@@ -46,10 +46,11 @@ export function mariadbAccountFiles<Spec>(scope: RenderContext<Spec>): FileTempl
 }
 
 /**
- * Covers a rotation whose rollout is interrupted, and a restored dump that contains the `mysql` schema.
+ * Resets the root password whenever it does not match the Secret. This can happen after an interrupted rotation, or
+ * after restoring a dump that contains the `mysql` schema.
  *
- * The statements are not replicated, like those of `--init-file`: members receive a changed Secret at different times and
- * would revert each other. The client's output is discarded because an error quotes its statement, with the password.
+ * The statements are not replicated, because members receive a changed Secret at different times and would revert each
+ * other. The client's output is discarded, because an error message would quote the statement with the password.
  */
 const rootPasswordScript = `while sleep 5; do
   mariadb --defaults-file=/etc/mariadb/admin.cnf --host=127.0.0.1 --skip-ssl --execute 'DO 0' 2>&1 |

@@ -5,13 +5,16 @@ import { formatMemberCount } from '../pods/members.ts';
 import { memberCountToPublish } from '../pods/stateful-set.ts';
 import { configSecret } from './config.ts';
 
-/** How many are to be members of a cluster, which each reads by itself: another number restarts nobody. */
+/**
+ * Declares a Secret with the desired number of cluster members. The members read the mounted file while they run, so
+ * scaling does not restart them.
+ */
 export function memberCountSecret<Spec>(options: {
   readonly id: string;
-  /** The StatefulSet whose Pods they are. */
+  /** The StatefulSet that runs the members. */
   readonly statefulSet: Parameters<typeof memberCountToPublish<Spec>>[1];
   readonly isClustered: (spec: Spec) => boolean;
-  /** Why there is none, where there is no cluster. */
+  /** The reason and message to report if clustering is disabled. */
   readonly whenStandalone: DisabledReason;
   /** Other files that the members read while they run. */
   readonly files?: (scope: RenderContext<Spec>) => FileTemplates;

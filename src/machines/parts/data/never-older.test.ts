@@ -31,13 +31,13 @@ const statefulSet = () => cloud.get(Builtin.StatefulSet, 'a');
 describe.each([
   { kind: 'MariaDB', newer: `${registry}/mariadb-server:2025.1-x`, older: `${registry}/mariadb-server:2024.2-x` },
   { kind: 'RabbitMQ', newer: `${registry}/rabbitmq:4.1.3`, older: `${registry}/rabbitmq:4.0.9` },
-])('an older image of $kind on newer data', ({ kind, newer, older }) => {
+])('an older $kind image on data from a newer version', ({ kind, newer, older }) => {
   beforeEach(async () => {
     await cloud.apply(kind, 'a', { image: newer });
     expect(await cloud.clock.advanceUntil(() => isResourceReady(kind), 600_000)).toBe(true);
   });
 
-  it('is refused with what to write, and what runs goes on', async () => {
+  it('is rejected with the required version, and the StatefulSet stays unchanged', async () => {
     const generation = statefulSet()?.metadata.generation;
     await cloud.apply(kind, 'a', { image: older });
     expect(await cloud.clock.advanceUntil(() => isRejected(kind), 10_000)).toBe(true);
@@ -51,7 +51,7 @@ describe.each([
     expect(await cloud.clock.advanceUntil(() => isResourceReady(kind), 10_000)).toBe(true);
   });
 
-  it('is refused also to a new resource that takes the data back', async () => {
+  it('is also rejected for a new resource that adopts the retained data', async () => {
     await cloud.admin.delete(cloud.typeOf(kind), { namespace, name: 'a' });
     expect(
       await cloud.clock.advanceUntil(() => cloud.cr(kind, 'a') === undefined && statefulSet() === undefined, 600_000),
@@ -148,11 +148,11 @@ describe.each([
 });
 
 it.each([
-  { what: 'of the same version', image: `${registry}/mariadb-server:11.4.1` },
-  { what: 'of a later one', image: `${registry}/mariadb-server:11.8.2` },
-  { what: 'that does not say its version', image: `${registry}/mariadb-server:mine` },
-  { what: 'that says the release of OpenStack instead', image: `${registry}/mariadb-server:2025.1-x` },
-])('an image $what is rolled out', async ({ image }) => {
+  { what: 'with the same minor version', image: `${registry}/mariadb-server:11.4.1` },
+  { what: 'with a newer version', image: `${registry}/mariadb-server:11.8.2` },
+  { what: 'without a version in its tag', image: `${registry}/mariadb-server:mine` },
+  { what: 'tagged with an OpenStack release', image: `${registry}/mariadb-server:2025.1-x` },
+])('an image $description is rolled out', async ({ image }) => {
   await cloud.apply('MariaDB', 'a', { image: `${registry}/mariadb-server:11.4.9` });
   expect(await cloud.clock.advanceUntil(() => isResourceReady('MariaDB'), 600_000)).toBe(true);
   await cloud.apply('MariaDB', 'a', { image });

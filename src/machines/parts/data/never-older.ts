@@ -38,7 +38,8 @@ function observeWithDowngradeGuard<Spec>(
   const live = scope.lookup.get(statefulSet.type, { namespace: scope.namespace, name });
   const pods = listComponentPods(scope, statefulSet.id);
 
-  // `started`: versions that a Pod was seen to run. `applied`: versions that a Pod can have run unobserved.
+  // `started` holds the versions that the operator has seen running in a Pod. `applied` holds the versions that a Pod
+  // may have run without the operator seeing it.
   const keys = {
     started: `${statefulSet.id}-started`,
     applied: `${statefulSet.id}-applied`,
@@ -115,7 +116,10 @@ function newestVersions(versions: readonly string[]): string[] {
     .toSorted();
 }
 
-/** An OpenStack release, such as 2025.1, and a server version, such as 11.4, are not comparable. */
+/**
+ * Returns true if `version` is older than `otherVersion`. An OpenStack release, such as 2025.1, and a server version,
+ * such as 11.4, are not comparable, so the result is false for such a pair.
+ */
 export function isOlderVersion(version: string, otherVersion: string): boolean {
   const [[major = 0, minor = 0], [otherMajor = 0, otherMinor = 0]] = [version, otherVersion].map((text) =>
     text.split('.').map(Number),

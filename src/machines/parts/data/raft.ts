@@ -6,22 +6,23 @@ import { minimalResourceRequests, type ContainerMount, type ContainerOptions } f
 import { memberCountSecret } from './member-count.ts';
 import { transportSecretName } from './transport.ts';
 
-/** A database of OVN. */
+/** Describes the OVN northbound or southbound database. */
 export interface OvnDatabase<Spec> {
-  /** Of its StatefulSet. */
+  /** The ID of the database's StatefulSet. */
   readonly id: string;
   readonly port: number;
   readonly schema: string;
-  /** `ovnnb`: beginning of its files. */
+  /** The prefix of the database's file names, such as `ovnnb`. */
   readonly filePrefix: string;
-  /** `OVN_Northbound`. */
+  /** The OVSDB database name, such as `OVN_Northbound`. */
   readonly name: string;
   readonly replicas: (spec: Spec) => number;
 }
 
+/** On scale-down, a Raft member removes itself from the cluster before its Pod is deleted. */
 export const raftScaleDownMode = 'by itself';
 
-/** What a cluster of members has besides: how many they are, which each reads by itself, and what may be evicted at once. */
+/** Declares the member count Secret and the PodDisruptionBudget of a Raft cluster. */
 export function raftClusterResources<Spec>(
   database: OvnDatabase<Spec>,
   isClustered: (spec: Spec) => boolean,
@@ -39,22 +40,25 @@ export function raftClusterResources<Spec>(
   ];
 }
 
-/** The Pod of a member, besides what a single one has. */
+/** Returns the container options that a Raft member needs in addition to those of a standalone server. */
 export function raftMemberContainer<Spec>(
   database: OvnDatabase<Spec>,
 ): Pick<ContainerOptions, 'command' | 'startup' | 'readiness' | 'preStop' | 'requests'> {
   return {
     command: ['bash', '-ec', memberScript(database)],
-    // It may wait for the others as long as it takes.
+    // Allow a long startup, because a member may have to wait for the other members.
     startup: { ...raftMembershipProbe(database), periodSeconds: 3, failureThreshold: 86_400 },
     readiness: { ...raftMembershipProbe(database), periodSeconds: 5, failureThreshold: 2 },
-    // A leader that is told so names the next one; by SIGTERM it just ends, and clients back off while there is none.
+    // On `exit`, a leader transfers leadership first. On SIGTERM it exits immediately, and clients back off until a new
+    // leader is elected.
     preStop: ['sh', '-c', `ovs-appctl --timeout=5 -t /run/ovn/${database.filePrefix}_db.ctl exit || true`],
-    // It has to be heard each second, also while the Pods of a lost node load beside it.
+    // Reserve CPU so that Raft heartbeats are sent every second, even while the Pods of a failed node start on the same
+    // node.
     requests: { ...minimalResourceRequests, cpu: '100m' },
   };
 }
 
+/** Mounts the member count and the OVN certificate. */
 export function raftMemberMounts<Spec>(
   scope: RenderContext<Spec>,
   { id }: OvnDatabase<Spec>,
@@ -67,12 +71,15 @@ export function raftMemberMounts<Spec>(
 
 const certificateDirectory = '/etc/ovn-transport';
 
-/** Who may speak to the databases, and who they are. */
+/** Mounts the certificate that the OVN databases and their clients use for mutual TLS. */
 export function ovnCertificateMount<Spec>(scope: RenderContext<Spec>): ContainerMount {
   return { path: certificateDirectory, secret: transportSecretName(scope) };
 }
 
-/** The same as options of every program of OVN, from wherever its files are. */
+/**
+ * Returns the TLS command-line options that all OVN and OVSDB commands accept, for the certificate files in
+ * `directory`.
+ */
 export function ovnTlsArgs(directory = certificateDirectory): readonly string[] {
   return [`--private-key=${directory}/tls.key`, `--certificate=${directory}/tls.crt`, `--ca-cert=${directory}/ca.crt`];
 }
@@ -86,7 +93,10 @@ export function schemaNotNewerShellTest(schema: string, printVersion: string): s
   return `{ ${printVersion} && ovsdb-tool schema-version ${schema}; } | sort --check=quiet --version-sort`;
 }
 
-/** It belongs to a cluster with a leader: a server that has lost the others goes on answering. */
+/**
+ * Returns a probe that passes if the server belongs to a cluster with a leader. A connection check is not enough,
+ * because a partitioned server still responds.
+ */
 function raftMembershipProbe<Spec>({ name, filePrefix }: OvnDatabase<Spec>): V1Probe {
   const script = `said=$(ovs-appctl -t /run/ovn/${filePrefix}_db.ctl cluster/status ${name} 2>&1) || { echo "The database server has not started yet. It may be waiting for the other Raft members."; exit 1; }
 grep -q '^Status: cluster member' <<<"$said" && ! grep -q '^Leader: unknown' <<<"$said" || { grep -E '^(Status|Leader):' <<<"$said"; exit 1; }`;
@@ -94,8 +104,9 @@ grep -q '^Status: cluster member' <<<"$said" && ! grep -q '^Leader: unknown' <<<
 }
 
 /**
- * A member joins the cluster that there is. Only the first may begin one, and only when all others have said that they know
- * of none: with a volume that was lost it would else begin a second. One that was alone becomes a cluster with what it has.
+ * Returns the start script of a Raft member. A member joins the existing cluster. Only member 0 can create a cluster,
+ * and only after all other members report that they belong to none. Otherwise, losing its volume would create a second
+ * cluster. A standalone database is converted to a cluster and keeps its data.
  */
 function memberScript<Spec>({ filePrefix, schema, name, port }: OvnDatabase<Spec>): string {
   return `file=/var/lib/openvswitch/${filePrefix}.db name=${name} run=/run/ovn/${filePrefix}_db

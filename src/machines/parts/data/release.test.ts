@@ -3,7 +3,7 @@ import { mentioning } from '../../../../test/support/messages.ts';
 import { createRenderContext } from '../../../../test/support/scope.ts';
 import { checkReleaseCompatibility } from './release.ts';
 
-describe('refusedRelease', () => {
+describe('checkReleaseCompatibility', () => {
   const createScope = (image: string, current?: string, release?: string) =>
     createRenderContext({
       spec: { image, release },
@@ -18,7 +18,7 @@ describe('refusedRelease', () => {
     { current: '2025.1', image: 'k:2025.2' },
     { current: '2025.1', image: 'k:2026.1' },
     { current: '2025.2', image: 'k:2026.1' },
-  ])('lets $image be rolled out on "$current"', ({ current, image }) => {
+  ])('accepts $image on schema release "$current"', ({ current, image }) => {
     expect(checkReleaseCompatibility(createScope(image, current), image)).toBeUndefined();
   });
 
@@ -29,7 +29,7 @@ describe('refusedRelease', () => {
     { current: '2025.2', image: 'k:2025.1', mentions: ['k:2025.1', 'spec.release', '2025.2'] },
     { current: '2025.1', image: 'k:2026.2', mentions: ['2026.2', 'spec.release', '2025.2', '2026.1'] },
     { current: '2025.2', image: 'k@sha256:00', release: '2026.2', mentions: ['2026.2', 'spec.release', '2026.1'] },
-  ])('refuses $image on $current', ({ current, image, release, mentions }) => {
+  ])('rejects $image on schema release $current', ({ current, image, release, mentions }) => {
     const blocked = checkReleaseCompatibility(createScope(image, current, release), image)?.blocked;
     expect(blocked).toMatchObject({
       stalled: true,

@@ -9,7 +9,10 @@ import {
   type ImageSpec,
 } from './releases.ts';
 
-/** Why the image of this resource may not be rolled out on the recorded schema; undefined when it may. */
+/**
+ * Returns the reason why the desired release cannot be rolled out on the recorded database schema, or undefined if it
+ * can.
+ */
 export function checkReleaseCompatibility<Spec extends ImageSpec>(
   scope: RenderContext<Spec>,
   image: string,

@@ -2,22 +2,33 @@ import type { KubeObject } from '../../../kube/object.ts';
 import type { Checkpoint } from '../../engine/ledger.ts';
 import type { RenderContext } from '../../engine/scope.ts';
 
-/** What the operator has to know of a release of OpenStack. `test/config-escaping/releases.test.ts` holds it against the packages. */
+/**
+ * Facts about an OpenStack release. `test/config-escaping/releases.test.ts` checks them against the upstream packages.
+ */
 export interface OpenStackRelease {
-  /** Whether clouds may go from one such to the next and leave out what is between ("skip level upgrade release process"). */
+  /**
+   * True for a SLURP (Skip Level Upgrade Release Process) release, which can be upgraded directly to the next SLURP
+   * release.
+   */
   readonly slurp: boolean;
-  /** The oldest release whose computes it still works with: `OLDEST_SUPPORTED_SERVICE_VERSION` of nova. */
+  /** The oldest nova-compute release that this release supports. Source: Nova's `OLDEST_SUPPORTED_SERVICE_VERSION`. */
   readonly oldestComputeRelease: string;
-  /** The least Python of its services: `Requires-Python`. */
+  /** The minimum Python version of the services. Source: `Requires-Python` in their package metadata. */
   readonly minPythonVersion: string;
-  /** What Kolla publishes its images for: the `DEFAULT_BASE_TAGS` of its branch. Undefined where nobody has looked. */
+  /**
+   * The base distributions for which Kolla publishes images, or undefined if they have not been checked. Source:
+   * `DEFAULT_BASE_TAGS` on the release's Kolla branch.
+   */
   readonly baseDistros?: readonly string[];
   /**
-   * Older releases whose programs do their work on the schemas of this one, and of which services: these go back to them as
-   * they are. `npm run test:nightly -- e2e-schema-compatibility` runs each.
+   * Maps an older release to the services that can run that release on this release's schema. Those services can be
+   * rolled back without a restore. `npm run test:nightly -- e2e-schema-compatibility` tests each entry.
    */
   readonly compatibleWith?: Readonly<Record<string, readonly string[]>>;
-  /** Services whose schemas lose something on the way here that those before it read. Of the releases below none do. */
+  /**
+   * Services whose upgrade to this release drops tables or columns that older releases use. No release in the table
+   * below has any.
+   */
   readonly contractMigrations?: readonly string[];
   /** Services whose WSGI module applies eventlet's patches by default. Source: `nova/api/openstack/__init__.py`. */
   readonly eventletApis?: readonly string[];
@@ -25,7 +36,7 @@ export interface OpenStackRelease {
 
 const coreServices = ['Keystone', 'Glance', 'Placement', 'Neutron', 'Nova'];
 
-/** Releases whose schemas, programs and options this version knows, oldest first. */
+/** The OpenStack releases that this operator version supports, oldest first. */
 export const supportedReleases: Readonly<Record<string, OpenStackRelease>> = {
   '2025.1': {
     slurp: true,
@@ -57,15 +68,17 @@ export const supportedReleases: Readonly<Record<string, OpenStackRelease>> = {
   },
 };
 
-/** Of what a new cloud is: the newest release that is supported for long and whose published images are known. */
+/**
+ * The default release for a new control plane: the newest SLURP release whose Kolla images are known to be published.
+ */
 export const defaultRelease =
   Object.keys(supportedReleases).findLast(
     (name) => supportedReleases[name]?.slurp === true && supportedReleases[name].baseDistros !== undefined,
   ) ?? '';
 
 /**
- * Releases to which data of this one may be brought: the next one, and from one that is supported for long the next such.
- * Newest last.
+ * Returns the releases to which `current` can be upgraded directly, oldest first: the next release and, from a SLURP
+ * release, the next SLURP release.
  */
 export function allowedUpgradeTargets(current: string): readonly string[] {
   const names = Object.keys(supportedReleases);
@@ -75,12 +88,12 @@ export function allowedUpgradeTargets(current: string): readonly string[] {
   return later.filter((name, index) => index === 0 || name === nextSlurp);
 }
 
-/** Whether a service of this release works on the schema of that one, which is newer. */
+/** Returns true if a service at `release` can run on the database schema of `newerRelease`. */
 export function isSchemaCompatible(kind: string, release: string, newerRelease: string): boolean {
   return supportedReleases[newerRelease]?.compatibleWith?.[release]?.includes(kind) === true;
 }
 
-/** Whether the schema of a service has to lose something once all of it is of this release. */
+/** Returns true if the service must drop tables or columns after all of its Pods run this release. */
 export function hasContractMigration(kind: string, release: string): boolean {
   return supportedReleases[release]?.contractMigrations?.includes(kind) === true;
 }
@@ -90,31 +103,37 @@ export function apiUsesEventlet(kind: string, release: string): boolean {
   return supportedReleases[release]?.eventletApis?.includes(kind) === true;
 }
 
-/** What says by which images a resource runs. */
+/** The spec fields that select the container images of a custom resource. */
 export interface ImageSpec {
   readonly image?: string | undefined;
   readonly release?: string | undefined;
 }
 
-/** Of what is made anew. */
+/** Returns the release for a new custom resource that does not specify one. */
 export function releaseForNewResources({ settings }: Pick<RenderContext<unknown>, 'settings'>): string {
   return settings.release ?? defaultRelease;
 }
 
-/** `2025.1` of `…/keystone:2025.1-ubuntu-noble`; undefined where the tag does not begin with a release. */
+/**
+ * Returns the OpenStack release in an image tag, such as `2025.1` for `…/keystone:2025.1-ubuntu-noble`, or undefined if
+ * the tag does not start with a release.
+ */
 export function releaseInImageTag(image = ''): string | undefined {
   const tag = /:([^/:]+)$/.exec(image.split('@')[0] ?? '')?.[1] ?? '';
   return /^([0-9]{4}\.[0-9])(?![0-9])/.exec(tag)?.[1];
 }
 
-/** `2025.1` of `…/mariadb-server:2025.1-ubuntu-noble`, `11.4` of `mariadb:11.4.2`: between others data may go back. */
+/**
+ * Returns the major and minor version in an image tag, such as `2025.1` for `…/mariadb-server:2025.1-ubuntu-noble` or
+ * `11.4` for `mariadb:11.4.2`. The patch version is ignored, because it can be downgraded safely.
+ */
 export function versionInImageTag(image: string): string | undefined {
   return /:v?([0-9]+\.[0-9]+)(?:[^0-9/:][^/:]*)?$/.exec(image.split('@')[0] ?? '')?.[1];
 }
 
 /**
- * Which release a resource is of: what its spec says by word or by image; else the one that it has; else, where it is new,
- * the standard. So a newer standard moves nothing that exists.
+ * Returns the release that a custom resource should run. The order of precedence is the tag of `spec.image`,
+ * `spec.release`, the recorded release, and the default. A newer default therefore never upgrades an existing resource.
  */
 export function desiredRelease<Spec extends ImageSpec>(scope: RenderContext<Spec>): string {
   const { cr, checkpoint } = scope;
@@ -126,7 +145,7 @@ export function desiredRelease<Spec extends ImageSpec>(scope: RenderContext<Spec
   );
 }
 
-/** The same of a resource that this one uses. */
+/** Returns the release of a dependency, with the precedence of `desiredRelease`. */
 export function dependencyRelease<Spec>(scope: RenderContext<Spec>, dependency: string): string {
   const { object } = scope.dependency(dependency);
   if (object === undefined) return releaseForNewResources(scope);
@@ -137,12 +156,12 @@ export function dependencyRelease<Spec>(scope: RenderContext<Spec>, dependency: 
   );
 }
 
-/** What the spec of a live resource names. */
+/** Returns `spec.release` of a custom resource. */
 export function specRelease(live: KubeObject | undefined): string | undefined {
   return ((live?.['spec'] ?? {}) as ImageSpec).release;
 }
 
-/** Of the schema; undefined where none is known, or the data was replaced. */
+/** Returns the recorded release of the database schema, or undefined if none is recorded or the data was replaced. */
 export function schemaRelease({ release }: Checkpoint): string | undefined {
   return release === '' ? undefined : release;
 }

@@ -1,6 +1,7 @@
 /**
- * A script for a readiness probe: it fails, and says why, where the volume at `path` is nearly full. Whoever has no other
- * address goes on using a server that is not ready, so this is told while there is still time, and takes nothing away.
+ * Returns a readiness probe script that fails with a message if the volume at `path` has less than 5% and less than 1
+ * GiB free. The failure is an early warning and causes no outage, because clients that have no other address keep using
+ * an unready server.
  */
 export function diskSpaceProbeScript(path: string): string {
   return `set -- $(df -Pk ${path} | tail -n 1)

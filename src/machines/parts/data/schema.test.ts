@@ -4,7 +4,7 @@ import { dbSyncJob } from './schema.ts';
 
 const image = 'quay.io/openstack.kolla/glance-api:2026.2-ubuntu-noble';
 
-it('a schema that has come to its release is not on its way there, whatever an older status says', () => {
+it('clears a pending upgrade marker from an outdated status if the migration has completed', () => {
   const job = dbSyncJob<{ readonly release: string; readonly database: object }>({
     image: () => image,
     container: () => ({ user: 1, command: [], mounts: [] }),

@@ -32,30 +32,40 @@ import {
 
 const id = 'db-sync';
 
-/** Where a schema comes to a release that takes something away: before the Pods of that release, and after them. */
+/**
+ * A phase of a two-phase schema migration. `expand` runs before the Pods are upgraded, and `contract` runs afterwards.
+ */
 export type MigrationPhase = 'expand' | 'contract';
 
+/** Describes how a service creates and upgrades its database schema. */
 export interface SchemaMigrationOptions<Spec> {
   readonly image: (scope: RenderContext<Spec>) => string;
-  /** Makes the schema, or brings it to the release of the image; by one phase where one is given. */
+  /**
+   * Returns the container that creates the schema or migrates it to the release of the image. If `phase` is given, it
+   * runs only that phase.
+   */
   readonly container: (scope: RenderContext<Spec>, phase?: MigrationPhase) => Omit<ContainerOptions, 'name' | 'image'>;
   readonly baseNames?: readonly string[] | undefined;
-  /** The service's `…-status`, which knows what has to be done before an upgrade. */
+  /** Returns the service's `*-status` command, whose `upgrade check` runs before an upgrade. */
   readonly statusCommand: (scope: RenderContext<Spec>) => readonly string[];
   /** Returns the reason why the service cannot start an upgrade yet, or undefined if it can. */
   readonly upgradeBlocker?: (scope: RenderContext<Spec>) => BlockedResult | undefined;
   /**
-   * Deployments and their images, of services that refuse to start once one of them was of a later release: there is a way
-   * back until the first is replaced.
+   * Maps Deployment IDs to their desired images, for processes that refuse to start after any of them has run a newer
+   * release. A rollback is possible only until the first of these Deployments is updated.
    */
   readonly rollbackGuardImages?: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
-  /** Returns true if the checkpoint shows that these services have passed that point. It outlasts their Deployments. */
+  /**
+   * Returns true if the checkpoint shows that one of those Deployments has run a newer release. This works even if the
+   * Deployment was deleted.
+   */
   readonly hasRunLaterRelease?: (scope: RenderContext<Spec>) => boolean;
 }
 
 /**
- * Job `-db-sync`: brings the schema to that of the image, once for each image and database. Before it comes to another
- * release, the service's own check has to pass. On the way back it does not run: what reads the newer schema works on that.
+ * Declares the `-db-sync` Job, which migrates the schema once for each combination of image and database. An upgrade to
+ * another release first requires the service's upgrade check to pass. The Job does not run on a rollback, because the
+ * older release uses the newer schema unchanged.
  */
 export function dbSyncJob<Spec extends ImageSpec & DatabaseSpec>(
   options: SchemaMigrationOptions<Spec>,
@@ -97,14 +107,17 @@ export function dbSyncJob<Spec extends ImageSpec & DatabaseSpec>(
       const observation =
         observeSchemaRollback(scope, baseJob, options) ?? clearPendingUpgrade(scope, baseJob.observe(scope));
       if (observation.action?.verb !== 'create' || !isUpgrade(scope)) return observation;
-      // From here on the schema may be of either release.
+      // Record the target release before the Job is created. From then on, the schema may be at either release.
       const writeAhead = { ...observation.action.writeAhead, jobOutputs: { [id]: desiredRelease(scope) } };
       return { ...observation, action: { ...observation.action, writeAhead } };
     },
   };
 }
 
-/** It has run: that it was about to comes back with an older status, and would be taken for another upgrade. */
+/**
+ * Clears the marker of a pending upgrade after the migration has completed. An outdated status can restore the marker,
+ * which would then be mistaken for another upgrade.
+ */
 function clearPendingUpgrade<Spec>({ checkpoint }: RenderContext<Spec>, observation: Observation): Observation {
   if (observation.health !== 'ready' || checkpoint.jobOutputs[id] === undefined) return observation;
   return {
@@ -123,8 +136,8 @@ function isRestored<Spec>({ checkpoint }: RenderContext<Spec>): boolean {
 
 const contractJobId = 'db-contract';
 /**
- * Job `-db-contract`: takes away what only Pods of the release before read, once all that runs is of this one. From then on
- * there is no way back. Most releases take nothing away.
+ * Declares the `-db-contract` Job, which drops obsolete tables and columns after all `workloads` run the new release. A
+ * rollback is impossible afterwards. Most releases have no contract migration.
  */
 export function dbContractJob<Spec extends ImageSpec & DatabaseSpec>(
   options: SchemaMigrationOptions<Spec>,
@@ -150,7 +163,7 @@ export function dbContractJob<Spec extends ImageSpec & DatabaseSpec>(
       const pending = workloads
         .map((workload) => workload.observe(scope))
         .find(({ completed }) => !completed)?.involvedObject;
-      // A rollout is complete while Pods of before still answer what they were asked.
+      // A rollout can be complete while old Pods are still finishing requests, so also wait for terminating Pods.
       // mutation-site: contract-ignores-terminating-pods
       const terminatingPod = workloads
         .flatMap(({ id: workloadId }) => listComponentPods(scope, workloadId))
@@ -178,7 +191,10 @@ function withStartRecorded(observation: Observation): Observation {
   return { ...observation, action: { ...observation.action, writeAhead } };
 }
 
-/** What a run of this Job stands for that brings data to an image; on data of a newer release the last one stands. */
+/**
+ * Returns the inputs of a Job that migrates data for an image. After a rollback, it returns the inputs of the last run,
+ * so the Job does not run again.
+ */
 export function migrationJobInputs<Spec extends ImageSpec & DatabaseSpec>(
   scope: RenderContext<Spec>,
   jobId: string,
@@ -201,8 +217,9 @@ function runsDifferentImage<Spec>(scope: RenderContext<Spec>, deployment: string
 }
 
 /**
- * What there is to do where a schema is newer than the release that is wanted, or may be on its way there: nothing, if the
- * programs of that release read it. Their own schema programs do not even know where it is.
+ * Observes the db-sync Job during a rollback, when the schema is or may become newer than the desired release. No
+ * migration runs if the desired release is compatible with that schema, because older migration tools do not recognize
+ * newer revisions. Returns undefined if the normal Job logic applies.
  */
 function observeSchemaRollback<Spec extends ImageSpec & DatabaseSpec>(
   scope: RenderContext<Spec>,

@@ -46,7 +46,7 @@ describe('a generated Secret', () => {
   const secret = generatedSecret<Spec>({ id: 'pw', keys: { password: passwordGenerator(32) } });
   const recorded = { digests: { 'pw/password': digest('v1') } };
 
-  it('is made where it was never there, and holds data: it has no owner reference', () => {
+  it('is generated if it never existed, and has no owner reference', () => {
     const { action, ...observation } = secret.observe(createScope());
     expect(observation).toMatchObject({ health: 'absent', completed: false });
     expect(action).toMatchObject({
@@ -57,14 +57,14 @@ describe('a generated Secret', () => {
     expect(action !== undefined && 'object' in action && action.object.metadata.ownerReferences).toBeUndefined();
   });
 
-  it('is made anew where it was there, and that is a loss', () => {
+  it('is reported as lost and regenerated if it existed before', () => {
     expect(secret.observe(createScope({ checkpoint: recorded }))).toMatchObject({
       health: 'lost',
       action: { verb: 'generate', isRecreation: true },
     });
   });
 
-  it('is ready where it is there, and its digests are learned', () => {
+  it('is ready if it exists, and its digests are recorded', () => {
     const observation = secret.observe(createScope({ objects: [liveSecret()] }));
     expect(observation).toMatchObject({
       health: 'ready',
@@ -77,20 +77,24 @@ describe('a generated Secret', () => {
 
   it.each([
     {
-      what: 'another value',
+      what: 'a changed value',
       live: { password: digest('v2') },
       expectedEvents: [{ reason: 'SecretChanged', message: mentioning('Secret/a-pw', 'password') }],
     },
-    { what: 'the same value', live: { password: digest('v1') }, expectedEvents: [] },
-    { what: 'a digest of another key', live: { password: digestWithOtherKey('v2') }, expectedEvents: [] },
-  ])('with $what than recorded leads to $expectedEvents.length warnings', ({ live: digests, expectedEvents }) => {
+    { what: 'the recorded value', live: { password: digest('v1') }, expectedEvents: [] },
+    {
+      what: 'a digest computed with a different HMAC key',
+      live: { password: digestWithOtherKey('v2') },
+      expectedEvents: [],
+    },
+  ])('emits $expectedEvents.length warnings for $description', ({ live: digests, expectedEvents }) => {
     const edited = { ...liveSecret({}, digests), rewritten: toTimestamp(now) };
     const observation = secret.observe(createScope({ objects: [edited], checkpoint: recorded }));
     expect(observation.events ?? []).toMatchObject(expectedEvents);
     expect(observation.health).toBe('ready');
   });
 
-  it('that we rotated ourselves is no change by somebody', () => {
+  it('emits no warning after a rotation by the operator', () => {
     const rotated = liveSecret(
       { annotations: { [Annotation.rotatedAt]: toTimestamp(now) } },
       { password: digest('v2') },
@@ -98,7 +102,7 @@ describe('a generated Secret', () => {
     expect(secret.observe(createScope({ objects: [rotated], checkpoint: recorded })).events).toBeUndefined();
   });
 
-  it('without its key needs a person; one of a stranger, or being deleted, is left alone', () => {
+  it('is stalled if a key is missing or it is unowned, and is not modified while it is terminating', () => {
     expect(secret.observe(createScope({ objects: [liveSecret({}, {})] }))).toMatchObject({
       health: 'failed',
       stalled: true,
@@ -115,13 +119,13 @@ describe('a generated Secret', () => {
     expect(terminating.action).toBeUndefined();
   });
 
-  it('has its labels brought back without its data', () => {
+  it('has its labels restored without a change to its data', () => {
     const { action } = secret.observe(createScope({ objects: [liveSecret({ labels: {} })] }));
     expect(action).toMatchObject({ verb: 'apply', uid: 'uid-of-a-pw' });
     expect(JSON.stringify(action)).not.toContain('"data"');
   });
 
-  it('is not wanted where the user gave one', () => {
+  it('is not needed if the user provides a Secret', () => {
     const optionalSecret = generatedSecret<Spec>({
       id: 'pw',
       keys: { password: passwordGenerator(32) },
@@ -140,7 +144,7 @@ describe('a Secret that cannot be replaced', () => {
   const irreplaceableSecret = (evidence: string | undefined) =>
     generatedSecret<Spec>({ id: 'pw', keys: { password: passwordGenerator(32) }, findDependentData: () => evidence });
 
-  it('is never made anew once something was built on it: it is looked for, and a person is told', () => {
+  it('is not regenerated if data depends on it, and the loss is reported', () => {
     for (const record of [{}, { digests: { 'pw/password': digest('v1') } }]) {
       const observation = irreplaceableSecret('Job/a-db-sync was made with it').observe(
         createScope({ checkpoint: record }),
@@ -156,7 +160,7 @@ describe('a Secret that cannot be replaced', () => {
     }
   });
 
-  it('is made while nothing is built on it', () => {
+  it('is generated if no data depends on it', () => {
     expect(irreplaceableSecret(undefined).observe(createScope()).action).toMatchObject({ verb: 'generate' });
   });
 });
@@ -174,7 +178,7 @@ describe('rotation', () => {
   });
   const withRotationRequest = (nonce: string) => ({ annotations: { [Annotation.rotate]: nonce } });
 
-  it('is due when its time has come since it was made, not earlier, and then since the last', () => {
+  it('is due one interval after the creation or the last rotation', () => {
     expect(scheduled.observe(createScope({ objects: [liveSecret()], now: now + 24 * hourMs - 1 }))).toMatchObject({
       requeueAt: now + 24 * hourMs,
     });
@@ -197,13 +201,13 @@ describe('rotation', () => {
     });
   });
 
-  it('never comes by the clock where nobody asked for that', () => {
+  it('is not scheduled without an interval', () => {
     const observation = onRequest.observe(createScope({ objects: [liveSecret()], now: now + 1e6 * hourMs }));
     expect(observation.action).toBeUndefined();
     expect(observation.requeueAt).toBeUndefined();
   });
 
-  it('is done for a nonce once, and not for another Secret', () => {
+  it('runs once per request, and ignores requests for other Secrets', () => {
     expect(
       onRequest.observe(createScope({ objects: [liveSecret()], ...withRotationRequest('pw=1') })).action,
     ).toMatchObject({
@@ -221,7 +225,7 @@ describe('rotation', () => {
     ).toBeUndefined();
   });
 
-  it('is told to change nothing where a person has given what is used instead', () => {
+  it('reports that a request has no effect if a user-provided Secret is used', () => {
     const [, generatedPassword] = databasePasswordSecrets<{ database: { secretName?: string } }>();
     const annotations = { [Annotation.rotate]: 'db-password=1' };
     const objects = [buildLiveObject(Builtin.Secret, 'a-db-password', { digests: { password: digest('p') } })];
@@ -239,7 +243,7 @@ describe('rotation', () => {
     ]);
   });
 
-  it('is not done again where it was done and the record of it was lost, but noted', () => {
+  it('is recorded and not repeated if it completed but the checkpoint was lost', () => {
     const done = liveSecret({
       annotations: { [Annotation.rotatedAt]: toTimestamp(now), [Annotation.rotatedFor]: 'pw=1' },
     });
@@ -248,7 +252,7 @@ describe('rotation', () => {
     expect(observation.checkpointPatch).toMatchObject({ handledRequests: { rotate: 'pw=1' } });
   });
 
-  it('teaches the digests of what is there also where the nonce is noted', () => {
+  it('records the current digests together with the handled request', () => {
     const done = liveSecret({
       annotations: { [Annotation.rotatedAt]: toTimestamp(now), [Annotation.rotatedFor]: 'pw=1' },
     });
@@ -259,7 +263,7 @@ describe('rotation', () => {
     });
   });
 
-  it('is not done to a Secret of a stranger, or one without its key', () => {
+  it('skips a Secret that is unowned or lacks its key', () => {
     const overdue = { now: now + 1000 * hourMs };
     expect(
       scheduled.observe(
@@ -270,12 +274,12 @@ describe('rotation', () => {
   });
 });
 
-describe('a Secret of the user', () => {
+describe('a user-provided Secret', () => {
   const secret = userSecret<Spec>({ id: 'user', name: (spec) => spec.own, key: 'password', field: 'own' });
   const own = { spec: { own: 'mine' } };
 
   it.each([
-    { what: 'not named', overrides: {}, is: 'ready', reason: 'NotNeeded' },
+    { what: 'not referenced', overrides: {}, is: 'ready', reason: 'NotNeeded' },
     { what: 'missing', overrides: own, is: 'blocked', reason: 'SecretNotFound' },
     {
       what: 'without its key',
@@ -284,7 +288,7 @@ describe('a Secret of the user', () => {
       reason: 'SecretKeyNotFound',
     },
     {
-      what: 'there with a line break at the end of its key',
+      what: 'present with a trailing newline in its value',
       overrides: {
         ...own,
         objects: [buildLiveObject(Builtin.Secret, 'mine', { digests: { password: 'x' }, unfit: ['password'] })],
@@ -293,41 +297,41 @@ describe('a Secret of the user', () => {
       reason: 'SecretInvalid',
     },
     {
-      what: 'there',
+      what: 'present',
       overrides: { ...own, objects: [buildLiveObject(Builtin.Secret, 'mine', { digests: { password: 'x' } })] },
       is: 'ready',
       reason: 'Exists',
     },
-  ])('is $health when it is $what', ({ overrides, is, reason }) => {
+  ])('is $health if it is $description', ({ overrides, is, reason }) => {
     const observation = secret.observe(createScope(overrides));
     expect(observation).toMatchObject({ health: is, reason });
     expect(observation.action).toBeUndefined();
   });
 
-  it('is watched by name, only where it is named', () => {
+  it('is watched by name only if the spec references it', () => {
     expect(secret.watches?.(createScope(own))).toEqual([
       { type: Builtin.Secret, ref: { namespace: 'ns', name: 'mine' } },
     ]);
     expect(secret.watches?.(createScope())).toEqual([]);
   });
 
-  it('is not said to be missing where nobody could look', () => {
+  it('is reported as unreadable, not as missing, if the operator could not read it', () => {
     const observation = secret.observe(createScope({ ...own, unreadable: ['Secret/mine'] }));
     expect(observation).toMatchObject({ health: 'blocked', reason: 'SecretUnreadable' });
     expect(observation.message).not.toBe(secret.observe(createScope(own)).message);
   });
 
-  it('tells what to create', () => {
+  it('is reported with its name, spec field and key if it is missing', () => {
     expect(secret.observe(createScope(own)).message).toEqual(mentioning('Secret/mine', 'spec.own', 'password'));
   });
 });
 
-describe('a Secret with configuration', () => {
+describe('a configuration Secret', () => {
   const files = { 'a.conf': ['x = ', { secret: 'a-pw', key: 'password', encoding: 'ini' as const }] };
   const config = configSecret<Spec>({ id: 'config', files: () => files });
   const written = { 'a.conf': digest('rendered') };
 
-  /** As the effect wrote it with the password of this moment. */
+  /** Returns the Secret as the effect would have written it with the current password. */
   function rendered(overrides: { digests?: Record<string, string>; content?: string } = {}): KubeObject {
     const { action } = config.observe(createScope({ objects: [liveSecret()] }));
     if (action?.verb !== 'create') throw new Error('not written');
@@ -340,7 +344,7 @@ describe('a Secret with configuration', () => {
     });
   }
 
-  it('waits for the passwords in it', () => {
+  it('waits for the passwords that it references', () => {
     expect(config.observe(createScope())).toMatchObject({
       health: 'blocked',
       reason: 'SecretNotReady',
@@ -348,7 +352,7 @@ describe('a Secret with configuration', () => {
     });
   });
 
-  it('is left alone while nothing has changed', () => {
+  it('is not updated if nothing has changed', () => {
     const observation = config.observe(createScope({ objects: [liveSecret(), rendered()] }));
     expect(observation).toMatchObject({ health: 'ready', completed: true });
     expect(observation.action).toBeUndefined();
@@ -361,22 +365,22 @@ describe('a Secret with configuration', () => {
       cause: 'desiredState',
     },
     {
-      what: 'somebody edited a file',
+      what: 'another client edited a file',
       objects: () => [liveSecret(), rendered({ digests: { 'a.conf': digest('edited') } })],
       cause: undefined,
     },
     {
-      what: 'somebody took a file away',
+      what: 'another client removed a file',
       objects: () => [liveSecret(), rendered({ digests: {} })],
       cause: undefined,
     },
-  ])('is written again when $what', ({ objects, cause }) => {
+  ])('is rewritten if $description', ({ objects, cause }) => {
     const { action } = config.observe(createScope({ objects: objects() }));
     expect(action).toMatchObject({ verb: 'apply', files });
     expect((action as { cause?: UpdateCause }).cause).toBe(cause);
   });
 
-  it('loses a file that somebody added, and is made anew where somebody made it immutable', () => {
+  it('has added files removed, and is recreated if it needs an update but is immutable', () => {
     const actionFor = (object: KubeObject) => config.observe(createScope({ objects: [liveSecret(), object] })).action;
     const action = actionFor(rendered({ digests: { ...written, b: digest('') } }));
     expect(action).toMatchObject({ verb: 'patch', revertsDrift: true, patch: { data: { b: null } } });
@@ -387,7 +391,7 @@ describe('a Secret with configuration', () => {
     });
   });
 
-  it('has another source exactly when a file, a password or its place changes', () => {
+  it('has a source digest that changes only with a file name, a template or a password', () => {
     const source = (overrides: ScopeOptions, templates: FileTemplates = files) =>
       configSourceDigest(createScope(overrides), () => templates);
     const first = source({ objects: [liveSecret()] });

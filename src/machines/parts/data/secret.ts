@@ -14,19 +14,22 @@ import type { SecretValueRef } from '../../engine/text.ts';
 import { findObjectDifference } from '../applied.ts';
 import { detectForeignFields, correctDrift } from '../restored.ts';
 
-/** A random password of `length` characters (62 choices each: 22 are 130 bits). */
+/** Returns a generator for a random alphanumeric password. With 62 symbols, 22 characters give 130 bits of entropy. */
 export function passwordGenerator(length: number): SecretGenerator {
   return { make: 'password', length };
 }
 
-/** With `why`, the data is replaced now: `keys`, or all keys by default. With `wakeAt`, it is checked again at that time. */
+/**
+ * Specifies whether to regenerate a Secret. If `reason` is set, `keys` (by default all keys) are regenerated now.
+ * `requeueAt` is the time of the next check.
+ */
 export interface SecretRenewal {
   readonly reason?: string;
   readonly keys?: SecretGenerators;
   readonly requeueAt?: number;
 }
 
-/** Hides a pending rotation request from a child that cannot act on it yet. The request stays pending. */
+/** Hides a pending rotation request from a resource that cannot act on it yet. The request stays pending. */
 export function withoutRotationRequest<Spec>(scope: RenderContext<Spec>): RenderContext<Spec> {
   return {
     ...scope,
@@ -37,26 +40,35 @@ export function withoutRotationRequest<Spec>(scope: RenderContext<Spec>): Render
 interface GeneratedSecretOptions<Spec> {
   readonly id: string;
   readonly keys: SecretGenerators | ((spec: Spec, scope: RenderContext<Spec>) => SecretGenerators);
-  /** Not wanted with this spec: the user gave a Secret instead. */
+  /** Returns true if this spec does not need the Secret, for example because the user provides one. */
   readonly isUnused?: (spec: Spec) => boolean;
   /**
-   * Where losing it means losing what it opens: it is made only while nothing has been built on it. The answer names
-   * the evidence that something has been.
+   * For a key that cannot be replaced: returns a description of existing data that depends on the key, or undefined if
+   * there is none. A missing Secret is generated only while no such data exists.
    */
   readonly findDependentData?: (scope: RenderContext<Spec>) => string | undefined;
-  /** Data is encrypted with it: another value that somebody writes is not taken over before a person has said that it is right. */
+  /**
+   * True if the Secret holds an encryption key. A value that another client writes is not used until the user confirms
+   * it with an annotation.
+   */
   readonly encryptsData?: true;
   /** Decides whether to replace data that is outdated or damaged. */
   readonly renewal?: (scope: RenderContext<Spec>) => SecretRenewal;
-  /** What to write in `openstack.k8s.io/rotate`, and, where it also goes by the clock, every how many hours. */
+  /**
+   * Enables rotation. `target` is the name to use in the `openstack.k8s.io/rotate` annotation, and `everyHours` adds a
+   * schedule.
+   */
   readonly rotate?: {
     readonly target: string;
     readonly everyHours?: (spec: Spec) => number;
-    /** Why it would change nothing, where a person has given what is used instead. */
+    /**
+     * Returns the reason why a rotation would have no effect, for example because a user-provided Secret is used
+     * instead.
+     */
     readonly noEffectReason?: (spec: Spec) => string | undefined;
-    /** See `Child.rotationRestarts`. */
+    /** See `rotationRestarts`. */
     readonly restarts?: ManagedResource<Spec>['rotationRestarts'];
-    /** Those of the keys that are made anew; all of them by default. */
+    /** The keys to regenerate. Defaults to all keys. */
     readonly keys?: readonly string[];
     /** Other keys that can be rotated on request. Each of them is a rotation target with the name of the key. */
     readonly separateKeys?: readonly string[];
@@ -64,8 +76,9 @@ interface GeneratedSecretOptions<Spec> {
 }
 
 /**
- * A Secret with random data, kept until it is rotated. Lost, it is made anew, unless it cannot be replaced; changed
- * by somebody, that is reported. It outlives its resource.
+ * Declares a Secret with generated data, which stays unchanged until it is rotated. A deleted Secret is regenerated
+ * unless existing data depends on it. Changes by other clients are reported. The Secret is retained when its custom
+ * resource is deleted.
  */
 export function generatedSecret<Spec>(options: GeneratedSecretOptions<Spec>): ManagedResource<Spec> {
   const resource: ManagedResource<Spec> = {
@@ -118,7 +131,7 @@ function observeGeneratedSecret<Spec>(
           `Restore the Secret from a backup. Required keys: ${Object.keys(keys).join(', ')}`,
         involvedObject,
         action: { verb: 'reclaim', type: Builtin.Secret, object },
-        // What a person puts back may lack the labels by which it would be seen.
+        // Poll, because a restored Secret may lack the labels that the watch selects.
         requeueAt: scope.now + 10_000,
       };
     }
@@ -161,7 +174,7 @@ function observeGeneratedSecret<Spec>(
   }
   const digestChanges = observeDigestChanges(scope, options.id, keys, name, live);
   const resourceLabel = `${scope.kind}/${scope.name}`;
-  // One that was made anew, while nothing was encrypted yet, is another, too; nobody else has written into that.
+  // A regenerated Secret also has a new value, but no other client has written to it, so it needs no confirmation.
   const isReplaced =
     options.encryptsData === true && digestChanges.events !== undefined && live.externallyModifiedAt !== undefined;
   if (isReplaced && live.metadata.annotations?.[Annotation.allowAdoptionBy] !== resourceLabel) {
@@ -218,7 +231,7 @@ function hasKey(live: CachedSecret, key: string, generator: SecretGenerator | un
   return Object.keys(live.digests).some((name) => /^[0-9]+$/.test(name));
 }
 
-/** Whether it is one of those that the operator makes, not something that somebody has put beside them. */
+/** Returns true if the operator generates this key, and false if another client added it. */
 function isGeneratedKey(keys: SecretGenerators, key: string): boolean {
   return key in keys || (keys['0']?.make === 'fernet' && /^[0-9]{1,9}$/.test(key));
 }
@@ -228,10 +241,13 @@ const invalidValueMessage =
 const invalidFernetKeyMessage =
   'is not a valid Fernet key. Generate one with `openssl rand -base64 32 | tr -- +/ -_`, and store it without a trailing newline';
 
-/** Not a key a Secret can have: beside the digests it tells which rotation they belong to. */
+/**
+ * The checkpoint entry that records which rotation the digests belong to. It cannot collide with a Secret key, because
+ * `@` is not allowed in one.
+ */
 const rotationMarkerKey = '@rotated';
 
-/** Digests of what is there now, and a warning for each that is not what was written. */
+/** Records the current digests of the Secret, and emits a warning Event if another client changed a value. */
 function observeDigestChanges<Spec>(
   scope: RenderContext<Spec>,
   id: string,
@@ -239,7 +255,7 @@ function observeDigestChanges<Spec>(
   name: string,
   live: CachedSecret,
 ): Partial<Observation> {
-  // What somebody has put beside them is not remembered: the record has to fit on the Secret.
+  // Keys that other clients added are not recorded, because the checkpoint must fit in an annotation.
   const generatedEntries = Object.entries(live.digests).filter(([key]) => isGeneratedKey(keys, key));
   const digests = Object.fromEntries(generatedEntries.map(([key, digest]) => [`${id}/${key}`, digest]));
   const recordedDigests = Object.entries(scope.checkpoint.digests).filter(
@@ -340,7 +356,10 @@ function rotateAction<Spec>(
   } as const;
 }
 
-/** A Secret that the user made; it has none of our labels and is watched by name. Undefined: none was named. */
+/**
+ * Declares a user-provided Secret that must contain `key`. It lacks the operator's labels, so it is watched by name.
+ * `name` returns undefined if the spec references no Secret.
+ */
 export function userSecret<Spec>(options: {
   readonly id: string;
   readonly name: (spec: Spec) => string | undefined;
@@ -399,7 +418,10 @@ export function userSecret<Spec>(options: {
   };
 }
 
-/** The keyed digest of one key of a Secret; undefined while it is not there, or nothing proves it ours. */
+/**
+ * Returns the keyed digest of one value in a Secret. Returns undefined if the value is missing, or if the Secret should
+ * be operator-managed but has no valid ownership signature.
+ */
 export function secretDigest<Spec>(
   scope: RenderContext<Spec>,
   ref: Omit<SecretValueRef, 'encoding'>,
@@ -414,7 +436,10 @@ interface DatabaseSpec {
   readonly database: { readonly secretName?: string | undefined };
 }
 
-/** The password of the database user: the one that the user gave, or a Secret `-db-password`, which keeps the record. */
+/**
+ * Declares the Secrets for the database password: the optional user-provided one, and the generated `-db-password`
+ * Secret, which also stores the checkpoint.
+ */
 export function databasePasswordSecrets<Spec extends DatabaseSpec>(): ManagedResource<Spec>[] {
   return [
     userSecret<Spec>({

@@ -6,7 +6,7 @@
  */
 import type { V1Probe } from '@kubernetes/client-node';
 
-/** An OVN database as a client reaches it. */
+/** The connection details of an OVN database. */
 export interface OvsdbRemote {
   readonly database: 'nb' | 'sb';
   /** The comma-separated member addresses, such as `ssl:10.96.0.7:6642`, or a shell expression that yields them. */

@@ -3,7 +3,9 @@ import type { ManagedResource } from '../../engine/child.ts';
 import { managedResourceName } from '../../engine/scope.ts';
 import { certificateWithDedicatedCA } from '../tls/internal-certificate.ts';
 
-/** The CA and the shared certificate with which the members of a cluster authenticate each other (mutual TLS). */
+/**
+ * Declares the CA and the shared certificate with which the members of a cluster authenticate each other (mutual TLS).
+ */
 export function clusterMutualTlsSecrets<Spec>(isClustered: (spec: Spec) => boolean): readonly ManagedResource<Spec>[] {
   return certificateWithDedicatedCA<Spec>({
     id: CertificateSecretID.transport,
@@ -12,7 +14,7 @@ export function clusterMutualTlsSecrets<Spec>(isClustered: (spec: Spec) => boole
   });
 }
 
-/** The name of the Secret with that certificate. */
+/** Returns the name of the Secret with the certificate that the cluster members share. */
 export function transportSecretName(scope: { readonly name: string }): string {
   return managedResourceName(scope, CertificateSecretID.transport);
 }

@@ -47,12 +47,12 @@ type ScopeOptions = Parameters<typeof createRenderContext<Spec>>[0];
 const observe = (overrides: ScopeOptions = {}) =>
   volume.observe(createRenderContext<Spec>({ kind: 'MariaDB', spec: { size: '10Gi' }, ...overrides }));
 
-describe('a volume claim', () => {
-  it('that is not there yet is made, before its set would take whatever has the name', () => {
+describe('a PVC', () => {
+  it('is created before the StatefulSet, which would use any PVC with that name', () => {
     expect(observe()).toMatchObject({ health: 'absent', completed: false, action: { verb: 'create' } });
   });
 
-  it('that is bound is ready, and its uid is the identity of the data', () => {
+  it('is ready when it is bound, and its UID becomes the data ID', () => {
     expect(observe({ objects: [claim()] })).toMatchObject({
       health: 'ready',
       completed: true,
@@ -61,20 +61,20 @@ describe('a volume claim', () => {
     expect(observe({ objects: [claim()] }).action).toBeUndefined();
   });
 
-  it('that was to grow and cannot needs a person, who is told both sizes and why', () => {
+  it('is stalled after a failed resize, and reports both sizes and the cause', () => {
     const conditions = [{ type: 'ControllerResizeError', status: 'True', message: 'no room' }];
     const observation = observe({ objects: [claim('u1', { status: { capacity: { storage: '5Gi' }, conditions } })] });
     expect(observation).toMatchObject({ completed: true, stalled: true, reason: 'VolumeResizeFailed' });
     expect(observation.message).toEqual(mentioning('10Gi', '5Gi', 'no room'));
   });
 
-  it('that is not bound is waited for, and teaches nothing', () => {
+  it('is progressing while it is pending, and does not change the checkpoint', () => {
     const observation = observe({ objects: [claim('u1', { phase: 'Pending' })] });
     expect(observation).toMatchObject({ health: 'progressing', completed: false, reason: 'VolumePending' });
     expect(observation.checkpointPatch).toBeUndefined();
   });
 
-  it('that was there once is lost, and looked for behind its labels', () => {
+  it('is reported as lost if it existed before, and is looked up without its labels', () => {
     expect(
       observe({ checkpoint: { dataID: 'u1' }, objects: [buildLiveObject(Builtin.StatefulSet, 'a')] }),
     ).toMatchObject({
@@ -84,7 +84,7 @@ describe('a volume claim', () => {
     });
   });
 
-  it('is ours also while its set controls it, because somebody told that to delete its claims', () => {
+  it('counts as owned while its own StatefulSet controls it', () => {
     const owner = (uid: string) => ({
       metadata: {
         annotations: ownershipAnnotationsFor(Builtin.PersistentVolumeClaim, 'data-a-0', 'MariaDB/a'),
@@ -100,7 +100,7 @@ describe('a volume claim', () => {
     });
   });
 
-  it('of a stranger is left alone', () => {
+  it('is not modified if it is unowned', () => {
     const observation = observe({ objects: [claim('u1', { metadata: { annotations: {} } })] });
     expect(observation).toMatchObject({ health: 'failed', stalled: true, reason: 'NameConflict' });
     expect(observation.action).toBeUndefined();
@@ -117,20 +117,20 @@ describe('a volume claim', () => {
         patch: { metadata: { uid: 'u1' }, spec: { resources: { requests: { storage: '20Gi' } } } },
       },
     },
-  ])('of 10Gi where $size is wanted leads to $action.verb', ({ size, due }) => {
+  ])('of 10Gi has the action $action.verb if the spec requests $size', ({ size, due }) => {
     const observation = observe({ objects: [claim()], spec: { size } });
     if (due === undefined) expect(observation.action).toBeUndefined();
     else expect(observation.action).toMatchObject(due);
   });
 
-  it('has its labels brought back', () => {
+  it('has its labels restored', () => {
     expect(observe({ objects: [claim('u1', { metadata: { labels: {} } })] }).action).toMatchObject({
       verb: 'patch',
       patch: { metadata: { uid: 'u1', labels } },
     });
   });
 
-  it('says that its class is missing, until it is there or the claim is bound', () => {
+  it('reports a missing StorageClass until the class exists or the PVC is bound', () => {
     const spec = { size: '10Gi', storageClassName: 'fast' };
     expect(observe({ spec })).toMatchObject({
       health: 'blocked',
@@ -141,15 +141,15 @@ describe('a volume claim', () => {
     expect(observe({ spec, objects: [claim()] }).health).toBe('ready');
   });
 
-  it('says nothing of its class where that may not be read: the claim is made, and tells by itself', () => {
+  it('is created if the operator cannot read the StorageClass', () => {
     const spec = { size: '10Gi', storageClassName: 'fast' };
     const observation = observe({ spec, unreadable: ['StorageClass/fast'] });
     expect(observation).toMatchObject({ health: 'absent', action: { verb: 'create' } });
   });
 });
 
-describe('a volume that is being deleted', () => {
-  it('is no healthy volume, though its Pod still keeps it, and nothing is done to it', () => {
+describe('a terminating PVC', () => {
+  it('is reported as not ready and is not modified', () => {
     const terminating = claim();
     terminating.metadata.deletionTimestamp = '2026-01-01T00:00:00Z';
     const observation = observe({ checkpoint: { dataID: terminating.metadata.uid ?? '' }, objects: [terminating] });
@@ -158,11 +158,11 @@ describe('a volume that is being deleted', () => {
   });
 });
 
-describe('a volume that is another one', () => {
+describe('a replaced PVC', () => {
   const record = { dataID: 'u1' };
   const objects = [claim('u2')];
 
-  it('is refused, and stays unknown, until a person says what to think of it', () => {
+  it('is rejected and not recorded until the user confirms it', () => {
     const observation = observe({ checkpoint: record, objects });
     expect(observation).toMatchObject({ health: 'failed', completed: false, stalled: true, reason: 'DataReplaced' });
     expect(observation.message).toEqual(mentioning('accept-data', 'u2=restored'));
@@ -170,7 +170,7 @@ describe('a volume that is another one', () => {
     expect(observation.action).toBeUndefined();
   });
 
-  it.each(['u2=restored', 'u2=empty'])('is taken when the person says %s, once', (value) => {
+  it.each(['u2=restored', 'u2=empty'])('is accepted once for accept-data=%s', (value) => {
     const annotations = { [Annotation.acceptData]: value };
     const observation = observe({ checkpoint: record, objects, annotations });
     expect(observation).toMatchObject({
@@ -189,7 +189,7 @@ describe('a volume that is another one', () => {
   });
 
   it.each(['u1=restored', 'u3=empty', 'u2', 'u2=', 'u2=yes', 'restored', 'u2=empty '])(
-    'is not taken for %j',
+    'is not accepted for accept-data=%j',
     (value) => {
       expect(observe({ checkpoint: record, objects, annotations: { [Annotation.acceptData]: value } }).reason).toBe(
         'DataReplaced',
@@ -197,7 +197,7 @@ describe('a volume that is another one', () => {
     },
   );
 
-  it('is told on also where this resource is new and only those that use it remember the old data', () => {
+  it('has its confirmation recorded even if only dependent services know the old data ID', () => {
     const annotations = { [Annotation.acceptData]: 'u2=empty' };
     const observation = observe({ checkpoint: { dataID: 'u2' }, objects, annotations });
     expect(observation).toMatchObject({

@@ -21,7 +21,7 @@ interface ClaimStatus {
   conditions?: { type: string; status: string; message?: string }[];
 }
 
-/** Why a claim that was to grow has not; undefined where nothing says so. */
+/** Returns the reason why a PVC could not be resized, or undefined if it reports no resize error. */
 function describeResizeFailure(live: KubeObject): string | undefined {
   const { conditions = [], capacity } = (live['status'] ?? {}) as ClaimStatus;
   const resizeError = conditions.find(
@@ -32,7 +32,7 @@ function describeResizeFailure(live: KubeObject): string | undefined {
   return `could not be resized to ${storageRequestOf(live) ?? 'the requested size'} (current capacity: ${currentSize}): ${resizeError.message ?? resizeError.type}`;
 }
 
-/** What a user says of a volume. */
+/** The `storage` section of a spec. */
 export interface StorageSpec {
   readonly size: Quantity;
   readonly storageClassName?: string | undefined;
@@ -40,18 +40,25 @@ export interface StorageSpec {
 
 interface VolumeOptions<Spec> {
   readonly id: string;
-  /** The id of the workload that uses it. */
+  /** The ID of the workload that mounts the volume. */
   readonly component: string;
   readonly storage: (spec: Spec) => StorageSpec;
-  /** Its UID is the identity of what is on it: another one is reported, and nothing goes on before a person has accepted it. */
+  /**
+   * True if the PVC's UID is the data ID of the custom resource. A replaced PVC then blocks progress until the user
+   * confirms it with `accept-data`.
+   */
   readonly definesDataID?: boolean;
-  /** What is on it that nobody makes again: another volume is reported until a person has accepted it, and all goes on. */
+  /**
+   * Names the irreplaceable files on the volume, for messages. If set, a replaced PVC is reported until the user
+   * confirms it, but does not block later steps.
+   */
   readonly contentDescription?: string;
 }
 
 /**
- * The volume claim of a StatefulSet of one replica. It is made before the set, which would take whatever has the name;
- * once it has held data it is made again by the set alone, when its Pod is.
+ * Declares the PVC of a StatefulSet with one replica. The operator creates the PVC first, because the StatefulSet would
+ * use any PVC with that name. If the PVC is deleted later, the StatefulSet controller recreates it together with the
+ * Pod.
  */
 export function singleReplicaVolume<Spec>(
   options: VolumeOptions<Spec> & {
@@ -75,7 +82,10 @@ export function singleReplicaVolume<Spec>(
   };
 }
 
-/** Why the Pods of a StatefulSet from this ordinal on may not be made: a claim of theirs is not there yet, or not ours. */
+/**
+ * Returns the name of the first PVC in the ordinal range that is missing or unowned, or undefined if there is none. The
+ * StatefulSet must not create those Pods until all PVCs are owned.
+ */
 export function findMissingClaim<Spec>(
   scope: RenderContext<Spec>,
   setName: string,
@@ -104,10 +114,13 @@ export function listStatefulSetClaims<Spec>(
   return claims.slice(0, claims.findLastIndex((candidate) => candidate !== undefined) + 1);
 }
 
-/** As many ordinals of a StatefulSet as are ever looked for. */
+/** The number of StatefulSet ordinals that are checked for PVCs. */
 const maxReplicas = 32;
 
-/** The claims that a StatefulSet of several replicas makes. Those of replicas that are no more stay, and go with the data. */
+/**
+ * Declares one PVC per replica of a StatefulSet. The PVCs of removed replicas are retained, and are deleted only with
+ * the rest of the resource's data.
+ */
 export function perReplicaVolumes<Spec>(
   options: VolumeOptions<Spec> & {
     readonly statefulSetName: (scope: RenderContext<Spec>) => string;
@@ -139,12 +152,15 @@ export function perReplicaVolumes<Spec>(
   };
 }
 
-/** A volume claim of ours for a Deployment of one replica. Made once, grown, and never taken for the old one when it had to be made again. */
+/**
+ * Declares the PVC of a Deployment with one replica. The operator creates and expands the PVC, and reports if it was
+ * replaced by a new one.
+ */
 export function deploymentVolume<Spec>(options: VolumeOptions<Spec>): ManagedResource<Spec> {
   return claimResource(options, (scope) => managedResourceName(scope, options.id));
 }
 
-/** `of`: the StatefulSet whose claim it is. */
+/** Declares a PVC. `statefulSetName` is set if the PVC belongs to a StatefulSet. */
 function claimResource<Spec>(
   options: VolumeOptions<Spec>,
   getName: ManagedResource<Spec>['name'],
@@ -171,7 +187,7 @@ function claimResource<Spec>(
   return resource;
 }
 
-/** What is asked for, for a claim or a claim template. */
+/** Returns the spec for a PVC or a volume claim template. */
 export function persistentVolumeClaimSpec({ size, storageClassName }: StorageSpec): object {
   return {
     accessModes: ['ReadWriteOnce'],
@@ -315,8 +331,8 @@ function observeClaim<Spec>(
 }
 
 /**
- * What is found of data by the identity of its volume: it is that on record, or one that a person has accepted, or another,
- * with which nothing goes on.
+ * Compares a volume's UID with the recorded data ID. The UID is recorded if it matches, if none is recorded yet, or if
+ * the user accepted it. Otherwise, the result is a `DataReplaced` failure that blocks progress.
  */
 export function verifyVolumeDataID<Spec>(
   scope: RenderContext<Spec>,
@@ -330,7 +346,8 @@ export function verifyVolumeDataID<Spec>(
   const recorded = scope.checkpoint.dataID;
   const patch = { ...observation.checkpointPatch, dataID: uid };
   const accepted = scope.pendingRequest('acceptData');
-  // Also where this is the recorded one: resources that use it may remember older data, and wait for the word.
+  // Handle the annotation even if the UID matches. Services that use this resource may have recorded an older data ID
+  // and wait for the confirmation.
   if (isDataAccepted(accepted, uid)) {
     const message = `The accept-data annotation confirmed that ${claimLabel} (${uid}) is ${accepted?.split(/[=:]/)[1]}. The operator now uses this volume`;
     const event = { type: 'Warning', reason: 'DataAccepted', message } as const;
@@ -353,8 +370,9 @@ function isDataAccepted(accepted: string | undefined, uid: string): boolean {
 }
 
 /**
- * A set makes the claim again that its Pod has lost, from a template that nobody can change: without a proof, but with
- * our marks. That is told of data that are another's by now (`DataReplaced`, `VolumeReplaced`), and needs no adoption.
+ * Returns true if the StatefulSet controller recreated this PVC from the immutable claim template. Such a PVC has the
+ * operator's labels and owner annotation, but no signature. It is reported as `DataReplaced` or `VolumeReplaced` and
+ * does not need to be adopted.
  */
 function isRecreatedFromTemplate<Spec>(
   scope: RenderContext<Spec>,
@@ -378,15 +396,18 @@ function isRecreatedFromTemplate<Spec>(
   );
 }
 
-/** An operator for one namespace may not read the classes: then the claim itself tells. */
+/**
+ * Returns true only if the StorageClass is known not to exist. A namespace-scoped operator cannot read StorageClasses,
+ * and relies on the PVC's status instead.
+ */
 function isStorageClassMissing<Spec>({ lookup }: RenderContext<Spec>, storageClass: string): boolean {
   const ref = { name: storageClass };
   return lookup.get(Builtin.StorageClass, ref) === undefined && !lookup.isExistenceUnknown(Builtin.StorageClass, ref);
 }
 
 /**
- * A set that somebody told to delete its claims controls them, until it is told otherwise again, which is the set's
- * repair: they are ours all the same.
+ * Returns the PVC without owner references if its own StatefulSet controls it. That happens when another client sets
+ * the PVC retention policy to `Delete`. The operator reverts the policy, and the PVC still counts as owned until then.
  */
 function withoutStatefulSetOwner<Spec>(
   scope: RenderContext<Spec>,
@@ -400,7 +421,10 @@ function withoutStatefulSetOwner<Spec>(
   return { ...claim, metadata };
 }
 
-/** One that is to have no Pod makes no claim either, and gets none before that is there. */
+/**
+ * Returns true if the StatefulSet exists and is not scaled to zero. A StatefulSet without replicas creates no PVC, and
+ * is not scaled up until the PVC exists.
+ */
 function hasDesiredReplicas<Spec>(scope: RenderContext<Spec>, name: string): boolean {
   const statefulSet = scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name });
   return statefulSet !== undefined && (statefulSet['spec'] as { replicas?: number } | undefined)?.replicas !== 0;

@@ -7,13 +7,16 @@ import { describeUnreachableNodes } from '../pods/daemon-rollout.ts';
 import { getDaemonSetPods, nodeNamesOf } from '../pods/daemon-set.ts';
 import { isPodReady } from '../pods/pods.ts';
 
-/** Something of which a cloud needs one at least, and which a resource may well be Ready without: nobody has given it a node. */
+/**
+ * Options for a condition that counts ready nodes. A cloud needs at least one such node, but the custom resource can be
+ * Ready without any, for example if no node is labeled yet.
+ */
 interface NodeAvailabilityOptions<Spec> {
-  /** The condition. */
+  /** The condition type, such as `ComputesAvailable`. */
   readonly type: string;
-  /** `computes` */
+  /** The counted items as they appear in the message, such as `compute hosts`. */
   readonly pluralNoun: string;
-  /** What cannot be done without any. */
+  /** The consequence of having no ready node, such as `Instances cannot be started`. */
   readonly impact: string;
   readonly workload: (scope: RenderContext<Spec>) => ManagedResource<Spec>;
   /** Returns the nodes that cannot do their work even if their Pod is ready. */
@@ -48,7 +51,7 @@ export function countReadyNodes<Spec>(
   return { ready, total, ...(unreachableNodes.length === 0 ? {} : { unreachable: [...unreachableNodes] }) };
 }
 
-/** Returns the value of `status.nodes` for a count. */
+/** Converts a node count to the value of `status.nodes` by truncating the list of unreachable nodes. */
 export function toNodesStatus({ unreachable, ...counts }: NodesStatus): NodesStatus {
   return { ...counts, ...(unreachable === undefined ? {} : { unreachable: unreachable.slice(0, MAX_LISTED_NODES) }) };
 }

@@ -7,10 +7,11 @@ import { metadataAgentId } from './neutron-node.ts';
 import { listReadyComputeHosts } from './nova-node.ts';
 
 /**
- * Returns the ready computes of a Nova that are not network nodes. Neutron cannot bind a port on such a host.
+ * Returns the ready compute hosts that are not network nodes. Neutron cannot bind a port on such a host.
  *
- * Neutron's metadata agent runs on every network node, so its Pods identify them. A change of Neutron's `status.nodes`
- * triggers the reconcile of Nova. Returns undefined while the agent is disabled or lacks one of its Pods.
+ * Neutron's metadata agent runs on every network node, so its Pods identify those nodes. A change of Neutron's
+ * `status.nodes` triggers a reconcile of Nova. Returns undefined while the agent is disabled or one of its Pods is
+ * missing.
  */
 export function findComputesWithoutNetwork<Spec>(scope: RenderContext<Spec>): UnusableNodes | undefined {
   const { namespace, lookup } = scope;

@@ -41,8 +41,8 @@ const renderAgentConfig = (spec: object = {}): string =>
     ({ secret, key }) => `<${secret}/${key}>`,
   );
 
-describe('the metadata agent on a node', () => {
-  it('knows Nova, the southbound database and the secret that it shares with Nova, and no other', () => {
+describe('Neutron metadata agent', () => {
+  it('is configured with Nova, the southbound database and the metadata proxy secret, and with no other secret', () => {
     const text = renderAgentConfig({ novaMetadataHost: 'meta.example' });
     expect(text).toContain('nova_metadata_host = meta.example\n');
     expect(text).toContain('metadata_proxy_shared_secret = <a-metadata-secret/secret>\n');
@@ -71,7 +71,7 @@ describe('the metadata agent on a node', () => {
     );
   });
 
-  it('comes after the node has been told which bridge leads outside', () => {
+  it('maps the external bridge to physnet1 in an init container', () => {
     const [bridge] = renderPodSpec({ externalBridge: 'br-lan' }).initContainers ?? [];
     expect(bridge?.env).toEqual([{ name: 'BRIDGE', value: 'br-lan' }]);
     expect(bridge?.command?.[2]).toMatch(
@@ -80,7 +80,7 @@ describe('the metadata agent on a node', () => {
     expect(bridge?.command?.[2]).toContain('external_ids:ovn-bridge-mappings=physnet1:"$BRIDGE"');
   });
 
-  it('runs where the OVNNetwork does, and makes network namespaces there', () => {
+  it('runs privileged on the nodes of the OVNNetwork and shares their network namespaces', () => {
     const pod = renderPodSpec();
     expect(pod.nodeSelector).toEqual({ 'openstack.k8s.io/network': 'ns.mariadb' });
     expect(pod.containers[0]).toMatchObject({

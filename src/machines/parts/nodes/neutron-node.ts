@@ -21,7 +21,7 @@ import { daemonSetResource } from '../pods/daemon-set.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from './node-part.ts';
 import { readDatapathTypeScript, openVSwitchDbAddresses, openVSwitchRunMount, ovsVsctlCommand } from './ovn-node.ts';
 
-/** What Neutron says that matters on nodes. */
+/** The fields of the Neutron spec that the metadata agent depends on. */
 export interface MetadataAgentSpec extends ImageSpec, TlsSpec {
   readonly tolerations?: readonly object[] | undefined;
   readonly externalBridge: string;
@@ -35,14 +35,19 @@ const agentConfigKey = 'neutron_ovn_metadata_agent.ini';
 const agentConfigPath = `/etc/neutron/${agentConfigKey}`;
 const rootwrap = 'sudo neutron-rootwrap /etc/neutron/rootwrap.conf';
 
-/** Nova's metadata API is called as Neutron's own. */
+/**
+ * Options for calling Nova's metadata API over TLS. The agent uses them whenever Neutron's own API is called over TLS.
+ */
 const novaMetadataTlsOptions = {
   nova_metadata_protocol: 'https',
   nova_metadata_port: tlsPort(8775),
   auth_ca_cert: caFilePath('apis'),
 };
 
-/** Files of the Secret `-config` for the metadata agent: one of its own, so that no node learns the password of the database. */
+/**
+ * Returns the metadata agent's files for the `-config` Secret. The agent has a separate configuration file, so that the
+ * database password never reaches a node.
+ */
 export function metadataAgentConfigFiles<Spec extends MetadataAgentSpec>(scope: RenderContext<Spec>): FileTemplates {
   return {
     ...kollaConfigFiles([agentContainer(scope)]),
@@ -66,8 +71,9 @@ export function metadataAgentConfigFiles<Spec extends MetadataAgentSpec>(scope: 
 }
 
 /**
- * Answers servers that ask 169.254.169.254 who they are, on the nodes of the OVNNetwork that Neutron uses. Before, the
- * node is told which bridge leads to physnet1.
+ * Returns the DaemonSet of the Neutron metadata agent, which serves the requests that instances send to
+ * 169.254.169.254. It runs on the nodes of the OVNNetwork that Neutron uses. An init container first maps the external
+ * bridge to the provider network physnet1.
  */
 export function metadataAgentDaemonSet<Spec extends MetadataAgentSpec>(options: {
   readonly files: (scope: RenderContext<Spec>) => FileTemplates;
@@ -131,10 +137,10 @@ function agentContainer<Spec extends MetadataAgentSpec>(scope: RenderContext<Spe
       owner: 'neutron',
     })),
     directoryOwners: { '/var/lib/neutron': 'neutron:neutron' },
-    // It makes network namespaces, and programs in them.
+    // The agent creates network namespaces and starts processes in them.
     privileged: true,
     mounts: [openVSwitchRunMount, { path: '/run/netns', shared: true }],
-    // The connections of the whole node are to be seen: only of its own process does one count.
+    // The Pod sees the connections of the whole node, so the probe checks only those of the agent's process.
     readiness: {
       exec: { command: ['healthcheck_port', 'neutron-ovn-metadata-agent', '6642'] },
       periodSeconds: 5,

@@ -25,33 +25,33 @@ const privileged = namespace({ 'pod-security.kubernetes.io/enforce': 'privileged
 const allowed = { settings: { allowPrivileged: true } };
 const scope = (...objects: KubeObject[]) => createRenderContext({ ...allowed, objects });
 
-/** The DaemonSet as it was made where it was allowed. */
+/** Returns the DaemonSet as the operator creates it when privileged Pods are allowed. */
 function existingDaemonSet(): KubeObject {
   const { action } = agent.observe(scope(privileged));
   if (action?.verb !== 'create') throw new Error('not created');
   return buildLiveObject(Builtin.DaemonSet, 'a-switch', action.object as unknown as Record<string, unknown>);
 }
 
-describe('a part on nodes', () => {
-  it('is made where the operator may, in a namespace that enforces Pod Security privileged', () => {
+describe('privileged node agent', () => {
+  it('is created if the operator allows privileged Pods and the namespace enforces the privileged level', () => {
     expect(agent.observe(scope(privileged)).action).toMatchObject({ verb: 'create', type: Builtin.DaemonSet });
   });
 
   it.each([
     {
-      what: 'the operator may not',
+      what: 'the operator does not allow privileged Pods',
       context: createRenderContext({ objects: [privileged] }),
       reason: 'PrivilegedDisabled',
       expectedMentions: ['DaemonSet/a-switch', '--allow-privileged', 'clouds.allowPrivileged'],
     },
     {
-      what: 'the namespace says nothing',
+      what: 'the namespace has no Pod Security label',
       context: scope(namespace()),
       reason: 'NamespaceNotPrivileged',
       expectedMentions: ['DaemonSet/a-switch', 'Namespace/ns', 'pod-security.kubernetes.io/enforce=privileged'],
     },
     {
-      what: 'the namespace says another level',
+      what: 'the namespace enforces a stricter level',
       context: scope(namespace({ 'pod-security.kubernetes.io/enforce': 'baseline' })),
       reason: 'NamespaceNotPrivileged',
       expectedMentions: [
@@ -62,13 +62,13 @@ describe('a part on nodes', () => {
       ],
     },
     {
-      what: 'no label could hold the names',
+      what: 'the node label value would be too long',
       context: createRenderContext({ ...allowed, objects: [privileged], name: 'a'.repeat(61) }),
       reason: 'LabelTooLong',
       expectedMentions: [`DaemonSet/${'a'.repeat(61)}-switch`, `openstack.k8s.io/network=ns.${'a'.repeat(61)}`, '63'],
     },
   ])(
-    'is off where $displayName: its step is done, and the condition says why',
+    'is disabled if $displayName, completes its step and reports the reason',
     ({ context, reason, expectedMentions }) => {
       const observation = agent.observe(context);
       expect(observation).toMatchObject({ health: 'ready', completed: true, reason });
@@ -81,7 +81,7 @@ describe('a part on nodes', () => {
     },
   );
 
-  it('that is there is taken away where it is off, with the reason', () => {
+  it('deletes its existing DaemonSet when disabled, and reports the reason', () => {
     const observation = agent.observe(createRenderContext({ objects: [privileged, existingDaemonSet()] }));
     expect(observation).toMatchObject({
       completed: true,
@@ -89,7 +89,7 @@ describe('a part on nodes', () => {
     });
   });
 
-  it('of somebody else is left alone where it is off', () => {
+  it('does not delete an unowned DaemonSet when disabled', () => {
     const unowned = {
       ...existingDaemonSet(),
       metadata: { ...existingDaemonSet().metadata, ownerReferences: [], annotations: {} },
@@ -97,14 +97,14 @@ describe('a part on nodes', () => {
     expect(agent.observe(createRenderContext({ objects: [privileged, unowned] })).action).toBeUndefined();
   });
 
-  it('stays as it is while the namespace cannot be read, and is not begun', () => {
+  it('is neither created nor changed while the namespace cannot be read', () => {
     const reason = 'NamespaceUnknown';
     expect(agent.observe(scope(existingDaemonSet()))).toMatchObject({ health: 'blocked', completed: true, reason });
     expect(agent.observe(scope())).toMatchObject({ health: 'blocked', completed: false, reason });
     for (const context of [scope(existingDaemonSet()), scope()]) expect(agent.observe(context).action).toBeUndefined();
   });
 
-  it('watches the namespace only where that matters', () => {
+  it('watches the namespace only if privileged Pods are allowed', () => {
     expect(agent.watches?.(scope())).toEqual([{ type: Builtin.Namespace, ref: { name: 'ns' } }]);
     expect(agent.watches?.(createRenderContext())).toEqual([]);
   });

@@ -6,24 +6,29 @@ import { API_GROUP } from '../../engine/resource.ts';
 import type { RenderContext } from '../../engine/scope.ts';
 import { optionalResource, type DisabledReason } from '../optional.ts';
 
-/** Of what clouds a node may be part: a label has one value, so of one at a time. */
+/**
+ * A role for which a node can be labeled. Each role is one label with one value, so a node serves only one cloud per
+ * role.
+ */
 export type NodeRole = 'network' | 'compute';
 
-/** The label by which a node says that it is part of a cloud: `openstack.k8s.io/network=cloud.ovn`. */
+/** Returns the label that assigns a node to a custom resource, such as `openstack.k8s.io/network=cloud.ovn`. */
 export function nodeRoleLabel(role: NodeRole, namespace: string, name: string): Record<string, string> {
   return { [`${API_GROUP}/${role}`]: `${namespace}.${name}` };
 }
 
 interface NodeAgentOptions<Spec> {
-  /** What it is, as a sentence begins. */
+  /** The agent's name as it appears at the start of a condition message. */
   readonly displayName: string;
   readonly nodeSelector: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
 }
 
 /**
- * A child that needs root on nodes. It is made only where the operator was told that it may, in a namespace whose
- * administrators admit such Pods; anywhere else it is off: taken away, its step done without it, and the condition says
- * what to do. While nobody can tell, what is there stays.
+ * Wraps a managed resource that runs privileged Pods on nodes.
+ *
+ * The resource is created only if the operator allows privileged Pods and the namespace enforces the Pod Security level
+ * `privileged`. Otherwise, the resource is deleted, its step completes without it, and the condition explains how to
+ * enable it. While the Namespace cannot be read, an existing object is left unchanged.
  */
 export function privilegedNodeAgent<Spec>(
   resource: ManagedResource<Spec>,
@@ -42,7 +47,10 @@ export function privilegedNodeAgent<Spec>(
   };
 }
 
-/** NodesReady: what is there of it goes, or is kept, also while a step before is not done. */
+/**
+ * Returns the `NodesReady` step. Existing node agents are still reconciled or deleted while an earlier step is
+ * incomplete.
+ */
 export function nodeAgentsStep<Spec, DependencyName extends string = never>(
   agents: readonly ManagedResource<Spec>[],
   ...dependencies: readonly DependencyName[]

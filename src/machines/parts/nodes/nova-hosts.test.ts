@@ -12,15 +12,18 @@ const namespace = buildLiveObject(Builtin.Namespace, 'ns', {
 });
 
 interface ComputeNodes {
-  /** Nodes with a compute that is ready, and those whose compute is not. */
+  /** The nodes whose compute Pod is ready. `notReady` lists the nodes whose Pod is not. */
   readonly ready: readonly string[];
   readonly notReady?: readonly string[];
-  /** Nodes that the DaemonSet is to run on; as many as have a Pod unless said. */
+  /** The number of nodes that the DaemonSet selects. Defaults to the number of Pods. */
   readonly selected?: number;
   readonly annotations?: Record<string, string>;
 }
 
-/** A Nova whose Jobs end as they are told to, with its ledger, from look to look. */
+/**
+ * Simulates one Nova resource across reconciles. It keeps the checkpoint and lets the test decide how each Job
+ * completes.
+ */
 class NovaHarness {
   checkpoint: Checkpoint = { ...emptyCheckpoint, jobOutputs: { 'cell-setup': 'cell' } };
   readonly #jobs = new Map<string, KubeObject>();
@@ -32,7 +35,7 @@ class NovaHarness {
     const status = { ...counts, numberAvailable: Math.min(selected, ready.length) };
     const observeResource = (resourceId: string, objects: readonly KubeObject[]): Observation => {
       const resource = nova.managedResources.find((candidate) => candidate.id === resourceId);
-      if (resource === undefined) throw new Error(`no child ${resourceId}`);
+      if (resource === undefined) throw new Error(`no managed resource ${resourceId}`);
       return resource.observe(
         createRenderContext<unknown>({
           kind: 'Nova',
@@ -53,7 +56,10 @@ class NovaHarness {
     return observation;
   }
 
-  /** Does what is due until nothing is; returns the hosts with which the Job was made, where it was. */
+  /**
+   * Executes the Job's actions until none is pending, and completes the Job if `terminationMessage` is given. Returns
+   * the `HOSTS` value of the created Job, or undefined if no Job was created.
+   */
   runJob(id: string, nodes: ComputeNodes, terminationMessage?: string): string | undefined {
     let hosts: string | undefined;
     for (let action = this.observe(id, nodes).action; action !== undefined; action = this.observe(id, nodes).action) {
@@ -101,15 +107,15 @@ function computePodOn(nodeName: string, ready: boolean): KubeObject {
 
 const [oneNode, bothNodes] = [{ ready: ['one'] }, { ready: ['one', 'two'] }];
 
-/** Both are mapped, and `two` has left. */
+/** Returns a harness in which the hosts `one` and `two` are mapped to the cell. */
 function harnessWithMappedHosts(): NovaHarness {
   const harness = new NovaHarness();
   expect(harness.runJob('discover-hosts', bothNodes, '')).toBe('one two');
   return harness;
 }
 
-describe('a compute that is gone', () => {
-  it('is forgotten once, and no other Job runs for it', () => {
+describe('removed compute host', () => {
+  it('is deregistered once, and triggers no further Job', () => {
     const harness = harnessWithMappedHosts();
     expect(harness.runJob('forget-hosts', bothNodes, 'none')).toBeUndefined();
     expect(harness.runJob('forget-hosts', oneNode, 'none')).toBe('two');
@@ -117,7 +123,7 @@ describe('a compute that is gone', () => {
     expect(harness.runJob('discover-hosts', oneNode, '')).toBeUndefined();
   });
 
-  it('is mapped anew and forgotten anew each time that it was back', () => {
+  it('is mapped and deregistered again each time it returns and is removed', () => {
     const harness = harnessWithMappedHosts();
     for (const _ of ['first', 'again', 'and again']) {
       expect(harness.runJob('forget-hosts', oneNode, 'none')).toBe('two');
@@ -127,7 +133,7 @@ describe('a compute that is gone', () => {
     }
   });
 
-  it('is forgotten, too, where another has taken its place', () => {
+  it('is also deregistered if another host has replaced it', () => {
     const harness = harnessWithMappedHosts();
     const replacedNodes = { ready: ['one', 'three'] };
     expect(harness.observe('forget-hosts', replacedNodes).action).toBeUndefined();
@@ -137,18 +143,18 @@ describe('a compute that is gone', () => {
 
   // detects-mutation: compute-removed-during-rollout
   it.each([
-    { what: 'its Pod is there and not ready', nodes: { ready: ['one'], notReady: ['two'] } },
-    { what: 'a node that is selected has no Pod yet', nodes: { ready: ['one'], selected: 2 } },
+    { what: 'its Pod exists but is not ready', nodes: { ready: ['one'], notReady: ['two'] } },
+    { what: 'a selected node has no Pod yet', nodes: { ready: ['one'], selected: 2 } },
     { what: 'another node is not ready', nodes: { ready: [], notReady: ['one'] } },
-    { what: 'the count is newer than the Pods that were seen', nodes: { ready: [], selected: 1 } },
-  ])('may come back while $what', ({ nodes }) => {
+    { what: 'the DaemonSet status is newer than the cached Pods', nodes: { ready: [], selected: 1 } },
+  ])('is not deregistered while $what', ({ nodes }) => {
     expect(harnessWithMappedHosts().observe('forget-hosts', nodes)).toMatchObject({
       reason: 'NotNeeded',
       nonBlocking: true,
     });
   });
 
-  it('is not taken for mapped once Nova was told to forget it, however that ended', () => {
+  it('is mapped again after a deregistration has started, whatever its outcome', () => {
     const harness = harnessWithMappedHosts();
     expect(harness.runJob('forget-hosts', oneNode)).toBe('two');
     expect(isJobRunInvalidated(harness.checkpoint.jobs['forget-hosts'] ?? {})).toBe(true);
@@ -158,7 +164,7 @@ describe('a compute that is gone', () => {
     expect(harness.runJob('discover-hosts', bothNodes, '')).toBe('one two');
   });
 
-  it('stays with its servers, which is said, and is tried again on request', () => {
+  it('stays registered while it has instances, is reported, and is retried on request', () => {
     const harness = harnessWithMappedHosts();
     expect(harness.runJob('forget-hosts', oneNode, 'two=servers')).toBe('two');
     const message = mentioning('two', 'kubectl openstack retry nova/a');

@@ -14,15 +14,18 @@ import { jobResource, getLiveJob } from '../pods/job.ts';
 import type { ContainerOptions } from '../pods/pod-spec.ts';
 import { kollaVenvBinary, configFileMounts } from '../pods/program.ts';
 
-/** Computes, by the names that Nova knows them by. */
+/** Options for the Jobs that map and deregister compute hosts. Hosts are identified by their Nova host names. */
 interface ComputeHostJobOptions<Spec> {
-  /** Those that have to be mapped. */
+  /** Returns the hosts that must be mapped to the cell. */
   readonly desiredHosts: (scope: RenderContext<Spec>) => readonly string[];
-  /** Those that have a Pod, in whatever state, or are to have one. */
+  /** Returns the hosts that have a Pod in any state, or are expected to get one. */
   readonly presentHosts: (scope: RenderContext<Spec>) => readonly string[];
-  /** Each that is to have a Pod has one that is ready: only then is one that has none gone for good. */
+  /**
+   * Returns true if every expected compute Pod is ready. Only then does a missing Pod mean that its host was
+   * permanently removed.
+   */
   readonly isComplete: (scope: RenderContext<Spec>) => boolean;
-  /** The workload that they are Pods of. */
+  /** The workload that runs the compute Pods. */
   readonly computes: ManagedResource<Spec>;
   readonly buildContainer: (
     scope: RenderContext<Spec>,
@@ -33,7 +36,10 @@ interface ComputeHostJobOptions<Spec> {
   readonly apiUrl: (scope: RenderContext<Spec>) => string;
 }
 
-/** The Job by which the cell learns of computes, and the one by which Nova forgets those that are gone for good. */
+/**
+ * Returns two Jobs: `-discover-hosts` maps new compute hosts to the cell, and `-forget-hosts` deregisters permanently
+ * removed hosts.
+ */
 export function computeHostJobs<Spec>(options: ComputeHostJobOptions<Spec>): readonly ManagedResource<Spec>[] {
   const discoveryJob = optionalResource(
     jobResource<Spec>({
@@ -60,19 +66,21 @@ function getCellUuid<Spec>(scope: RenderContext<Spec>): string {
   return scope.checkpoint.jobOutputs['cell-setup'] ?? '';
 }
 
-/** What is on record of the computes. */
+/** The state of the compute hosts according to the checkpoint. */
 interface HostMappingState {
-  /** All that were mapped. */
+  /** All hosts that the last discovery Job mapped. */
   readonly mapped: readonly string[];
-  /** Those of them that Nova was told to forget since, and may have forgotten. */
+  /** The mapped hosts for which a deregistration has started since. Nova may or may not have deleted them. */
   readonly deregistrationRequested: readonly string[];
-  /** Those of `asked` that it certainly has. */
+  /** The hosts in `deregistrationRequested` that Nova has definitely deleted. */
   readonly deregistered: readonly string[];
-  /** Why it kept others of them, by host. */
+  /** The hosts that could not be deregistered, each with the reason (`servers` or `up`). */
   readonly retained: ReadonlyMap<string, string>;
-  /** Counts up with each mapping after one was forgotten: it is another run, though the hosts may be the same. */
+  /**
+   * Increases with each discovery that follows a deregistration, so that the Job runs again even for the same hosts.
+   */
   readonly round: number;
-  /** What Nova was last told to forget in this round. */
+  /** The inputs of the last deregistration Job in this round. */
   readonly lastDeregistration: JobInputs | undefined;
 }
 
@@ -109,7 +117,10 @@ function buildJobInputs(cell: string, hosts: readonly string[], round: number): 
   return { cell, hosts: [...new Set(hosts)].sort().join(','), ...(round === 0 ? {} : { round: String(round) }) };
 }
 
-/** While all that are wanted have been mapped, and none was forgotten since, the last run stands: fewer need no Job. */
+/**
+ * Returns the inputs of the discovery Job. They stay unchanged while all desired hosts are mapped and none of them was
+ * deregistered since, so removing a host does not rerun the Job.
+ */
 function discoveryJobInputs<Spec>(scope: RenderContext<Spec>, desiredHosts: readonly string[]): JobInputs {
   const cell = getCellUuid(scope);
   const { mapped, deregistrationRequested, deregistered, round } = readHostMappingState(scope);
@@ -124,8 +135,11 @@ function discoveryJobInputs<Spec>(scope: RenderContext<Spec>, desiredHosts: read
 }
 
 /**
- * Job `-forget-hosts`: takes computes that are gone for good out of Nova's list, their cell and Placement. Nothing waits
- * for it. That it begins is on record before it does, so that one that comes back is mapped anew, however it ended.
+ * Returns the Job `-forget-hosts`, which removes permanently deleted compute hosts from Nova's service list, the cell
+ * and Placement. The Job does not block readiness.
+ *
+ * The run is written to the checkpoint before the Job is created. A host that returns is therefore mapped again,
+ * whatever the outcome of the Job.
  */
 function deregistrationJob<Spec>(
   options: ComputeHostJobOptions<Spec>,
@@ -141,7 +155,7 @@ function deregistrationJob<Spec>(
     after: discoveryJob,
     inputs: (scope) => {
       const { retained, round, lastDeregistration } = readHostMappingState(scope);
-      // Who has moved the servers away asks for another try.
+      // After moving the instances off a host, the administrator requests another attempt with the retry annotation.
       const canRetry = lastDeregistration === undefined || retained.size > 0;
       const retry = canRetry ? scope.cr.metadata.annotations?.[Annotation.retry] : lastDeregistration['retry'];
       return {
@@ -173,7 +187,7 @@ function deregistrationJob<Spec>(
           ? {}
           : { checkpointPatch: { jobs: { [baseJob.id]: invalidateJobRun(lastDeregistration) } } };
       if (live === undefined || live.metadata.deletionTimestamp !== undefined) return { ...notNeeded, ...invalidation };
-      // Its service would be taken away under a compute that has just started.
+      // Delete the Job. It would otherwise delete the service record of a compute host that has just started.
       return {
         ...notNeeded,
         ...invalidation,
@@ -203,7 +217,10 @@ function deregistrationJob<Spec>(
   return { ...baseJob, observe: (scope) => ({ ...observeJob(scope), nonBlocking: true }) };
 }
 
-/** What is to be done about computes that Nova was not let forget. */
+/**
+ * Returns the message and the Warning Event for the hosts that could not be deregistered, or undefined if there are
+ * none.
+ */
 function describeRetainedHosts<Spec>(
   scope: RenderContext<Spec>,
   retained: ReadonlyMap<string, string>,
@@ -260,8 +277,11 @@ function deregistrationContainer<Spec>(
 }
 
 /**
- * Nova takes the service, its place in the cell and in aggregates, and its provider in Placement away at once. It refuses
- * while there are servers. One that reports is left alone: it would go on without a service until it is started anew.
+ * Python script that deletes the compute services of the hosts in `$HOSTS`.
+ *
+ * Nova deletes the service together with its cell mapping, aggregate memberships and Placement resource provider. It
+ * rejects the request while the host has instances. The script skips a service that is still up, because its process
+ * would keep running without a service record until it restarts.
  */
 export const deregisterComputeHostsScript = `${keystoneClientPrelude}
 import os

@@ -25,7 +25,7 @@ function observeResource(
   checkpoint: object = {},
 ): Observation {
   const resource = nova.managedResources.find((candidate) => candidate.id === id);
-  if (resource === undefined) throw new Error(`no child ${id}`);
+  if (resource === undefined) throw new Error(`no managed resource ${id}`);
   return resource.observe(
     createRenderContext<unknown>({
       kind: 'Nova',
@@ -61,7 +61,7 @@ function computePodOn(nodeName: string, ready = true, metadata: object = {}): Ku
   });
 }
 
-/** Configuration files, without the passwords in them. */
+/** Renders Nova's configuration and returns a function that reads one file by name. Secret references are omitted. */
 function renderConfig(virtType: string): (name: string) => string {
   const secrets = ['db-password', 'service-password'].map((name) =>
     buildLiveObject(Builtin.Secret, `a-${name}`, { digests: { password: 'd', 'cache-key': 'd' } }),
@@ -80,8 +80,8 @@ function renderConfig(virtType: string): (name: string) => string {
   return (name) => ((action.files?.[name] ?? []) as SecretTemplate).filter((part) => typeof part === 'string').join('');
 }
 
-describe('a compute on a node', () => {
-  it('is libvirt and nova-compute with all of the node', () => {
+describe('libvirt compute node', () => {
+  it('runs libvirt and nova-compute privileged, in the host namespaces', () => {
     const pod = renderPodSpec({ virtType: 'kvm' });
     expect(pod).toMatchObject({ hostNetwork: true, hostPID: true, hostIPC: true });
     expect(pod.nodeSelector).toEqual({ 'openstack.k8s.io/compute': 'ns.a' });
@@ -91,7 +91,7 @@ describe('a compute on a node', () => {
     ]);
   });
 
-  it('is called like its node, and keeps what it is there', () => {
+  it('uses the node name as its host name and stores its state on the node', () => {
     const [, compute] = renderPodSpec({ virtType: 'kvm' }).containers;
     const env = Object.fromEntries(
       (compute?.env ?? []).map(({ name, valueFrom }) => [name, valueFrom?.fieldRef?.fieldPath]),
@@ -104,14 +104,14 @@ describe('a compute on a node', () => {
     });
   });
 
-  it('has a place for its servers, which belongs to Nova, before it starts', () => {
+  it('creates the instances directory, owned by nova, in an init container', () => {
     const [instances] = renderPodSpec({ virtType: 'kvm' }).initContainers ?? [];
     expect(instances?.command?.[2]).toContain('\ninstall -d -o nova -g nova /var/lib/nova /var/lib/nova/instances\n');
-    // Only privileged containers may propagate mounts, which it does not need.
+    // The init container does not need mount propagation, which only privileged containers may use.
     expect(instances?.volumeMounts).toEqual([{ name: 'var-lib-nova', mountPath: '/var/lib/nova' }]);
   });
 
-  it('sees no file with the password of a database', () => {
+  it('mounts no file that contains a database password', () => {
     const keys = renderPodSpec({ virtType: 'kvm' }).volumes?.flatMap(({ secret }) => secret?.items ?? []);
     expect(keys?.map(({ key }) => key)).toEqual([
       'nova-libvirt.json',
@@ -123,7 +123,7 @@ describe('a compute on a node', () => {
     ]);
   });
 
-  it.each(['kvm', 'qemu'])('of %s is configured so, and reached by nobody over the network', (virtType) => {
+  it.each(['kvm', 'qemu'])('configures virtType %s, and libvirtd does not listen on the network', (virtType) => {
     const text = renderConfig(virtType);
     expect(text('nova-compute.conf')).toContain('compute_driver = libvirt.LibvirtDriver\n');
     expect(text('nova-compute.conf')).toContain(`virt_type = ${virtType}\n`);
@@ -133,14 +133,14 @@ describe('a compute on a node', () => {
 
   // detects-mutation: compute-has-database-access
   it.each(['kvm', 'qemu', 'fake'])(
-    'of %s has no way to a database: whoever broke out of a server would have it',
+    'has no database credentials with virtType %s, so a VM escape cannot reach the database',
     (virtType) => {
       expect(renderConfig(virtType)('nova-compute.conf')).not.toMatch(/database\]|mysql/);
       expect(renderConfig(virtType)('nova.conf')).toMatch(/^\[database\]\nconnection = mysql/m);
     },
   );
 
-  it('is not there where computes pretend, nor the other way round', () => {
+  it('does not run with the fake driver, and fake computes do not run with libvirt', () => {
     expect(observeResource('compute-node', { virtType: 'fake' })).toMatchObject({
       completed: true,
       reason: 'NotNeeded',
@@ -149,9 +149,9 @@ describe('a compute on a node', () => {
   });
 });
 
-describe('the Job that maps computes', () => {
+describe('host discovery Job', () => {
   const cellCheckpoint = { jobOutputs: { 'cell-setup': 'cell' } };
-  /** As it is where every labelled node has its compute. */
+  /** The checkpoint after the DaemonSet has rolled out to every labeled node. */
   const rolledOutCheckpoint = {
     ...cellCheckpoint,
     completed: { 'compute-node': renderPodSpec({}).containers[0]?.image },
@@ -163,7 +163,7 @@ describe('the Job that maps computes', () => {
   };
 
   // detects-mutation: host-discovery-job-skipped
-  it('stands for the nodes whose compute is ready', () => {
+  it('covers only the nodes whose compute Pod is ready', () => {
     const pods = [
       computePodOn('two'),
       computePodOn('one'),
@@ -174,7 +174,7 @@ describe('the Job that maps computes', () => {
     expect(JSON.parse(jobInputs ?? '{}')).toEqual({ cell: 'cell', hosts: 'one,two' });
   });
 
-  it('does not run again for fewer', () => {
+  it('does not run again when hosts are removed', () => {
     const jobs = { 'discover-hosts': { cell: 'cell', hosts: 'one,two' } };
     for (const pods of [[computePodOn('one')], []]) {
       expect(
@@ -186,7 +186,7 @@ describe('the Job that maps computes', () => {
     }
   });
 
-  it('is not needed where there never was a compute', () => {
+  it('is not needed if no compute host has ever existed', () => {
     expect(observeResource('discover-hosts', {}, [computeDaemonSet()], rolledOutCheckpoint)).toMatchObject({
       completed: true,
       reason: 'NotNeeded',
@@ -194,13 +194,13 @@ describe('the Job that maps computes', () => {
   });
 });
 
-describe('a node that is labelled for another cloud', () => {
+describe('node that is relabeled for another cloud', () => {
   const pathMappings = { '/var/lib/nova': 'nova' };
   const run = (shell: ShellScriptRunner, cloud: string) =>
     shell.run(checkNodeOwnershipScript, pathMappings, { CLOUD: cloud });
   const computeIdPath = (shell: ShellScriptRunner): string => shell.path('nova/compute_id');
 
-  /** A node with a compute ID and these instances, and no marker file yet. */
+  /** Creates a simulated node that has a compute ID and the given instances, but no marker file yet. */
   function createNode(...instanceIds: readonly string[]): ShellScriptRunner {
     const shell = new ShellScriptRunner({});
     for (const instanceId of ['', ...instanceIds])
@@ -209,7 +209,7 @@ describe('a node that is labelled for another cloud', () => {
     return shell;
   }
 
-  it('runs no compute beside the disks of servers that are not its own, and says whose they are', () => {
+  it('refuses to start while it has instance disks of the previous cloud, and names that cloud', () => {
     const shell = createNode('7d2c4a0e-5a3b-4f7e-9a51-0d0f3c1b2a44');
     expect([run(shell, 'a/nova').status, run(shell, 'a/nova').status]).toEqual([0, 0]);
     const rejected = run(shell, 'b/nova');
@@ -221,7 +221,7 @@ describe('a node that is labelled for another cloud', () => {
     expect(existsSync(computeIdPath(shell))).toBe(true);
   });
 
-  it('becomes a compute of the new one, with an identity of its own, where no server is left', () => {
+  it('joins the new cloud with a new compute ID if it has no instances', () => {
     const shell = createNode();
     run(shell, 'a/nova');
     expect([run(shell, 'b/nova').status, existsSync(computeIdPath(shell))]).toEqual([0, false]);

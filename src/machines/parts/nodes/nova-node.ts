@@ -20,7 +20,7 @@ import { getDaemonSetPods, daemonSetResource, isPodNodeDown } from '../pods/daem
 import { nodeRoleLabel, privilegedNodeAgent } from './node-part.ts';
 import { openVSwitchRunMount } from './ovn-node.ts';
 
-/** What Nova says that matters on nodes. */
+/** The fields of the Nova spec that the compute nodes depend on. */
 export interface ComputeNodeSpec extends ImageSpec, VncConsoleSpec {
   readonly tolerations?: readonly object[] | undefined;
 }
@@ -28,7 +28,7 @@ export interface ComputeNodeSpec extends ImageSpec, VncConsoleSpec {
 const computeNodeId = 'compute-node';
 const daemonSetSuffix = 'compute';
 
-/** Sections of the nova.conf of a compute that runs servers with libvirt. */
+/** Returns the `nova.conf` sections for a compute host that runs instances with libvirt. */
 export function libvirtConfigSections(virtType: string): IniSections {
   return {
     libvirt: { virt_type: virtType },
@@ -38,7 +38,7 @@ export function libvirtConfigSections(virtType: string): IniSections {
   };
 }
 
-/** Files of the Secret `-config` for the computes on nodes. */
+/** Returns the files that the compute nodes read from the `-config` Secret. */
 export function computeNodeConfigFiles<Spec extends ComputeNodeSpec>(scope: RenderContext<Spec>): FileTemplates {
   const { qemuConfLines, files } = qemuVncTlsConfig(scope);
   return {
@@ -49,10 +49,10 @@ export function computeNodeConfigFiles<Spec extends ComputeNodeSpec>(scope: Rend
   };
 }
 
-/** libvirt and nova-compute, on each node that is labelled for this Nova. */
+/** Returns the DaemonSet that runs libvirt and nova-compute on each node that is labeled for this Nova. */
 export function computeNodeDaemonSet<Spec extends ComputeNodeSpec>(options: {
   readonly files: (scope: RenderContext<Spec>) => FileTemplates;
-  /** The ports by which it is known to be connected. */
+  /** Returns the message queue ports. The readiness probe checks that nova-compute is connected to the first one. */
   readonly ports: (scope: RenderContext<Spec>) => readonly number[];
 }): ManagedResource<Spec> {
   return privilegedNodeAgent(
@@ -83,12 +83,12 @@ export function computeNodeDaemonSet<Spec extends ComputeNodeSpec>(options: {
   );
 }
 
-/** Returns the reachable nodes whose compute is ready. Nova uses the node name as the host name. */
+/** Returns the reachable nodes whose compute Pod is ready. Nova uses the node name as the host name. */
 export function listReadyComputeHosts<Spec>(scope: RenderContext<Spec>): string[] {
   return nodesWithReadyPods(listComponentPods(scope, computeNodeId).filter((pod) => !isPodNodeDown(scope, pod)));
 }
 
-/** Nodes that have a Pod of it, in whatever state. */
+/** Returns the nodes that have a compute Pod in any state. */
 export function listNodesWithComputePod<Spec>(scope: RenderContext<Spec>): string[] {
   return listComponentPods(scope, computeNodeId).flatMap((pod) =>
     typeof pod['nodeName'] === 'string' ? pod['nodeName'] : [],
@@ -119,12 +119,17 @@ function computeContainers<Spec extends ComputeNodeSpec>(
   ];
 }
 
-/** Identity of the compute, disks of its servers, and what is mounted for them. */
+/**
+ * The host directory that holds the compute node's UUID, the instance disks and the volumes that are mounted for
+ * instances.
+ */
 const novaStateMount: HostMount = { path: '/var/lib/nova', shared: true };
 
 /**
- * A node that is relabeled for another cloud still has the instance disks and the compute ID of the previous cloud. A marker
- * file names that cloud. A node without the marker is assigned to this cloud.
+ * Init script that refuses to start on a node that has instances of another cloud.
+ *
+ * A node that is relabeled for another cloud still has the instance disks and the compute ID of the previous cloud. A
+ * marker file names that cloud. A node without the marker is assigned to this cloud.
  */
 export const checkNodeOwnershipScript = `mark=/var/lib/nova/.openstack-cloud
 last=$(cat "$mark" 2>/dev/null || echo "$CLOUD")
@@ -138,10 +143,13 @@ fi
 echo "$CLOUD" >"$mark"
 `;
 
-/** nova-compute asks what is free there before it makes its first server. */
+/** Creates the instances directory, because nova-compute checks its free space before the first instance is created. */
 const createInstancesDirScript = 'install -d -o nova -g nova /var/lib/nova /var/lib/nova/instances\n';
 
-/** What both read and write: servers outlive the Pod, and so does what is known of them. */
+/**
+ * Host directories that libvirt and nova-compute share. Instances outlive the Pod, so their state must be stored on the
+ * node.
+ */
 const sharedMounts: readonly HostMount[] = [
   { path: '/dev' },
   { path: '/lib/modules', readOnly: true },
@@ -180,7 +188,8 @@ function novaComputeContainer(scope: RenderContext<ComputeNodeSpec>, [port]: rea
       ...sslWorkaround.files,
     ],
     env: {
-      // As its chassis is called in OVN; a port is bound where both say the same.
+      // The host name must equal the OVN chassis name, which is the node name. Otherwise, Neutron cannot bind ports on
+      // this host.
       OS_DEFAULT__HOST: { fieldPath: 'spec.nodeName' },
       OS_DEFAULT__MY_IP: { fieldPath: 'status.hostIP' },
       ...computeVncEnv(scope.cr.spec),
@@ -200,7 +209,7 @@ function novaComputeContainer(scope: RenderContext<ComputeNodeSpec>, [port]: rea
   };
 }
 
-/** Nobody reaches it over the network: only root, and nova-compute beside it, by the socket. */
+/** libvirtd does not listen on the network. Only root and nova-compute can connect, through the Unix socket. */
 const libvirtdConf = `listen_tls = 0
 listen_tcp = 0
 unix_sock_group = "nova"

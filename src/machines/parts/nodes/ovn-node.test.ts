@@ -32,7 +32,7 @@ function observeResource(
   objects: readonly KubeObject[] = [namespace, southbound, transport],
 ): Observation {
   const resource = ovnNetwork.managedResources.find((candidate) => candidate.id === id);
-  if (resource === undefined) throw new Error(`no child ${id}`);
+  if (resource === undefined) throw new Error(`no managed resource ${id}`);
   const parsed = ovnNetwork.declaration.spec.parse(spec);
   return resource.observe(
     createRenderContext<unknown>({ kind: 'OVNNetwork', spec: parsed, objects, settings: { allowPrivileged: true } }),
@@ -45,7 +45,10 @@ function renderPodSpec(id: string, spec: object = {}): V1PodSpec {
   return (action.object['spec'] as { template: { spec: V1PodSpec } }).template.spec;
 }
 
-/** What the script says and remembers where these programs end so. */
+/**
+ * Runs the datapath script with stub commands that exit with the given codes. Returns its output and the datapath type
+ * that it saved.
+ */
 function runDatapathScript(exitCodes: Record<string, number>): { output: string; savedDatapath: string } {
   const dir = mkdtempSync(join(tmpdir(), 'datapath-'));
   try {
@@ -69,13 +72,13 @@ function kollaCommand(containerName: string): string {
 }
 
 // detects-mutation: ovn-without-node-agents
-it('a network is carried to nodes by Open vSwitch and ovn-controller: databases alone carry nothing', () => {
+it('an OVNNetwork deploys Open vSwitch and ovn-controller to the nodes, in addition to the databases', () => {
   const daemonSets = ovnNetwork.managedResources.filter(({ type }) => type === Builtin.DaemonSet);
   expect(daemonSets.map(({ id }) => id)).toEqual(['ovs', 'controller']);
 });
 
 describe('Open vSwitch on a node', () => {
-  it('is two programs of one Pod, of which one is privileged', () => {
+  it('runs two containers in one Pod, of which only ovs-vswitchd is privileged', () => {
     const { containers, volumes = [] } = renderPodSpec('ovs');
     expect(containers.map(({ name, image, securityContext }) => [name, image, securityContext?.privileged])).toEqual([
       ['openvswitch-db-server', 'quay.io/openstack.kolla/openvswitch-db-server:2026.1-ubuntu-noble', undefined],
@@ -88,12 +91,12 @@ describe('Open vSwitch on a node', () => {
     ]);
   });
 
-  it('listens for programs of its node alone', () => {
+  it('accepts only local connections', () => {
     const remotes = kollaCommand('openvswitch-db-server').match(/--remote=p\S+/g);
     expect(remotes).toEqual(['--remote=punix:/run/openvswitch/db.sock', '--remote=ptcp:6640:127.0.0.1']);
   });
 
-  it('does not start beside another', () => {
+  it('does not start if another Open vSwitch is running', () => {
     const [exclusivityCheck] = renderPodSpec('ovs').initContainers ?? [];
     const shell = new ShellScriptRunner({ 'ovsdb-client': 'exit "$CLIENT_STATUS"' });
     const run = (CLIENT_STATUS: string) => shell.run(exclusivityCheck?.command?.[2] ?? '', {}, { CLIENT_STATUS });
@@ -104,7 +107,7 @@ describe('Open vSwitch on a node', () => {
     expect(exclusivityCheck?.securityContext).toMatchObject({ allowPrivilegeEscalation: false });
   });
 
-  it('looks at the kernel, whose module it loads, before it starts; and that is not done a second time', () => {
+  it('loads the kernel module in an init container, and not again in the main container', () => {
     const { initContainers, containers } = renderPodSpec('ovs');
     expect(initContainers?.map(({ name, securityContext }) => [name, securityContext?.privileged])).toEqual([
       ['alone', undefined],
@@ -121,9 +124,9 @@ describe('Open vSwitch on a node', () => {
   it.each([
     { kernel: 'has Open vSwitch', modprobeExitCode: 0, dpctlExitCode: 0, datapath: 'system' },
     { kernel: 'has Open vSwitch built in, and no modules', modprobeExitCode: 1, dpctlExitCode: 0, datapath: 'system' },
-    { kernel: 'has none', modprobeExitCode: 1, dpctlExitCode: 1, datapath: 'netdev' },
+    { kernel: 'has no Open vSwitch support', modprobeExitCode: 1, dpctlExitCode: 1, datapath: 'netdev' },
   ])(
-    'on a node whose kernel $kernel uses the datapath $datapath, and says so',
+    'selects and logs the datapath $datapath if the kernel $kernel',
     ({ modprobeExitCode, dpctlExitCode, datapath }) => {
       const { output, savedDatapath } = runDatapathScript({ modprobe: modprobeExitCode, 'ovs-dpctl': dpctlExitCode });
       expect(savedDatapath).toBe(`${datapath}\n`);
@@ -131,7 +134,7 @@ describe('Open vSwitch on a node', () => {
     },
   );
 
-  it('goes to nodes that are labelled for this OVNNetwork, whatever the databases ask of theirs', () => {
+  it('runs on the nodes labeled for this OVNNetwork, and ignores the node selector and resources of the databases', () => {
     const tolerations = [{ operator: 'Exists' }];
     const spec = { nodeSelector: { disk: 'ssd' }, resources: { limits: { memory: '1Gi' } }, tolerations };
     for (const id of ['ovs', 'controller']) {
@@ -146,7 +149,7 @@ describe('Open vSwitch on a node', () => {
 });
 
 describe('ovn-controller on a node', () => {
-  it('is told who it is, and where the southbound database is, before it starts', () => {
+  it('gets its chassis name and the southbound address from an init container', () => {
     const [initContainer] = renderPodSpec('controller').initContainers ?? [];
     expect(initContainer?.env).toEqual([
       { name: 'NODE', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } },
@@ -174,13 +177,13 @@ describe('ovn-controller on a node', () => {
     });
   });
 
-  it('needs no privilege beyond the network of the node', () => {
+  it('needs no privileges other than the host network', () => {
     const [container] = renderPodSpec('controller').containers;
     expect(container).not.toHaveProperty('securityContext');
     expect(kollaCommand('ovn-controller')).toMatch(/^ovn-controller .* unix:\/run\/openvswitch\/db\.sock$/);
   });
 
-  it('shows the southbound database who it is', () => {
+  it('presents a client certificate to the southbound database', () => {
     expect(kollaCommand('ovn-controller')).toContain('--private-key=/etc/ovn/tls.key --certificate=/etc/ovn/tls.crt');
     const mountedFiles = renderPodSpec('controller').volumes?.flatMap(({ secret }) => secret?.items ?? []);
     expect(mountedFiles?.map(({ key }) => key)).toEqual(['ovn-controller.json', 'tls.key', 'tls.crt', 'ca.crt']);

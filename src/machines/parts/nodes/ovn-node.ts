@@ -11,36 +11,42 @@ import { relatedServiceImage } from '../pods/pod-spec.ts';
 import { daemonSetResource } from '../pods/daemon-set.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from './node-part.ts';
 
-/** What OVNNetwork says that matters on nodes. */
+/** The fields of the OVNNetwork spec that the node agents depend on. */
 export interface OvnNodeAgentSpec extends ImageSpec {
   readonly tolerations?: readonly object[] | undefined;
   readonly openVSwitchUpdateStrategy: 'RollingUpdate' | 'OnDelete';
 }
 
-/** Where the programs of one node meet. */
+/** The host directory with the Open vSwitch sockets, which all agents on a node share. */
 export const openVSwitchRunMount: HostMount = { path: '/run/openvswitch' };
 
-/** The database of the Open vSwitch of the node: as a socket for root, and by TCP on its loopback for everybody else there. */
+/** The addresses of a node's Open vSwitch database: a Unix socket for root, and a loopback TCP port for other users. */
 export const openVSwitchDbAddresses = { socket: 'unix:/run/openvswitch/db.sock', loopback: 'tcp:127.0.0.1:6640' };
 
 const kernelModules: HostMount = { path: '/lib/modules', readOnly: true };
 
 const controlSocketPath = (daemon: string): string => `/run/openvswitch/${daemon}.ctl`;
 
-/** Where the node remembers what datapath it has, written before Open vSwitch starts. */
+/** The file that stores the node's datapath type. An init container writes it before Open vSwitch starts. */
 const datapathFile = '/run/openvswitch/datapath';
 
-/** Waits for Open vSwitch; `$datapath` is then the type of every bridge of this node. */
+/** Shell fragment that waits for Open vSwitch and sets `$datapath` to the datapath type for all bridges on the node. */
 export const readDatapathTypeScript = `${ovsVsctlCommand('--no-wait init')}datapath=$(cat ${datapathFile})\n`;
 
-/** Tells Open vSwitch something; waits for it to come up, and not for ever. */
+/**
+ * Returns a shell line that runs `ovs-vsctl` with the given arguments. It waits up to 120 seconds for the database to
+ * start.
+ */
 export function ovsVsctlCommand(...args: readonly string[]): string {
   return `ovs-vsctl --db=${openVSwitchDbAddresses.socket} --retry --timeout=120 ${args.join(' ')}\n`;
 }
 
-/** The node parts of an OVNNetwork: its configuration, Open vSwitch, and ovn-controller, which is told where the southbound database is. */
+/**
+ * Returns the node-level resources of an OVNNetwork: the config Secret, the Open vSwitch DaemonSet and the
+ * ovn-controller DaemonSet.
+ */
 export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
-  /** The image that `spec.image` names. */
+  /** The name of the image that `spec.image` refers to. The other image names are derived from it. */
   readonly baseImageName: string;
   readonly southbound: (scope: RenderContext<Spec>) => string | undefined;
   readonly unless: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
@@ -129,7 +135,10 @@ function networkNodeSelector<Spec>(scope: RenderContext<Spec>): Record<string, s
   return nodeRoleLabel('network', scope.namespace, scope.name);
 }
 
-/** A second Open vSwitch would take the bridges of the first: that of another cloud, or of the cluster's own network. */
+/**
+ * Fails if Open vSwitch already runs on the node, for another cloud or for the cluster's own network. A second instance
+ * would take over its bridges.
+ */
 const checkNoOtherSwitchScript = `if ovsdb-client --timeout=3 list-dbs ${openVSwitchDbAddresses.socket} >/dev/null 2>&1; then
   echo "Another Open vSwitch is already running on this node. Stop it, or remove the network label from the node."
   exit 1
@@ -137,8 +146,8 @@ fi
 `;
 
 /**
- * The kernel forwards packets where it can; where it has no Open vSwitch, the daemon does it by itself. The daemon looks
- * for the kernel's once, so the module is loaded before it starts.
+ * Shell script that selects the kernel datapath if it is available, and the userspace datapath otherwise. It loads the
+ * kernel module before ovs-vswitchd starts, because the daemon checks for the module only once.
  */
 export const detectDatapathScript = `modprobe -q openvswitch || true
 if ovs-dpctl dump-dps >/dev/null 2>&1; then
@@ -152,8 +161,8 @@ echo "$datapath" >${datapathFile}
 `;
 
 /**
- * What ovn-controller reads. A node is known by its name: that stays when its database is lost, and Nova's computes are
- * called so, too.
+ * Writes the `external_ids` that configure ovn-controller. The chassis is named after the node, because that name
+ * survives the loss of the local database and matches the Nova compute host name.
  */
 const setExternalIdsScript =
   readDatapathTypeScript +
@@ -182,7 +191,7 @@ function ovsdbServerContainer(image: string): KollaContainer {
       '--remote=ptcp:6640:127.0.0.1',
       '--remote=db:Open_vSwitch,Open_vSwitch,manager_options',
     ],
-    // Bridges and their ports are remembered there.
+    // The database in this host directory persists the bridges and their ports.
     mounts: [openVSwitchRunMount, { path: '/var/lib/openvswitch' }],
     readiness: execProbe(['ovsdb-client', '--timeout=3', 'list-dbs', openVSwitchDbAddresses.socket], 5),
     liveness: livenessProbe(['ovs-appctl', '-t', controlSocketPath('ovsdb-server'), 'version']),
@@ -201,9 +210,9 @@ function vswitchdContainer(image: string): KollaContainer {
       '--pidfile=/run/openvswitch/ovs-vswitchd.pid',
       `--unixctl=${controlSocketPath('ovs-vswitchd')}`,
     ],
-    // Kolla's image would load the module of the kernel once more, and end where there is none.
+    // Kolla's start script would load the kernel module again, and exit on a node that does not have it.
     env: { KOLLA_SKIP_EXTEND_START: 'true' },
-    // It makes devices.
+    // ovs-vswitchd creates network devices.
     privileged: true,
     mounts: [openVSwitchRunMount],
     readiness: execProbe(['ovs-appctl', '-t', controlSocketPath('ovs-vswitchd'), 'version'], 5),

@@ -13,19 +13,19 @@ import { serviceResource } from '../pods/service.ts';
 import { uwsgiContainerOptions, type HealthCheckPaths } from '../pods/uwsgi.ts';
 import { deploymentResource } from '../pods/workload.ts';
 
-/** What a service with an API says of it in its status. */
+/** The status fields that every service with an API has. */
 export const apiStatusFields = {
   apiEndpoint: z.string().max(255).optional().describe('URL of the API inside the cluster.'),
   publicEndpoint: z.string().max(300).optional().describe('URL of the API for clients outside the cluster.'),
   certificate: certificateStatusField,
 };
 
-/** What a service with an API says of who reaches it. */
+/** The spec fields that determine how clients reach an API. */
 export interface ApiEndpointSpec extends TlsSpec {
   readonly publicEndpoint?: string | undefined;
 }
 
-/** Its URLs and its certificate, for its status: `inside` is the URL for other services. */
+/** Returns the status fields for an API's URLs and certificate. `internalUrl` is the URL that other services use. */
 export function buildApiStatus(scope: RenderContext<ApiEndpointSpec>, internalUrl: string) {
   const externalUrl = resolvePublicUrl(scope.cr.spec, internalUrl);
   return {
@@ -35,34 +35,40 @@ export function buildApiStatus(scope: RenderContext<ApiEndpointSpec>, internalUr
   };
 }
 
-/** The URL for users, with the path of the one inside; that one where nothing leads in. */
+/**
+ * Returns the URL for external clients: `publicEndpoint` followed by the path of `internalUrl`. Returns `internalUrl`
+ * if the API is not exposed.
+ */
 export function resolvePublicUrl({ publicEndpoint }: ApiEndpointSpec, internalUrl: string): string {
   return publicEndpoint === undefined
     ? internalUrl
     : `${publicEndpoint}${new URL(internalUrl).pathname.replace(/\/$/, '')}`;
 }
 
-/** And shows of it under `-o wide`. */
+/** The printer column that shows the internal API URL in `kubectl get -o wide`. */
 export const apiEndpointColumn: PrinterColumn = { name: 'Endpoint', jsonPath: '.status.apiEndpoint', priority: 1 };
 
-/** Of a resource with an API, this one or another. */
+/** Identifies a custom resource that serves an API, together with its TLS settings. */
 export interface ApiServiceRef extends TlsSpec {
   readonly name: string;
   readonly namespace: string;
 }
 
-/** `http://<cr>-<suffix>.<ns>.svc:<port>`: a Service of the resource, from inside the cluster; https where it is called by TLS. */
+/**
+ * Returns the cluster-internal URL of a resource's Service: `http://<cr>-<suffix>.<ns>.svc:<port>`. If clients must use
+ * TLS, the URL has the scheme https and the TLS port.
+ */
 export function internalApiUrl(api: ApiServiceRef, suffix: string, port: number): string {
   const host = `${managedResourceName(api, suffix)}.${api.namespace}.svc`;
   return shouldClientsUseTls(api) ? `https://${host}:${tlsPort(port)}` : `http://${host}:${port}`;
 }
 
-/** The same of this resource. */
+/** Returns the cluster-internal URL of a Service that belongs to the resource being reconciled. */
 export function ownServiceUrl<Spec extends TlsSpec>(scope: RenderContext<Spec>, suffix: string, port: number): string {
   return internalApiUrl({ ...scope.cr.spec, name: scope.name, namespace: scope.namespace }, suffix, port);
 }
 
-/** The resource that this one uses so, as its API is called. */
+/** Returns the name, namespace and TLS settings of a dependency that serves an API. */
 export function dependencyApiRef<Spec>(scope: RenderContext<Spec>, dependencyName: string): ApiServiceRef {
   const { name, object } = scope.dependency(dependencyName);
   const { tls } = (object?.['spec'] ?? {}) as TlsSpec;
@@ -71,27 +77,29 @@ export function dependencyApiRef<Spec>(scope: RenderContext<Spec>, dependencyNam
 
 export const neutronApiPort = 9696;
 
-/** Where the Neutron of this name answers. */
+/** Returns the cluster-internal URL of the given Neutron's API. */
 export function neutronApiUrl(api: ApiServiceRef): string {
   return internalApiUrl(api, 'server', neutronApiPort);
 }
 
 interface WsgiApiOptions<Spec> {
-  /** Of the container, and of the directory below /etc: `placement`. */
+  /** The name of the container and of the configuration directory under `/etc`, such as `placement`. */
   readonly name: string;
   readonly image: (scope: RenderContext<Spec>) => string;
-  /** Kolla's uid of the service. */
+  /** The UID of the service user in the Kolla image. */
   readonly user: number;
   readonly port: number;
-  /** All of the resource's configuration; `<name>.conf` and `uwsgi.ini` are what the API reads. */
+  /** Returns all configuration files of the resource. The API reads only `<name>.conf` and `uwsgi.ini`. */
   readonly files: (scope: RenderContext<Spec>) => FileTemplates;
   readonly mounts: (scope: RenderContext<Spec>) => readonly ContainerMount[];
-  /** What it mounts besides its configuration. */
+  /** Returns the mounts that the API needs in addition to its configuration. */
   readonly extraMounts?: (scope: RenderContext<Spec>) => readonly ContainerMount[];
   readonly healthPaths: HealthCheckPaths;
 }
 
-/** Service, budget and Deployment `-api` of a service whose whole API is one WSGI module under uwsgi. */
+/**
+ * Returns the Service, PodDisruptionBudget and Deployment (`-api`) for an API that is one WSGI module served by uWSGI.
+ */
 export function wsgiApiResources<Spec extends PodScheduling & TlsSpec & { readonly replicas: number }>(
   options: WsgiApiOptions<Spec>,
 ): ManagedResource<Spec>[] {

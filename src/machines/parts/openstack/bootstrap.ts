@@ -2,8 +2,8 @@ import { kollaVenvBinary, withRelaxedPythonGc } from '../pods/program.ts';
 import { keystoneClientPrelude } from './identity-script.ts';
 
 /**
- * Runs `keystone-manage bootstrap`, then sees to what that leaves open: the project `service`, and endpoints whose URL
- * is another by now. bootstrap itself takes the password from the environment, and never from an argument.
+ * Python script that runs `keystone-manage bootstrap`, creates the `service` project and updates endpoints whose URL
+ * has changed. The admin password is passed in the environment, never as an argument.
  */
 export const keystoneBootstrapScript = `${keystoneClientPrelude}
 

@@ -13,12 +13,12 @@ const registrationJob = catalogRegistrationJob<object>({
 const password = buildLiveObject(Builtin.Secret, 'a-service-password', { digests: { password: digest('p') } });
 const config = buildLiveObject(Builtin.Secret, 'a-config', { digests: {} });
 
-describe('the Job for an entry in the catalog', () => {
+describe('catalog registration Job', () => {
   it.each([
     { objects: [], missing: 'a-service-password' },
     { objects: [config], missing: 'a-service-password' },
     { objects: [password], missing: 'a-config' },
-  ])('is not begun, and so not begun twice, while Secret/$missing is not there', ({ objects, missing }) => {
+  ])('is not created while Secret/$missing does not exist', ({ objects, missing }) => {
     const { action, reason, involvedObject } = registrationJob.observe(createRenderContext({ objects }));
     expect({ due: action, reason, by: involvedObject }).toEqual({
       due: undefined,
@@ -27,7 +27,7 @@ describe('the Job for an entry in the catalog', () => {
     });
   });
 
-  it('is begun once it has all that it reads', () => {
+  it('is created once all Secrets that it mounts exist', () => {
     expect(registrationJob.observe(createRenderContext({ objects: [password, config] })).action).toMatchObject({
       verb: 'create',
     });

@@ -12,18 +12,21 @@ import { resolvePublicUrl, type ApiEndpointSpec } from './api.ts';
 import { apiCABundleEnv } from '../tls/api-tls.ts';
 import { dependencyAdminPasswordRef, keystoneDependencyUrl, keystoneUid, getKeystoneRegion } from './identity.ts';
 
-/** How a service stands in Keystone: its user, and its entry in the catalog. */
+/** Describes a service's registration in Keystone: its user and its catalog entry. */
 export interface CatalogEntry<Spec> {
-  /** `image`, `network`: the type by which clients look it up. */
+  /** The service type that clients look up in the catalog, such as `image` or `network`. */
   readonly type: string;
   /** Name of the service and of its user. */
   readonly name: string;
-  /** On the project `service`. To validate tokens takes `service`; `admin` may change users and passwords of the whole Keystone. */
+  /**
+   * The user's roles on the `service` project. Validating tokens requires `service`. The `admin` role can change every
+   * user and password in Keystone.
+   */
   readonly roles: readonly string[];
   readonly url: (scope: RenderContext<Spec>) => string;
 }
 
-/** Files of the Secret `-config` that the Jobs of the entry read. No password is in them. */
+/** Returns the files that the catalog Jobs read from the `-config` Secret. They contain no passwords. */
 export function catalogJobFiles<Spec extends ApiEndpointSpec>(
   scope: RenderContext<Spec>,
   entry: CatalogEntry<Spec>,
@@ -36,19 +39,22 @@ export function catalogJobFiles<Spec extends ApiEndpointSpec>(
     roles: entry.roles,
     url: entry.url(scope),
     public: resolvePublicUrl(scope.cr.spec, entry.url(scope)),
-    // Two resources that write the same entry would undo each other's work for ever.
+    // The entry records its owner, because two resources that manage the same entry would overwrite each other forever.
     owner: `${scope.kind} ${scope.namespace}/${scope.name}`,
   };
   return { 'catalog.py': [catalogScript], 'catalog.json': [JSON.stringify(desiredEntry)] };
 }
 
-/** Job `-endpoint-create`: the user with its roles and present password, the service, its internal and public endpoint. */
+/**
+ * Returns the Job `-endpoint-create`. It creates or updates the service user with its roles and password, the catalog
+ * service, and the internal and public endpoints.
+ */
 export function catalogRegistrationJob<Spec extends ApiEndpointSpec>(entry: CatalogEntry<Spec>): ManagedResource<Spec> {
   return jobResource<Spec>({
     id: 'endpoint-create',
     inputs: (scope) => {
       const password = secretDigest(scope, { secret: managedResourceName(scope, 'service-password'), key: 'password' });
-      // It waits for no turn, and would begin before there is anything for its Pod to read.
+      // This Job does not wait for earlier steps, so it must wait here for the Secrets that its Pod mounts.
       if (password === undefined) return blockedOnSecret(scope, 'service-password');
       if (!hasOwnedSecret(scope, 'config')) return blockedOnSecret(scope, 'config');
       const [keystone, region] = [scope.dependency('identity').name, getKeystoneRegion(scope)];
@@ -78,7 +84,10 @@ function getKeystoneDataID<Spec>(scope: RenderContext<Spec>): string | undefined
   return (scope.dependency('identity').object?.['status'] as { dataID?: string } | undefined)?.dataID;
 }
 
-/** What becomes of the record when Keystone has another database than the one that the entry was made in. */
+/**
+ * Returns a checkpoint patch that reruns the registration Job if Keystone's database was replaced after the catalog
+ * entry was created.
+ */
 export function onKeystoneDataReplaced<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
   const currentDataID = getKeystoneDataID(scope);
   const inputs = scope.checkpoint.jobs['endpoint-create'];
@@ -104,7 +113,10 @@ function blockedOnSecret<Spec>(scope: RenderContext<Spec>, id: string): BlockedR
   };
 }
 
-/** Job `-endpoint-remove`, for `deletionPolicy: Delete`. Skipped where there is nothing to remove, or nobody to ask. */
+/**
+ * Returns the Job `-endpoint-remove`, which runs for `deletionPolicy: Delete`. It is skipped if there is no entry to
+ * remove or no Keystone to call.
+ */
 export function catalogRemovalJob<Spec>(): ManagedResource<Spec> {
   const removalJob = jobResource<Spec>({
     id: 'endpoint-remove',
@@ -123,7 +135,10 @@ export function catalogRemovalJob<Spec>(): ManagedResource<Spec> {
   };
 }
 
-/** It has the password of the user admin, so it runs by Keystone's image and not by that of the service. */
+/**
+ * Returns the container of a catalog Job. It mounts the admin password, so it runs Keystone's image and not the image
+ * of the service.
+ */
 function catalogContainer<Spec>(scope: RenderContext<Spec>, verb: 'create' | 'remove'): ContainerOptions {
   const admin = dependencyAdminPasswordRef(scope);
   return {

@@ -4,12 +4,12 @@ import { ShellScriptRunner } from '../../../../test/support/shell.ts';
 import { createCellScript, discoverComputeHostsScript, novaSchemaScript } from './cell-scripts.ts';
 
 const novaManageStub = readFileSync('test/support/nova-manage.sh', 'utf8');
-/** Time goes by at once: the next compute that is to come reports. */
+/** Stub for `sleep` that returns immediately and registers the next pending compute host. */
 const sleepStub = `[ -f "$STATE/coming" ] || exit 0
 head -n 1 "$STATE/coming" >>"$STATE/reported"
 tail -n +2 "$STATE/coming" >"$STATE/later"; mv "$STATE/later" "$STATE/coming"`;
 
-/** Runs the commands that have a + between them, after its own program. */
+/** Stub for `python3` that ignores the inline program and runs each `+`-separated `nova-manage` command. */
 const pythonStub = `shift 2
 set -f
 rest=$*
@@ -29,14 +29,14 @@ afterEach(() => shell.dispose());
 const run = (script: string, env: Record<string, string> = {}) =>
   shell.run(script, { '/var/lib/kolla/venv/bin/python3': 'python3', '/dev/termination-log': 'said' }, env);
 
-describe('the schemas of Nova', () => {
+describe('Nova schema script', () => {
   // detects-mutation: cell0-mapped-after-db-sync
-  it('are made in all three databases: that of cell0 is passed over without a word while cell0 is not mapped', () => {
+  it('migrates all three databases, including cell0, which Nova silently skips unless it is mapped', () => {
     expect(run(novaSchemaScript('a__nova_cell0')).status).toBe(0);
     expect(readdirSync(shell.path('tables')).toSorted()).toEqual(['a__nova_cell0', 'nova', 'nova_api']);
   });
 
-  it('are brought up to date by the same, which ends well again', () => {
+  it('is idempotent', () => {
     for (const _ of [1, 2]) expect(run(novaSchemaScript('nova_cell0'))).toMatchObject({ status: 0 });
     expect(shell.lines('cells')).toHaveLength(1);
   });
@@ -44,11 +44,11 @@ describe('the schemas of Nova', () => {
 
 const urlTemplate = '{scheme}://{username}:{password}@{hostname}:{port}/{path}?{query}';
 
-describe('the cell', () => {
+describe('cell creation script', () => {
   const setUp = () => run(createCellScript, { CELL: 'cell1' });
 
   // detects-mutation: cell-duplicated
-  it('is made once, however often that is asked for, and its UUID is said each time', () => {
+  it('creates the cell only once, and reports its UUID on every run', () => {
     run(novaSchemaScript('nova_cell0'));
     const reportedUuids = [1, 2, 3].map(() => {
       expect(setUp()).toMatchObject({ status: 0 });
@@ -60,46 +60,46 @@ describe('the cell', () => {
     expect(reportedUuids).toEqual([cell?.[1], cell?.[1], cell?.[1]]);
   });
 
-  it('is told of by no name that only begins like it', () => {
+  it('does not match a cell whose name only starts with the requested name', () => {
     shell.write('cells', 'cell11|u11|rabbit://a|mysql://a');
     expect(setUp()).toMatchObject({ status: 0 });
     expect(shell.lines('cells').map((line) => line.split('|')[0])).toEqual(['cell11', 'cell1']);
     expect(shell.read('said')).not.toBe('u11');
   });
 
-  it('fails with what Nova says where it is refused', () => {
+  it('fails with the error output of Nova if the cell is rejected', () => {
     shell.write('cells', `other|u1|${urlTemplate}|${urlTemplate}`);
     expect(setUp()).toMatchObject({ status: 1, stdout: expect.stringContaining('already exists for cell') });
   });
 
-  it('is not made while Nova cannot be asked what there is', () => {
+  it('does not create a cell if listing the cells fails', () => {
     const scriptWithFailingList = createCellScript.replace('cell_v2 list_cells', 'cell_v2 unknown');
     expect(run(scriptWithFailingList, { CELL: 'cell1' }).status).not.toBe(0);
     expect(shell.lines('cells')).toEqual([]);
   });
 });
 
-describe('the computes', () => {
+describe('host discovery script', () => {
   const scriptWithShortTimeout = discoverComputeHostsScript.replace('left=90', 'left=4');
   const discover = (...hosts: string[]) => run(scriptWithShortTimeout, { CELL_UUID: 'u1', HOSTS: hosts.join(' ') });
   beforeEach(() => shell.write('cells', 'cell1|u1|rabbit://a|mysql://a'));
 
   // detects-mutation: hosts-not-discovered
-  it('are mapped to their cell, those too that report late', () => {
+  it('maps all hosts to the cell, including hosts that register late', () => {
     shell.write('reported', 'one');
     shell.write('coming', 'two', 'three');
     expect(discover('one', 'two', 'three')).toMatchObject({ status: 0 });
     expect(shell.lines('mapped')).toEqual(['one', 'two', 'three']);
   });
 
-  it('are mapped again where an older Nova had forgotten them, and takes them for mapped', () => {
+  it('maps a returned host that an older Nova wrongly treats as mapped', () => {
     shell.write('reported', 'one', 'two');
     shell.write('back', 'two');
     expect(run(discoverComputeHostsScript, { CELL_UUID: 'u1', HOSTS: 'one two' })).toMatchObject({ status: 0 });
     expect(shell.lines('mapped')).toEqual(['one', 'two']);
   });
 
-  it('are named where they never report', () => {
+  it('fails and names the hosts that never register', () => {
     shell.write('reported', 'node-a', 'node-b-2');
     const { status, stdout } = discover('node-a', 'node-b');
     expect({ status, named: stdout.match(/node-[\w-]+/g) }).toEqual({ status: 1, named: ['node-b'] });

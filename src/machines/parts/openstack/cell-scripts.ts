@@ -1,8 +1,10 @@
 import { relaxedGcPythonSnippet } from '../pods/program.ts';
 
 /**
- * Shell around `nova-manage`, for the Jobs of Nova. What differs from cloud to cloud comes by the environment. `manage` takes
- * commands with a + between them: Nova loads for seconds, and does so once for all of them. Each has a process of its own.
+ * Shell prelude for Nova's Jobs, which receive their parameters in environment variables.
+ *
+ * It defines `manage`, which runs several `nova-manage` commands separated by `+`. Importing Nova takes seconds, so
+ * `manage` imports it once and forks one process per command.
  */
 const novaManagePrelude = `set -eu
 manage() { /var/lib/kolla/venv/bin/python3 -c '
@@ -31,9 +33,11 @@ for command in commands:
 `;
 
 /**
- * The schemas of Nova's three databases. The mapping of cell0 comes before the schema of the cells: without it that of
- * cell0 is passed over, and the command ends well all the same. URLs in mappings are templates, filled from the
- * configuration of whoever reads them: another password needs no change of them.
+ * Returns the shell script that migrates the schemas of Nova's three databases.
+ *
+ * cell0 must be mapped before `db sync`, which otherwise skips the cell0 database and still succeeds. The URLs in the
+ * mappings are templates that each reader fills from its own configuration, so a password rotation does not change
+ * them.
  */
 export function novaSchemaScript(cell0: string): string {
   return `${novaManagePrelude}
@@ -44,8 +48,8 @@ manage api_db sync \\
 }
 
 /**
- * Python before `nova-status`, which is given as arguments: names the computes with which this release does not work any more.
- * That one says that there are some, and not which.
+ * Python script that lists the compute hosts that are too old for the target release, and then runs the `nova-status`
+ * command in its arguments. `nova-status` reports that such hosts exist, but does not name them.
  */
 export const novaUpgradeCheckScript = `import os
 import sys
@@ -70,8 +74,8 @@ os.execv(sys.argv[1], sys.argv[1:])
 `;
 
 /**
- * The cell $CELL, created where it is absent: to create it twice is no error to Nova, and makes two of them. Its UUID is
- * the termination message.
+ * Shell script that creates the cell `$CELL` if it does not exist, and writes the cell's UUID to the termination
+ * message. The existence check is required because Nova allows two cells with the same name.
  */
 export const createCellScript = `${novaManagePrelude}
 cells=$(manage cell_v2 list_cells)
@@ -88,8 +92,11 @@ printf %s "$found" >/dev/termination-log
 `;
 
 /**
- * Maps the computes $HOSTS to the cell $CELL_UUID: waits until each has reported, and fails where one does not. Before 31.3
- * Nova took one that it had forgotten, and that is back, for mapped; its service tells that it is not.
+ * Shell script that maps the compute hosts `$HOSTS` to the cell `$CELL_UUID`. It waits for each host to register, and
+ * fails if one does not.
+ *
+ * Before version 31.3, Nova treated a deregistered host that returned as already mapped. The script falls back to
+ * `--by-service`, which detects that case.
  */
 export const discoverComputeHostsScript = `${novaManagePrelude}
 left=90

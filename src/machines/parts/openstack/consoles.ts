@@ -16,16 +16,18 @@ import { dayMs } from '../tls/lifetime.ts';
 import { apiCertificateSecretName } from '../tls/served.ts';
 
 /**
- * Screens of servers. QEMU listens on the network of its node, where no policy holds: it shows them only to who has the
- * certificate of this Nova.
+ * VNC consoles for instances. QEMU listens on the host network, where NetworkPolicies do not apply, so it accepts only
+ * clients that present this Nova's certificate.
  *
- *     browser ── WebSocket, token ──► novncproxy ── VeNCrypt, certificate ──► QEMU
+ * The browser connects to the noVNC proxy with a WebSocket and a token. The proxy connects to QEMU with VeNCrypt and
+ * the client certificate.
  */
 
 export const consoleEndpointField = publicEndpointField.describe(
   'External URL of the noVNC console proxy. You must provide a proxy or load balancer that forwards this URL to the Service NAME-novncproxy, where NAME is the name of the Nova resource. If omitted, instances have no VNC console.',
 );
 
+/** The fields of the Nova spec that determine whether and how VNC consoles are served. */
 export interface VncConsoleSpec extends TlsSpec {
   readonly consoleEndpoint?: string | undefined;
   readonly virtType: string;
@@ -33,7 +35,7 @@ export interface VncConsoleSpec extends TlsSpec {
 
 export const noVncProxyPort = 6080;
 
-/** Computes that pretend have no screens. */
+/** Returns true if instances get a VNC console. That requires a console endpoint and a real hypervisor. */
 export function hasVncConsoles(spec: VncConsoleSpec): boolean {
   return spec.consoleEndpoint !== undefined && spec.virtType !== 'fake';
 }
@@ -50,7 +52,10 @@ export const consoleCertificateSecrets: readonly ManagedResource<VncConsoleSpec>
     isUnused: (spec) => !hasVncConsoles(spec),
   });
 
-/** The proxy tells by a client's first byte whether he speaks TLS: both ports lead to its one. */
+/**
+ * The Service of the noVNC proxy. The plain port and the TLS port have the same target port, because the proxy detects
+ * TLS from the client's first byte.
+ */
 export const consoleProxyService: ManagedResource<VncConsoleSpec> = serviceResource({
   id: 'vnc-service',
   suffix: 'novncproxy',
@@ -64,7 +69,10 @@ export const consoleProxyService: ManagedResource<VncConsoleSpec> = serviceResou
 
 const clientCertificateDirectory = '/etc/nova-transport';
 
-/** The proxy, with what it mounts besides its configuration. It reads certificates anew for each connection. */
+/**
+ * Returns the container settings of the noVNC proxy, without the mounts for its configuration. The proxy reloads its
+ * certificates for each connection.
+ */
 export function consoleProxyContainer(
   scope: RenderContext<VncConsoleSpec>,
   configPath: string,
@@ -91,7 +99,7 @@ export function consoleProxyContainer(
   };
 }
 
-/** `[vnc]` of the proxy. */
+/** Returns the `[vnc]` configuration section for the noVNC proxy. */
 export function proxyVncConfigSection(spec: VncConsoleSpec): IniSections[string] {
   const listenOptions = { novncproxy_host: '0.0.0.0', novncproxy_port: noVncProxyPort };
   if (!hasVncConsoles(spec)) return listenOptions;
@@ -105,14 +113,16 @@ export function proxyVncConfigSection(spec: VncConsoleSpec): IniSections[string]
 }
 
 /**
- * Screens are turned on by the Pod and not by the file: a compute that restarts in its Pod reads the newest file, and the
- * libvirt beside it might still show them to anybody.
+ * Returns the environment variable that enables VNC in nova-compute.
+ *
+ * The setting is in the Pod spec and not in the configuration file. A restarted nova-compute container reads the latest
+ * file, while the libvirt container in the same Pod could still serve consoles without authentication.
  */
 export function computeVncEnv(spec: VncConsoleSpec): Readonly<Record<string, string>> {
   return hasVncConsoles(spec) ? { OS_VNC__ENABLED: 'true' } : {};
 }
 
-/** `[vnc]` of a compute. */
+/** Returns the `[vnc]` configuration section for nova-compute. */
 export function computeVncConfigSection(spec: VncConsoleSpec): IniSections[string] {
   if (!hasVncConsoles(spec)) return { enabled: false };
   return {
@@ -123,17 +133,20 @@ export function computeVncConfigSection(spec: VncConsoleSpec): IniSections[strin
   };
 }
 
-/** As QEMU wants them called. */
+/** Maps the file names that QEMU expects to the keys of the certificate Secret. */
 const qemuCertificateFileNames = { 'ca-cert.pem': 'ca.crt', 'server-cert.pem': 'tls.crt', 'server-key.pem': 'tls.key' };
 
-/** For libvirt: lines of qemu.conf, keys of the Secret `-config`, and where those go. */
+/**
+ * Returns the settings that make QEMU require TLS for VNC: lines for `qemu.conf`, files for the `-config` Secret, and
+ * their paths in the libvirt container.
+ */
 export function qemuVncTlsConfig(scope: RenderContext<VncConsoleSpec>): {
   qemuConfLines: string;
   files: FileTemplates;
   kollaFileMappings: KollaFile[];
 } {
   const secret = transportSecretName(scope);
-  // Also when they are wanted no more: a server keeps its screen through a soft reboot.
+  // Keep the settings after consoles are disabled, because an instance keeps its VNC console across a soft reboot.
   const hasCertificate = secretDigest(scope, { secret, key: 'tls.key' }) !== undefined;
   if (!hasVncConsoles(scope.cr.spec) && !hasCertificate) return { qemuConfLines: '', files: {}, kollaFileMappings: [] };
   return {

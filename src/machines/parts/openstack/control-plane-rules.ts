@@ -1,6 +1,6 @@
 import type { CelValidationRule } from '../../engine/kind.ts';
 
-/** Holds where this field of a block is absent or meets the condition. */
+/** Returns a CEL expression that is true if the field is absent or meets the condition. */
 const absentOr = (field: string, condition: string): string => `(!has(${field}) || ${field} ${condition})`;
 const isHighlyAvailable = (root: string): string => `(has(${root}.availability) && ${root}.availability == 'HA')`;
 const clusterReplicaFields = ['mariadb', 'rabbitmq'].map((name) => `self.${name}.replicas`);

@@ -6,20 +6,23 @@ import type { ControlPlaneTlsSpec } from '../tls/cloud-tls.ts';
 import { exposureMethods, type ExposureMethod } from './exposure.ts';
 import { filterExposedApis, type PublicApi, type PublicEndpointsSpec } from './public-spec.ts';
 
-/** The place of one object that exposes an API. An API has several objects of one method while one replaces another. */
+/**
+ * Identifies one desired or existing object that exposes an API. While one object replaces another, an API has several
+ * slots for the same method.
+ */
 export interface ExposureSlot {
   readonly method: ExposureMethod;
   readonly api: PublicApi;
-  /** The child ID. */
+  /** The ID of the managed resource. */
   readonly id: string;
   /** The object name without the name of the control plane: `nova`, then `nova-2`, and so on. */
   readonly suffix: string;
   readonly live: KubeObject | undefined;
-  /** False for an object that an earlier spec has left. */
+  /** False for an obsolete object that was created for an earlier spec. */
   readonly isDesired: boolean;
 }
 
-/** The value of the annotation that records the settings for which an object was created. */
+/** Returns the value of the annotation that records the settings for which an object was created. */
 export function exposureIdentity(method: ExposureMethod, desired: PublicEndpointsSpec): string {
   return JSON.stringify(method.identity(desired));
 }
@@ -56,7 +59,10 @@ export function listExposureSlots(
   return [slot(current, true), ...used.filter((number) => number !== current).map((number) => slot(number, false))];
 }
 
-/** Returns the slots of an API for all methods, in the order of their precedence. Omits obsolete objects of other owners. */
+/**
+ * Returns the slots of an API for all exposure methods, in order of precedence. Omits obsolete objects that the control
+ * plane does not own.
+ */
 export function listAllExposureSlots(
   scope: RenderContext<ControlPlaneTlsSpec>,
   api: PublicApi,

@@ -4,14 +4,17 @@ import type { exposureMethodFields, PublicEndpointsSpec } from './public-spec.ts
 
 /** A method of exposing the APIs outside the cluster. It has one object for each API. */
 export interface ExposureMethod {
-  /** The field of `endpoints.public` that enables it. */
+  /** The field of `spec.endpoints.public` that enables this method. */
   readonly field: (typeof exposureMethodFields)[number];
-  /** The prefix of its child IDs. */
+  /** The prefix of the IDs of this method's managed resources. */
   readonly id: string;
   readonly type: ResourceType;
-  /** The suffix of its object names. */
+  /** The suffix of the names of this method's objects. */
   readonly suffix?: string;
-  /** The settings that cannot change on an object without interrupting its clients. A change creates a second object. */
+  /**
+   * Returns the settings that cannot change on an object without interrupting its clients. If they change, the operator
+   * creates a second object.
+   */
   readonly identity: (desired: PublicEndpointsSpec) => readonly unknown[];
   readonly annotations?: (desired: PublicEndpointsSpec, api: string) => Readonly<Record<string, string>> | undefined;
   readonly spec: (backend: ExposureBackend, desired: PublicEndpointsSpec) => object;
@@ -21,13 +24,14 @@ export interface ExposureMethod {
   readonly check: (live: KubeObject, desired: PublicEndpointsSpec) => EndpointNotReady | undefined;
 }
 
+/** The reason why a public endpoint cannot serve requests. `stalled` is set if an administrator must intervene. */
 export interface EndpointNotReady {
   readonly reason: string;
   readonly message: string;
   readonly stalled?: true;
 }
 
-/** The API that an object routes to. */
+/** The API that an HTTPRoute, Ingress or Service routes to. */
 export interface ExposureBackend {
   readonly hosts: readonly string[];
   /** The Secret with which an Ingress terminates TLS. Undefined for plain HTTP. */
@@ -151,7 +155,7 @@ const serviceExposureMethod: ExposureMethod = {
   },
 };
 
-/** In the order of their precedence for the catalog URL. */
+/** All exposure methods. If several are enabled, the first one in this list provides the catalog URL. */
 export const exposureMethods: readonly ExposureMethod[] = [
   gatewayExposureMethod,
   ingressExposureMethod,

@@ -8,8 +8,11 @@ import {
 } from './refused-options.ts';
 
 /**
- * Settings of the service’s own configuration files, set over what the operator renders. The rules on what may be set are
- * the API server's alone, and on each setting by itself: one that was admitted once stays, whatever else is changed.
+ * Returns the schema of `spec.extraConfig`, whose entries override the generated options in the given configuration
+ * files.
+ *
+ * Only the API server enforces the rules, and it validates each entry separately. An entry that was accepted once
+ * therefore stays valid when other fields change.
  */
 export function extraConfigField<const F extends string>(
   files: readonly [F, ...F[]],
@@ -28,7 +31,8 @@ export function extraConfigField<const F extends string>(
             ).describe('Section of the configuration file, without brackets, such as DEFAULT.'),
             key: patternStringField(
               64,
-              // oslo.config looks an option up with `_`; one with `-` would be accepted and never read.
+              // oslo.config looks up option names with underscores. A name with a hyphen would be accepted but never
+              // read.
               /^[A-Za-z][\w.]*$/,
               'key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file',
             ).describe('Name of the configuration option, such as debug.'),
@@ -48,7 +52,7 @@ export function extraConfigField<const F extends string>(
           .meta({ 'x-kubernetes-validations': [...validationRulesFor(files[0]), ...extraRules] }),
       )
       .max(64)
-      // One value for one option: of two, one would be accepted and then ignored.
+      // Entries must be unique per option. Otherwise, one of two entries would be accepted and then ignored.
       .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['file', 'section', 'key'] })
       .default([])
       .describe(
@@ -65,7 +69,10 @@ interface ExtraConfigRule {
   readonly messageExpression: string;
 }
 
-/** Refuses a setting with its name: the API server tells its place in the list only. */
+/**
+ * Returns a CEL rule for one `extraConfig` entry. Its message names the option, because the API server reports only the
+ * list index.
+ */
 export function extraConfigRule(rule: string, messageSuffix: string): ExtraConfigRule {
   return {
     rule,
@@ -73,7 +80,10 @@ export function extraConfigRule(rule: string, messageSuffix: string): ExtraConfi
   };
 }
 
-/** A service reads the same options from all of its files. */
+/**
+ * Returns the CEL rules for the service that reads `file`. One file is sufficient, because a service accepts the same
+ * options in all of its files.
+ */
 function validationRulesFor(file: string): readonly ExtraConfigRule[] {
   const forbidOptions = (options: string, messageSuffix: string, exception = '') => {
     const names = optionNamesForFile(file, options);
@@ -100,7 +110,10 @@ function validationRulesFor(file: string): readonly ExtraConfigRule[] {
   ];
 }
 
-/** In CEL: names in one text are shorter than a list, and cheaper than a pattern. Sections are the same in any capitals. */
+/**
+ * Returns a CEL expression that is true if the entry sets one of the options. A substring search is shorter than a list
+ * and has a lower CEL cost than a regular expression. Section names are case-insensitive.
+ */
 function matchesAnyOption(options: readonly string[]): string {
   const names = options.filter((option) => !option.includes('/'));
   const qualifiedNames = options.filter((option) => option.includes('/'));

@@ -1,6 +1,6 @@
 /**
- * The Python that Jobs speak to Keystone with. It looks first and changes only what differs, so twice is as good as
- * once; whatever Keystone refuses ends it with an error. Passwords come from files.
+ * Python code that Jobs prepend to their scripts to call Keystone. Its helpers are idempotent: they read the current
+ * state and change only what differs. A request that Keystone rejects fails the script. Passwords are read from files.
  */
 export const keystoneClientPrelude = `import json
 import sys

@@ -11,15 +11,15 @@ import { apiCAFileOption } from '../tls/api-tls.ts';
 import { memcachedAddress } from './oslo.ts';
 
 export const keystoneApiPort = 5000;
-/** Kolla's uid of Keystone. */
+/** The UID of the `keystone` user in the Kolla images. */
 export const keystoneUid = 42425;
 
-/** `http://keystone-api.<ns>.svc:5000`, of this Keystone. */
+/** Returns the cluster-internal URL of the given Keystone, such as `http://keystone-api.<ns>.svc:5000`. */
 export function keystoneApiUrl(keystone: ApiServiceRef): string {
   return internalApiUrl(keystone, 'api', keystoneApiPort);
 }
 
-/** Of the Keystone that the resource uses as `identity`. */
+/** Returns the cluster-internal URL of the Keystone that is the resource's `identity` dependency. */
 export function keystoneDependencyUrl<Spec>(scope: RenderContext<Spec>): string {
   return keystoneApiUrl(dependencyApiRef(scope, 'identity'));
 }
@@ -33,12 +33,12 @@ function keystoneSpec<Spec>(scope: RenderContext<Spec>): KeystoneSpec {
   return (scope.dependency('identity').object?.['spec'] ?? {}) as KeystoneSpec;
 }
 
-/** The region that Keystone has; its own default while there is none. */
+/** Returns the region of the resource's Keystone, or the default `RegionOne` if that Keystone does not exist. */
 export function getKeystoneRegion<Spec>(scope: RenderContext<Spec>): string {
   return keystoneSpec(scope).region ?? 'RegionOne';
 }
 
-/** Where the password of the user admin lies. */
+/** Returns the Secret name and key of the admin password of the resource's Keystone. */
 export function dependencyAdminPasswordRef<Spec>(scope: RenderContext<Spec>): {
   readonly secret: string;
   readonly key: string;
@@ -46,7 +46,7 @@ export function dependencyAdminPasswordRef<Spec>(scope: RenderContext<Spec>): {
   return keystoneAdminPasswordRef(scope.dependency('identity').name, keystoneSpec(scope));
 }
 
-/** The same of a Keystone by its name and spec. */
+/** Returns the Secret name and key of the admin password, given the name and spec of a Keystone. */
 export function keystoneAdminPasswordRef(
   keystone: string,
   { adminPasswordSecretName = `${keystone}-admin-password` }: KeystoneSpec,
@@ -54,7 +54,10 @@ export function keystoneAdminPasswordRef(
   return { secret: adminPasswordSecretName, key: 'password' };
 }
 
-/** Why no configuration can be rendered yet: only Keystone's own resource knows its region. */
+/**
+ * Blocks rendering of the configuration until the Keystone resource exists, because the region comes from its spec.
+ * Returns undefined if it exists.
+ */
 export function checkKeystoneExists<Spec>(scope: RenderContext<Spec>): UndeterminedState | undefined {
   const keystone = scope.dependency('identity');
   if (keystone.object !== undefined) return undefined;
@@ -68,7 +71,10 @@ export function checkKeystoneExists<Spec>(scope: RenderContext<Spec>): Undetermi
   };
 }
 
-/** Secret `-service-password`: how the service logs in as itself, and the key it encrypts cached tokens with. */
+/**
+ * Returns the Secret `-service-password`. It holds the password of the service's Keystone user and the key that
+ * encrypts cached tokens.
+ */
 export function servicePasswordSecret<Spec>(): ManagedResource<Spec> {
   return generatedSecret<Spec>({
     id: 'service-password',
@@ -81,15 +87,18 @@ function servicePasswordRef<Spec>(scope: RenderContext<Spec>, key: string): Secr
   return { secret: managedResourceName(scope, 'service-password'), key, encoding: 'ini' };
 }
 
-/** Of the Secret with the application credential. */
+/** The managed resource ID of the Secret that holds the application credential. */
 export const applicationCredentialSecretId = 'app-credential';
 
-/** What the present one is called in Keystone. */
+/** Returns the Keystone name of the service's current application credential. */
 export function applicationCredentialName<Spec>(scope: RenderContext<Spec>): string {
   return `openstack-operator-${credentialTimestamp(scope, applicationCredentialSecretId)}`;
 }
 
-/** How a service logs in as its own user, in whatever section wants to know. */
+/**
+ * Returns the keystoneauth options with which a service authenticates as its own user. They can be used in any client
+ * section of the configuration.
+ */
 export function keystoneAuthOptions<Spec>(scope: RenderContext<Spec>, user: string): IniSections[string] {
   const regionAndTlsOptions = { region_name: getKeystoneRegion(scope), ...apiCAFileOption(scope) };
   if (isLeastPrivilegeEnabled(scope.cr.spec)) {
@@ -117,7 +126,7 @@ export function keystoneAuthOptions<Spec>(scope: RenderContext<Spec>, user: stri
   };
 }
 
-/** `[keystone_authtoken]`: how an API finds out who calls. */
+/** Returns the `[keystone_authtoken]` section, which configures how an API validates the tokens of its callers. */
 export function keystoneAuthtokenSection<Spec>(
   scope: RenderContext<Spec>,
   user: string,
@@ -125,7 +134,8 @@ export function keystoneAuthtokenSection<Spec>(
 ): IniSections[string] {
   return {
     ...keystoneAuthOptions(scope, user),
-    // Of use to none of OpenStack's clients: no API is restarted for another name of Keystone.
+    // No OpenStack client uses this URL. It is the internal URL, so that a change of Keystone's public URL does not
+    // restart the APIs.
     www_authenticate_uri: keystoneDependencyUrl(scope),
     service_type: type,
     memcached_servers: memcachedAddress(scope),

@@ -10,7 +10,7 @@ import { userSecret } from '../data/secret.ts';
 import { objectNameField, dependencyRefField } from '../spec.ts';
 import { clusterClientTimeouts } from '../time-outs.ts';
 
-/** Fields of a service that speaks by RabbitMQ. */
+/** The spec fields of a service that uses RabbitMQ. */
 export const messagingSpecFields = {
   rabbitmqRef: dependencyRefField('RabbitMQ', 'rabbitmq'),
   messageQueue: z
@@ -30,14 +30,17 @@ export interface MessagingSpec extends LeastPrivilegeSpec {
   readonly messageQueue: { readonly secretName?: string | undefined };
 }
 
-/** The RabbitMQ, as the peer `messaging`; none where the user named a Secret. */
+/**
+ * Declares RabbitMQ as the `messaging` dependency. There is no dependency if the spec names the Secret of an external
+ * message queue.
+ */
 export const messagingDependency: Dependency<MessagingSpec> = {
   kind: 'RabbitMQ',
   ref: (cr) => (cr.messageQueue.secretName === undefined ? cr.rabbitmqRef : undefined),
   critical: true,
 };
 
-/** The Secret that the user named. */
+/** Returns the user-provided Secret that holds the transport URL of an external RabbitMQ. */
 export function externalMessageQueueSecret<Spec extends MessagingSpec>(): ManagedResource<Spec> {
   return userSecret<Spec>({
     id: 'message-queue-secret',
@@ -47,22 +50,29 @@ export function externalMessageQueueSecret<Spec extends MessagingSpec>(): Manage
   });
 }
 
-/** Of the Secret with the passwords of a service's own users. */
+/** The managed resource ID of the Secret that holds the passwords of a service's dedicated RabbitMQ users. */
 export const brokerUserSecretId = 'broker-user';
 
-/** Who of a service speaks: computes run what strangers bring, and may do less. */
+/** The role of a RabbitMQ user. Compute nodes run untrusted workloads, so the `compute` user has fewer permissions. */
 export type BrokerUserRole = 'service' | 'compute';
 
+/**
+ * Returns true if the service has its own RabbitMQ users, which requires `leastPrivilege` and an operator-managed
+ * broker.
+ */
 export function hasDedicatedBrokerUser(spec: MessagingSpec): boolean {
   return isLeastPrivilegeEnabled(spec) && spec.messageQueue.secretName === undefined;
 }
 
-/** With which the names of all its users begin, and those of no other resource: no name of one has `_`. */
+/**
+ * Returns the prefix of the names of a resource's RabbitMQ users. The prefix is unique, because resource names cannot
+ * contain `_`.
+ */
 export function brokerUserNamePrefix<Spec>({ kind, name }: RenderContext<Spec>): string {
   return `${kind.toLowerCase()}_${name}_`;
 }
 
-/** The present user for this role, and the key of its password. */
+/** Returns the current RabbitMQ user name for a role, and the Secret key of its password. */
 export function currentBrokerLogin<Spec>(
   scope: RenderContext<Spec>,
   role: BrokerUserRole,
@@ -73,12 +83,15 @@ export function currentBrokerLogin<Spec>(
   };
 }
 
-/** Nova stays where it was, and has that to itself: on the way to another, old and new Pods could not call each other. */
+/**
+ * Returns the RabbitMQ virtual host of a service. Nova keeps the default virtual host `/` for itself, because its old
+ * and new Pods could not call each other during a move to another one.
+ */
 export function brokerVhostName<Spec>({ kind, name }: RenderContext<Spec>): string {
   return kind === 'Nova' ? '/' : name;
 }
 
-/** `rabbit://user:password@host:5671//`, for oslo.messaging. */
+/** Returns the oslo.messaging `transport_url`, such as `rabbit://user:password@host:5671//`. */
 export function messagingTransportUrl<Spec extends MessagingSpec>(
   scope: RenderContext<Spec>,
   role: BrokerUserRole = 'service',
@@ -106,22 +119,28 @@ export function messagingTransportUrl<Spec extends MessagingSpec>(
   ];
 }
 
-/** The Secret with user name and password of a RabbitMQ of ours. */
+/** Returns the name of the Secret with the user name and password of an operator-managed RabbitMQ. */
 export function rabbitmqCredentialsSecretName(rabbitmq: string): string {
   return `${rabbitmq}-credentials`;
 }
 
 export const amqpPort = 5672;
 export const amqpsPort = 5671;
-/** Of the management API, by TLS. */
+/** The TLS port of the RabbitMQ management API. */
 export const rabbitmqManagementTlsPort = 15671;
 
-/** The ports by which a readiness probe knows that the queue is reached; none where only the user's Secret knows. */
+/**
+ * Returns the ports on which a readiness probe checks for a broker connection. The list is empty for an external
+ * broker, whose port is only in the user's Secret.
+ */
 export function messagingProbePorts<Spec extends MessagingSpec>(scope: RenderContext<Spec>): readonly number[] {
   return scope.cr.spec.messageQueue.secretName === undefined ? [amqpsPort] : [];
 }
 
-/** RabbitMQ 4 has no other queues that outlive a broker. */
+/**
+ * Returns the oslo.messaging configuration. It enables quorum queues, the only queue type in RabbitMQ 4 that survives
+ * the loss of a broker.
+ */
 export function messagingConfigSections<Spec>(scope: RenderContext<Spec>): IniSections {
   const tlsOptions = scope.hasDependency('messaging') ? { ssl: true, ssl_ca_file: caFilePath('messaging') } : {};
   return {

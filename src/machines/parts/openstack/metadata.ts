@@ -1,4 +1,7 @@
-/** What Nova's metadata API and Neutron's agent know each other by: a Secret of Neutron's. */
+/**
+ * Identifies the shared secret with which Neutron's metadata agent authenticates to Nova's metadata API. The Neutron
+ * resource owns the Secret.
+ */
 export const metadataProxySecret = {
   id: 'metadata-secret',
   key: 'secret',

@@ -24,7 +24,7 @@ import {
   renderOsloConfig,
 } from './oslo.ts';
 
-/** What Nova says that its files depend on. */
+/** The fields of the Nova spec that the configuration files depend on. */
 interface NovaConfigSpec extends MessagingSpec, ComputeNodeSpec, ApiEndpointSpec {
   readonly extraConfig: readonly ExtraConfigEntry[];
   readonly virtType: 'kvm' | 'qemu' | 'fake';
@@ -36,20 +36,25 @@ export const novaApiPorts = { api: 8774, metadata: 8775 };
 const databases = { api: 'nova_api', cell0: 'nova_cell0', cell: 'nova' };
 export const novaDatabaseNames = [databases.api, databases.cell, databases.cell0];
 
-/** The settings of the server of this API. */
+/** Returns the name of the uWSGI configuration file of the compute API or the metadata API. */
 export function novaUwsgiFileName(id: 'api' | 'metadata'): string {
   return `${id}-uwsgi.ini`;
 }
 
 /**
- * Who tells a compute by which device of its node a port, a disk or an accelerator comes to a server, or what to mount for
- * one. Where the catalog said who that is, whoever writes it would choose among the devices of all nodes.
+ * Pins the Neutron URL instead of reading it from the catalog.
+ *
+ * Neutron, Cinder, Cyborg and Manila determine which host devices and mounts a compute node attaches to an instance. If
+ * Nova took their URLs from the catalog, any user who can edit the catalog could access the devices of all nodes.
  */
 function pinnedNeutronEndpoint<Spec extends NovaConfigSpec>(scope: RenderContext<Spec>): IniSections[string] {
   return { endpoint_override: neutronApiUrl(dependencyApiRef(scope, 'network')) };
 }
 
-/** There is none of them in this version, so that nobody answers. Nova reads the version from the URL of Cinder. */
+/**
+ * Points Cinder, Cyborg and Manila, which the operator does not deploy, at an unreachable URL. See
+ * `pinnedNeutronEndpoint` for the reason. The Cinder URL needs a path, because Nova reads the API version from it.
+ */
 function disabledServiceSections(): IniSections {
   const unreachableUrl = 'http://127.0.0.1:9';
   return {
@@ -59,7 +64,7 @@ function disabledServiceSections(): IniSections {
   };
 }
 
-/** Every file that a program or Job of Nova reads. */
+/** Returns all files that Nova's services and Jobs read from the `-config` Secret. */
 export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(
   scope: RenderContext<Spec>,
   entry: CatalogEntry<Spec>,
@@ -81,7 +86,7 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(
   const neutronOptions = { ...authOptions, ...internalInterface, ...pinnedNeutronEndpoint(scope) };
   const sharedSections: IniSections = {
     service_user: { ...authOptions, send_service_user_token: true },
-    // As itself everywhere, so that nothing waits for the users of others.
+    // Nova calls other services with its own service user, so it does not have to wait until their users exist.
     placement: { ...authOptions, ...internalInterface },
     glance: {
       region_name: getKeystoneRegion(scope),
@@ -104,13 +109,13 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(
       keystone_authtoken: keystoneAuthtokenSection(scope, entry.name, entry.type),
       neutron: { ...neutronOptions, service_metadata_proxy: true, metadata_proxy_shared_secret: metadataSecret },
       wsgi: { api_paste_config: '/etc/nova/api-paste.ini' },
-      // The Job maps computes, when they are there.
+      // Periodic discovery is disabled, because the `-discover-hosts` Job maps new compute hosts.
       scheduler: { workers: 1, discover_hosts_in_cells_interval: -1 },
       conductor: { workers: 1 },
       vnc: proxyVncConfigSection(scope.cr.spec),
       ...sharedSections,
     }),
-    // A compute has no way to a database.
+    // The compute configuration must not contain database credentials.
     'nova-compute.conf': renderOsloConfig('nova.conf', extra, {
       DEFAULT: {
         ...defaultSection,
@@ -118,7 +123,8 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(
         compute_driver: virtType === 'fake' ? 'fake.FakeDriverWithoutFakeNodes' : 'libvirt.LibvirtDriver',
       },
       ...(virtType === 'fake' ? {} : libvirtConfigSections(virtType)),
-      // It makes and binds ports, which may take long, and keeps nobody else waiting.
+      // nova-compute gets a longer timeout, because creating and binding ports can be slow and does not block other
+      // requests.
       neutron: { ...neutronOptions, ...apiCallTimeoutOptions(scope, 120) },
       vnc: computeVncConfigSection(scope.cr.spec),
       ...sharedSections,

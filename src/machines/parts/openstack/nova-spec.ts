@@ -9,7 +9,7 @@ import { consoleEndpointField } from './consoles.ts';
 import { extraConfigField } from './extra-config.ts';
 import { messagingSpecFields } from './messaging.ts';
 
-/** What a Nova may say. */
+/** The schema of a Nova resource's spec. */
 export const novaSpecSchema = z.strictObject({
   ...commonServiceFields,
   ...messagingSpecFields,
@@ -48,7 +48,7 @@ export const novaSpecSchema = z.strictObject({
   extraConfig: extraConfigField(['nova.conf']),
 });
 
-/** The status fields that are specific to Nova. */
+/** The schema of the status fields that are specific to Nova. */
 export const novaStatusSchema = z.object({
   ...apiStatusFields,
   cellUUID: z.string().max(36).optional().describe('UUID of the cell in the Nova API database.'),

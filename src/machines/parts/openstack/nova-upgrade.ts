@@ -24,7 +24,10 @@ const versionsJobId = 'compute-versions';
 const migrationsJobId = 'online-migrations';
 const controlReleaseEntry = 'control-release';
 
-/** The release that all compute services are known to run. It differs from the desired release during an upgrade. */
+/**
+ * Returns the release that all compute services are known to run. It differs from the desired release during an
+ * upgrade.
+ */
 function computeRelease<Spec extends ImageSpec>(scope: RenderContext<Spec>): string {
   return scope.checkpoint.jobOutputs[versionsJobId] ?? desiredRelease(scope);
 }
@@ -33,12 +36,17 @@ function isUpgrading<Spec extends ImageSpec>(scope: RenderContext<Spec>): boolea
   return computeRelease(scope) !== desiredRelease(scope);
 }
 
-/** Environment for the control services. Nova does not read it. Its change restarts the Pods, which lifts the RPC pin. */
+/**
+ * Returns an environment variable for the control services. Nova does not read it. When all compute services are
+ * upgraded, its value changes and restarts the Pods, which lifts the RPC version pin.
+ */
 export function rpcPinEnv<Spec extends ImageSpec>(scope: RenderContext<Spec>): Record<string, string> {
   return { COMPUTE_RELEASE: computeRelease(scope) };
 }
 
-/** Returns `workload`, which is not updated during a release upgrade until `first` runs the new release. */
+/**
+ * Wraps `workload` so that, during a release upgrade, it is updated only after all `predecessors` run the new release.
+ */
 export function upgradedAfter<Spec extends ImageSpec>(
   predecessors: readonly ManagedResource<Spec>[],
   workload: ManagedResource<Spec>,
@@ -98,11 +106,14 @@ export function checkPreviousUpgradeFinished<Spec extends ImageSpec>(
 interface NovaUpgradeOptions<Spec> {
   readonly controlServices: readonly ManagedResource<Spec>[];
   readonly computes: ManagedResource<Spec>;
-  /** The container of a Job with Nova's image and configuration. */
+  /** Returns the base container settings for a Job that uses Nova's image and configuration. */
   readonly container: (scope: RenderContext<Spec>) => Omit<ContainerOptions, 'name' | 'command'>;
 }
 
-/** The Job `-compute-versions`. It runs only in a release upgrade, and fails with the names of outdated compute services. */
+/**
+ * Returns the Job `-compute-versions`. It runs only during a release upgrade, and fails with the names of outdated
+ * compute services.
+ */
 export function computeVersionCheckJob<Spec extends ImageSpec>({
   computes,
   container,
@@ -142,7 +153,7 @@ export function computeVersionCheckJob<Spec extends ImageSpec>({
   };
 }
 
-/** The Job `-online-migrations` and its disruption budget. */
+/** Returns the Job `-online-migrations` and its PodDisruptionBudget. */
 export function onlineDataMigrationResources<Spec extends ImageSpec & DatabaseSpec>(
   options: NovaUpgradeOptions<Spec>,
 ): readonly ManagedResource<Spec>[] {
@@ -184,7 +195,10 @@ export function onlineDataMigrationResources<Spec extends ImageSpec & DatabaseSp
   });
 }
 
-/** Withholds the pending action while there is a blocker. `absent` is the least severe state, so the status shows the blocker. */
+/**
+ * Removes the pending action from an observation while there is a blocker. The health is set to `absent`, the least
+ * severe value, so that the status reports the blocker instead.
+ */
 function withholdActionIfBlocked(
   observation: Observation,
   blocker: Observation['involvedObject'] | undefined,
@@ -196,8 +210,9 @@ function withholdActionIfBlocked(
 }
 
 /**
- * Waits up to $WAIT_SECONDS until every compute service has the service version of this release. A Pod can be ready
- * before its service has registered. The filter matches `service_get_minimum_version`, from which Nova derives the pin.
+ * Python script that waits up to `$WAIT_SECONDS` until every compute service has the service version of this release. A
+ * Pod can be ready before its service has registered. The SQL filter matches `service_get_minimum_version`, from which
+ * Nova derives the RPC version pin.
  */
 export const computeVersionCheckScript = `import os
 import sys

@@ -5,16 +5,17 @@ import { tokenValidationTimeouts } from '../time-outs.ts';
 
 type Section = IniSections[string];
 
+/** One entry of `spec.extraConfig`. */
 export interface ExtraConfigEntry {
   readonly file: string;
   readonly section: string;
   readonly key: string;
   readonly value?: string | undefined;
-  /** Instead of `value`: the option stands there once for each. */
+  /** An alternative to `value` for a repeatable option. The option is written once for each value. */
   readonly values?: readonly string[] | undefined;
 }
 
-/** One configuration file: what we render, and over it what the user set for this file. */
+/** Renders one oslo.config file from the generated sections. The `extraConfig` entries for this file override them. */
 export function renderOsloConfig(
   file: string,
   extraConfig: readonly ExtraConfigEntry[],
@@ -23,14 +24,17 @@ export function renderOsloConfig(
   const sections: Record<string, Section> = { ...rendered };
   for (const { file: entryFile, section, key, value = '', values } of extraConfig) {
     if (entryFile !== file) continue;
-    // A section may be called like something that every object inherits.
+    // A section can have the name of an inherited object property, such as `constructor`.
     const existing = Object.hasOwn(sections, section) ? sections[section] : undefined;
     sections[section] = { ...existing, [key]: values === undefined ? value : { each: values } };
   }
   return iniTemplate(sections);
 }
 
-/** `[database]`: connections are given up before MariaDB or a proxy does, and asked for again for ever. */
+/**
+ * Returns the `[database]` section. Connections are recycled before MariaDB or its proxy closes them, and failed
+ * connection attempts are retried indefinitely.
+ */
 export function databaseConfigSection(database: ServiceDatabase, name?: string): Section {
   return {
     connection: databaseConnectionUrl(database, name),
@@ -41,7 +45,7 @@ export function databaseConfigSection(database: ServiceDatabase, name?: string):
   };
 }
 
-/** `[cache]`, in the Memcached that the resource uses as `cache`. */
+/** Returns the `[cache]` section, which points to the Memcached that is the resource's `cache` dependency. */
 export function cacheConfigSection<Spec>(scope: RenderContext<Spec>): Section {
   return {
     enabled: true,
@@ -55,7 +59,10 @@ export function memcachedAddress<Spec>(scope: RenderContext<Spec>): string {
   return `${scope.dependency('cache').name}.${scope.namespace}.svc:11211`;
 }
 
-/** What every API has: it may stand behind a proxy, and nobody collects its notifications. */
+/**
+ * Configuration sections that all services share. They enable proxy headers, because an API can run behind a proxy, and
+ * disable notifications, which have no consumer.
+ */
 export const commonOsloSections: IniSections = {
   oslo_concurrency: { lock_path: '/tmp/locks' },
   oslo_middleware: { enable_proxy_headers_parsing: true },

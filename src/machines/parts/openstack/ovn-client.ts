@@ -7,21 +7,21 @@ import { ovnTlsArgs as tlsOptionsIn } from '../data/raft.ts';
 import { staleOvsdbClientProbe } from '../data/stale-clients.ts';
 import { transportSecretName } from '../data/transport.ts';
 
-/** What a client of OVN's databases reads of their OVNNetwork. */
+/** The name and database addresses of an OVNNetwork, as clients read them from its status. */
 export interface OvnConnectionInfo {
   readonly name: string;
   readonly northboundDBAddresses?: string;
   readonly southboundDBAddresses?: string;
 }
 
-/** The options of Neutron that name them, and their keys in the Secret that all who may speak to these databases have. */
+/** Maps the suffixes of Neutron's OVN TLS options to the keys of the Secret that all OVN database clients share. */
 const tlsOptionKeys = { private_key: 'tls.key', certificate: 'tls.crt', ca_cert: 'ca.crt' } as const;
 
 const tlsDirectory = '/etc/openstack/ovn';
 const mountPathFor = (key: string): string => `${tlsDirectory}/${key}`;
 const configKeyFor = (key: string): string => `ovn-${key}`;
 
-/** The OVNNetwork that Neutron uses. */
+/** Returns the connection details of the OVNNetwork that a Neutron resource depends on. */
 export function getOvnConnectionInfo<Spec>(scope: RenderContext<Spec>): OvnConnectionInfo {
   const { name, object } = scope.dependency('network');
   return ovnConnectionInfoFromStatus(name, object);
@@ -36,7 +36,7 @@ function hasAddresses({ southboundDBAddresses }: OvnConnectionInfo): boolean {
   return southboundDBAddresses !== undefined;
 }
 
-/** Of `[ovn]`: where these databases are, and who it is that asks. */
+/** Returns the `[ovn]` options for the given databases: their addresses and the paths of the client certificate. */
 export function ovnConfigSection(
   network: OvnConnectionInfo,
   ...databases: readonly ('nb' | 'sb')[]
@@ -66,12 +66,13 @@ export function ovnClientLivenessProbe(
   return { liveness: staleOvsdbClientProbe(remotes, httpProbe) };
 }
 
-/** Path → key of the Secret `-config`, of what those options name. */
+/** Maps the container path of each OVN client TLS file to its key in the `-config` Secret. */
 export function ovnClientCertificatePaths(network: OvnConnectionInfo): Readonly<Record<string, string>> {
   if (!hasAddresses(network)) return {};
   return Object.fromEntries(Object.values(tlsOptionKeys).map((key) => [mountPathFor(key), configKeyFor(key)]));
 }
 
+/** Returns the OVN client key, certificate and CA as files for the `-config` Secret. */
 export function ovnClientCertificateFiles(network: OvnConnectionInfo): FileTemplates {
   if (!hasAddresses(network)) return {};
   const { name } = network;

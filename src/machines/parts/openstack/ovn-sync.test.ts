@@ -16,10 +16,10 @@ function buildScope(recordedInputs: JobInputs | undefined, northbound?: string, 
   });
 }
 
-describe('the Job that puts networks back into OVN', () => {
+describe('OVN sync Job', () => {
   const currentInputs = { database: 'd1', northbound: 'n1' };
 
-  it('does not run where nothing is on record, and learns what is there: no upgrade of the operator runs it', () => {
+  it('records the current databases without running if the checkpoint is empty, so an operator upgrade does not trigger it', () => {
     const observation = syncJob.observe(buildScope(undefined, 'n1'));
     expect(observation).toMatchObject({
       health: 'ready',
@@ -31,9 +31,9 @@ describe('the Job that puts networks back into OVN', () => {
   });
 
   it.each([
-    { what: 'it is the data on record', reportedDataID: 'n1' },
-    { what: 'OVN does not say which data it has', reportedDataID: undefined },
-  ])('does not run where $what', ({ reportedDataID }) => {
+    { what: 'the OVN data ID matches the checkpoint', reportedDataID: 'n1' },
+    { what: 'OVN reports no data ID', reportedDataID: undefined },
+  ])('does not run if $what', ({ reportedDataID }) => {
     expect(syncJob.observe(buildScope(currentInputs, reportedDataID))).toMatchObject({
       health: 'ready',
       completed: true,
@@ -41,13 +41,13 @@ describe('the Job that puts networks back into OVN', () => {
     expect(syncJob.observe(buildScope(currentInputs, reportedDataID)).action).toBeUndefined();
   });
 
-  it('runs where OVN has other data than the one on record', () => {
+  it('runs if the OVN data ID differs from the checkpoint', () => {
     const observation = syncJob.observe(buildScope(currentInputs, 'n2'));
     expect(observation).toMatchObject({ health: 'lost', completed: false, action: { verb: 'create' } });
     expect(observation.message).toContain('northbound');
   });
 
-  it.each(['restored', 'empty'])('runs where a person has accepted other data of MariaDB as %s', (acceptance) => {
+  it.each(['restored', 'empty'])('runs after an administrator accepts replaced MariaDB data as %s', (acceptance) => {
     const database = { dataID: 'd2', acceptedData: `d2=${acceptance}` };
     for (const recordedInputs of [currentInputs, undefined]) {
       const scope = buildScope(recordedInputs, 'n1', database);

@@ -8,8 +8,9 @@ import type { ContainerOptions } from '../pods/pod-spec.ts';
 const syncJobId = 'ovn-sync';
 
 /**
- * Job `-ovn-sync`: makes OVN's northbound database what Neutron's own says, where either is another than the one that this
- * resource worked with. Where it remembers none, what is there now is right: a new cloud has nothing to put back.
+ * Returns the Job `-ovn-sync`, which repairs the OVN northbound database from Neutron's database after either of them
+ * was replaced. If the checkpoint has no earlier run, the current databases are recorded without running the Job,
+ * because a new cloud has nothing to restore.
  */
 export function ovnDatabaseSyncJob<Spec>(
   buildContainer: (scope: RenderContext<Spec>) => ContainerOptions,
@@ -42,14 +43,20 @@ export function ovnDatabaseSyncJob<Spec>(
   };
 }
 
-/** While OVN does not say which data it has, it has what it had: unknown is no change. */
+/**
+ * Returns the Job inputs. While the OVNNetwork reports no data ID, the recorded ID is used, so that a missing value
+ * does not count as a change.
+ */
 function syncJobInputs<Spec>(scope: RenderContext<Spec>, database: string): JobInputs {
   const { dataID } = (scope.dependency('network').object?.['status'] ?? {}) as { dataID?: string };
   const northbound = dataID ?? scope.checkpoint.jobs[syncJobId]?.['northbound'];
   return { database, ...(northbound === undefined ? {} : { northbound }) };
 }
 
-/** As `acceptedData`; what OVN has are the networks of the database that is gone. */
+/**
+ * Extends `checkpointPatchForAcceptedData` so that the OVN sync Job also runs again. After MariaDB's data is replaced,
+ * OVN still holds the networks of the previous database.
+ */
 export function resyncOvnOnDataAccepted<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
   const patch = checkpointPatchForAcceptedData(scope);
   if (patch?.jobs === undefined) return patch;

@@ -11,13 +11,18 @@ import {
   type OvnConnectionInfo,
 } from './ovn-client.ts';
 
-/** There once OVN knows of it, in the memory that every container has. */
+/**
+ * The file that the script creates after it has registered the chassis. It is in `/dev/shm`, which is writable in every
+ * container.
+ */
 const registeredMarkerPath = '/dev/shm/entered';
 
 /**
- * A compute that pretends has no ovn-controller, and Neutron binds no port to a host that OVN does not know. This program
- * stands in for one: it enters the host into the southbound database, and says now and then that it lives. It gets the
- * paths of its key, its certificate and the authority for a database that asks who it is, and none for another.
+ * Returns a Python script that replaces ovn-controller for a fake compute host. Neutron binds ports only on hosts that
+ * OVN has registered, so the script inserts a chassis into the southbound database and sends periodic heartbeats.
+ *
+ * The argument lists the paths of the client key, the client certificate and the CA. If it is empty, the script
+ * connects without TLS.
  */
 function fakeChassisScript([key = '', certificate = '', caCertificate = '']: readonly string[]): string {
   const plainConnection = 'socket.create_connection((host, int(port)), 10)';
@@ -97,7 +102,7 @@ while True:
 `;
 }
 
-/** The network of a Nova whose computes pretend, which it knows by its Neutron. */
+/** Returns the OVNNetwork that the fake computes register with. Nova finds it through the spec of its Neutron. */
 function findOvnNetwork<Spec>(scope: RenderContext<Spec>): OvnConnectionInfo | undefined {
   const { ovnRef } = (scope.dependency('network').object?.['spec'] ?? {}) as { ovnRef?: string };
   return ovnRef === undefined
@@ -106,8 +111,8 @@ function findOvnNetwork<Spec>(scope: RenderContext<Spec>): OvnConnectionInfo | u
 }
 
 /**
- * Holds the configuration while an existing OVNNetwork reports no address, for example after a restore without statuses.
- * Rendering it in that state would remove the client certificate of the chassis.
+ * Blocks updates of the configuration while an existing OVNNetwork reports no address, for example after a restore
+ * without statuses. Rendering the configuration in that state would remove the client certificate of the chassis.
  */
 export function checkFakeChassisAddress<Spec>(scope: RenderContext<Spec>): UndeterminedState | undefined {
   const network = findOvnNetwork(scope);
@@ -118,13 +123,13 @@ export function checkFakeChassisAddress<Spec>(scope: RenderContext<Spec>): Undet
   return { unknown: { reason: 'DependencyNotReady', message, involvedObject: networkRef } };
 }
 
-/** What it shows to the databases of that network. */
+/** Returns the TLS files with which the fake chassis authenticates to the OVN southbound database. */
 export function fakeChassisCertificateFiles<Spec>(scope: RenderContext<Spec>): FileTemplates {
   const network = findOvnNetwork(scope);
   return network === undefined ? {} : ovnClientCertificateFiles(network);
 }
 
-/** The Pod of a compute that pretends, with its chassis. */
+/** Adds the fake chassis as a sidecar container to the Pod of a fake compute host. */
 export function withFakeChassisSidecar<Spec>(
   scope: RenderContext<Spec>,
   pod: V1PodSpec,

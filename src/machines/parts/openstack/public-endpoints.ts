@@ -29,13 +29,15 @@ import {
 import { filterExposedApis, type PublicApi, type PublicEndpointsSpec } from './public-spec.ts';
 
 /**
- * Exposes the APIs of a control plane outside the cluster. Every change has the same order: the new object becomes ready,
- * the catalog moves to its URL, and then the old object or host is removed.
+ * Exposes the APIs of a control plane outside the cluster. Every change follows the same order: the new object becomes
+ * ready, the catalog moves to its URL, and then the old object or host is removed.
  */
 
 const OPEN = 'Open';
 
-/** Returns one child for each exposure method. Its members are the desired and the obsolete objects of all APIs. */
+/**
+ * Returns one managed resource for each exposure method. Each expands to the desired and obsolete objects of all APIs.
+ */
 export function publicEndpointResources(apis: readonly PublicApi[]): readonly ManagedResource<ControlPlaneTlsSpec>[] {
   return exposureMethods.map((method) => ({
     ...serverSideAppliedResource<ControlPlaneTlsSpec>({
@@ -90,7 +92,10 @@ function desiredEndpointResource(slot: ExposureSlot): ManagedResource<ControlPla
   };
 }
 
-/** An object of an earlier spec stays unchanged until it has been replaced. */
+/**
+ * Returns the managed resource for an object of an earlier spec. The object stays unchanged until it has been replaced,
+ * and is then deleted.
+ */
 function obsoleteEndpointResource(slot: ExposureSlot): ManagedResource<ControlPlaneTlsSpec> {
   const endpointResource = desiredEndpointResource(slot);
   const removed = optionalResource(endpointResource, () => ({
@@ -123,7 +128,8 @@ function isReplaced(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): 
   const desired = listAllExposureSlots(scope, api).filter(({ isDesired }) => isDesired);
   if (desired.some((slot) => checkSlot(scope, slot) !== undefined)) return false;
   const resource = getApiResource(scope, api);
-  // A resource that has been Ready is only absent while it is recreated.
+  // If the resource has been Ready before, it is missing only because it is being recreated, so the old object must
+  // stay.
   if (resource === undefined) return scope.checkpoint.completed[api.componentId] === undefined;
   const url = selectPublicUrl(scope, api);
   if (urlInSpec(resource, api) !== url) return false;
@@ -166,7 +172,10 @@ function checkCertificate(scope: RenderContext<ControlPlaneTlsSpec>, slot: Expos
   return { reason: 'IngressCertificateMissing', message };
 }
 
-/** An Ingress or a Service connects to the plaintext port, which is closed while only a Gateway exposes APIs with TLS. */
+/**
+ * Returns a reason to wait while the API's plaintext port is closed. An Ingress or a Service connects to that port,
+ * which is closed if TLS is enabled and only a Gateway exposes the APIs.
+ */
 function checkPlainPort(
   scope: RenderContext<ControlPlaneTlsSpec>,
   { method, api }: ExposureSlot,
@@ -186,7 +195,7 @@ function checkPlainPort(
 function buildExposureBackend(scope: RenderContext<ControlPlaneTlsSpec>, slot: ExposureSlot): ExposureBackend {
   const { method, api, live } = slot;
   const resource = { kind: api.kind.declaration.kind, name: managedResourceName(scope, api.componentId) };
-  // The object keeps serving the host and the scheme of a published URL until the catalog has moved.
+  // The object keeps serving the host and the scheme of a published URL until the catalog has the new URL.
   const published = publishedUrls(scope, api);
   const routed = live === undefined ? [] : method.hosts(live);
   const keptHosts = published.map(({ hostname }) => hostname).filter((host) => routed.includes(host));
@@ -223,7 +232,7 @@ function requiredSecret(scope: RenderContext<ControlPlaneTlsSpec>, { method, api
   return isRequired ? desiredSecret(scope, api) : undefined;
 }
 
-/** Returns the public URL fields for the spec of the resource of a block. */
+/** Returns the public URL fields (`publicEndpoint` and `consoleEndpoint`) for the spec of the given component. */
 export function publicEndpointSpecFields(
   scope: RenderContext<ControlPlaneTlsSpec>,
   apis: readonly PublicApi[],
@@ -237,8 +246,9 @@ export function publicEndpointSpecFields(
 }
 
 /**
- * Returns the URL to publish for an API, such as `https://glance.cloud.example.org`. The published URL stays while any
- * enabled method has it, so adding a method does not move clients. It also stays until the new endpoint is ready.
+ * Returns the URL to publish for an API, such as `https://glance.cloud.example.org`. The published URL is kept while
+ * any enabled method serves it, so adding a method does not move clients. It is also kept until the new endpoint is
+ * ready.
  */
 function selectPublicUrl(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): string | undefined {
   const slots = listAllExposureSlots(scope, api).filter(({ isDesired }) => isDesired);
@@ -261,7 +271,7 @@ function slotUrl(scope: RenderContext<ControlPlaneTlsSpec>, { method, api, live 
   return url.origin;
 }
 
-/** The first host is the one that is published. */
+/** Returns all hostnames of an API. The first one is published in the catalog. */
 function apiHostnames(id: string, { hosts, domains = [] }: PublicEndpointsSpec): readonly string[] {
   return [...new Set([...(hosts?.[id] ?? []), ...domains.map((domain) => `${id}.${domain}`)])];
 }

@@ -3,7 +3,7 @@ import type { KindDefinition } from '../../engine/kind.ts';
 import { annotationsField, objectNameField, celValidations, patternStringField } from '../spec.ts';
 import { noVncProxyPort } from './consoles.ts';
 
-/** `endpoints.public`: how users reach the APIs from outside of the cluster. */
+/** The schema of `spec.endpoints.public`, which configures how clients outside the cluster reach the APIs. */
 
 const host = patternStringField(
   190,
@@ -28,7 +28,7 @@ const gateway = z.strictObject({
     ),
 });
 
-/** Annotations for which the ingress-shim of cert-manager creates a Certificate from the hosts of one Ingress. */
+/** Annotations that make cert-manager's ingress-shim create a Certificate for the hosts of one Ingress. */
 const issuerAnnotations = ['cert-manager.io/cluster-issuer', 'cert-manager.io/issuer', 'kubernetes.io/tls-acme'];
 
 const ingress = z
@@ -86,13 +86,16 @@ const service = z.strictObject({
     ),
 });
 
-/** The fields that each enable an exposure method. */
+/** The fields of `spec.endpoints.public` that each enable one exposure method. */
 export const exposureMethodFields = ['gateway', 'ingress', 'service'] as const;
 
 const routesByHost = '(has(self.gateway) || has(self.ingress))';
 const hasLoadBalancer = "(has(self.service) && self.service.type == 'LoadBalancer')";
 
-/** `names`: those of the APIs, each the name of its block and of its host below a domain. */
+/**
+ * Returns the schema of `spec.endpoints.public`. Each of the `apiNames` is both a section of the control plane spec and
+ * the subdomain of that API.
+ */
 export function publicEndpointsSchema(apiNames: readonly string[]) {
   const apiNameList = `[${apiNames.map((name) => `'${name}'`).join(', ')}]`;
   const apiAndConsoleNameList = `[${[...apiNames, consoleId].map((name) => `'${name}'`).join(', ')}]`;
@@ -183,25 +186,28 @@ export function publicEndpointsSchema(apiNames: readonly string[]) {
 
 export type PublicEndpointsSpec = z.output<ReturnType<typeof publicEndpointsSchema>>;
 
-/** What users are led to. */
+/** An API or console proxy that the control plane can expose outside the cluster. */
 export interface PublicApi {
-  /** Its host below a domain, and what leads there is called so behind the name of the cloud. */
+  /** The API's subdomain. It is also the name suffix of the objects that expose the API. */
   readonly id: string;
   readonly kind: KindDefinition;
-  /** What its resource is called behind the name of the cloud. */
+  /** The name suffix of the custom resource that serves the API, such as `nova` in `cloud-nova`. */
   readonly componentId: string;
-  /** The workload that answers, behind a Service with the same suffix. */
+  /** The workload that serves the API. Its Service has the same name suffix. */
   readonly workload: string;
   readonly port: number;
-  /** Requests take as long as they take. */
+  /** True if requests must not time out, as for image uploads and console sessions. */
   readonly hasLongRequests: boolean;
-  /** Where the resource is told its URL. */
+  /** The spec field of the custom resource that receives the public URL. */
   readonly field: 'publicEndpoint' | 'consoleEndpoint';
 }
 
 const consoleId = 'novnc';
 
-/** The API of each of these services, by their blocks, and Nova's consoles. */
+/**
+ * Returns the API of each service, followed by Nova's console proxy. `services` is keyed by the section in the control
+ * plane spec.
+ */
 export function listPublicApis(
   services: Readonly<Record<string, KindDefinition>> & { readonly nova: KindDefinition },
 ): readonly PublicApi[] {
@@ -221,7 +227,7 @@ export function listPublicApis(
   return [...apis, { id: consoleId, ...proxy, hasLongRequests: true, field: 'consoleEndpoint' }];
 }
 
-/** Those of them that are asked for. */
+/** Returns the APIs that the spec exposes. The console proxy is included only if `consoles` is true. */
 export function filterExposedApis(
   apis: readonly PublicApi[],
   desired: PublicEndpointsSpec | undefined,

@@ -1,18 +1,24 @@
-/** Options of OpenStack's services of one meaning, which `extraConfig` may not set. */
+/** A group of OpenStack options that `extraConfig` must not set, all for the same reason. */
 interface ForbiddenOptionGroup {
-  /** Ends the sentence "option auth_url in section [keystone_authtoken] of nova.conf …". */
+  /** Completes the validation message "option auth_url in section [keystone_authtoken] of nova.conf …". */
   readonly messageSuffix: string;
-  /** As the services name them today and did once; with its section where the name alone says too little. */
+  /**
+   * Current and deprecated option names, separated by whitespace. A name that is ambiguous on its own is written as
+   * `section/name`.
+   */
   readonly options: string;
 }
 
 /**
- * By meaning, not by the sound of a name: `password_regex` is harmless, `connection_parameters` may lead the password to
- * another host, and `pybasedir` stands in the default of an option that names a template. What is in no list is admitted.
- * test/config-escaping/options.txt has every option of every service, and in which list it is.
+ * The options that `extraConfig` must not set, grouped by reason. Unlisted options are allowed.
  *
- * After `nova:` or `neutron,nova:` come options that these services alone read; those before are refused to all, also
- * where a service lists none of the name: libraries read some that are listed nowhere.
+ * Options are classified by their effect and not by their name. For example, `password_regex` is harmless,
+ * `connection_parameters` can send the password to another host, and `pybasedir` is part of the default path of a
+ * template. test/config-escaping/options.txt lists every option of every service with its group.
+ *
+ * Options after a prefix such as `nova:` or `neutron,nova:` apply only to those services. Options before the first
+ * prefix are forbidden for all services, even one that does not list them, because libraries read some options that are
+ * not listed anywhere.
  */
 export const forbiddenConfigOptions = {
   credential: {
@@ -123,11 +129,14 @@ export const forbiddenConfigOptions = {
   },
 } as const satisfies Readonly<Record<string, ForbiddenOptionGroup>>;
 
-/** Code of the service itself under its short name, such as `trunk`; any code there is under its path. */
+/**
+ * Options that select a plugin or driver. A short name such as `trunk` loads the service's own code and is allowed. A
+ * module path can load arbitrary code and is rejected.
+ */
 export const pluginNameOptions = `
   neutron: external_dns_driver firewall_driver interface_driver ipam_driver service_plugins`;
 
-/** Options that may stand in a file several times, each time with another value, and are not refused. */
+/** The allowed options that can appear several times in a file, each time with a different value. */
 export const multiValuedOptions = `
   oslo_messaging_notifications/driver
   keystone: notification_opt_out
@@ -136,7 +145,10 @@ export const multiValuedOptions = `
   nova: alias pci_alias reserved_huge_pages
   neutron,nova: forward_bridge_interface`;
 
-/** The options of such a text that are read from a file, whose name begins with that of its service. */
+/**
+ * Parses an option list and returns the names that apply to the service that reads `file`. The file name must start
+ * with the service name, as in `glance-api.conf`.
+ */
 export function optionNamesForFile(file: string, optionList: string): readonly string[] {
   const [service = ''] = file.split(/[-.]/);
   return optionList.split(/\s(?=[a-z,]+:)/).flatMap((group) => {

@@ -6,9 +6,12 @@ import { withMigrationBudget } from '../pods/migration.ts';
 import type { ApiEndpointSpec } from './api.ts';
 import { catalogRegistrationJob, catalogRemovalJob, type CatalogEntry } from './catalog.ts';
 
-/** Steps that the services have in common. */
+/** Reconcile steps that the OpenStack services share. */
 
-/** DBCreated. `plain`: the databases of a service that has more than the one called like it. */
+/**
+ * Returns the `DBCreated` step. Pass `databaseNames` if the service needs more than the one database that is named
+ * after it.
+ */
 export function databaseCreationStep<Spec extends DatabaseSpec>(
   databaseNames?: readonly string[],
 ): ReconcileStep<Spec, 'database'> {
@@ -19,7 +22,7 @@ export function databaseCreationStep<Spec extends DatabaseSpec>(
   };
 }
 
-/** DBSynced. `plain`: as for `databaseStep`. */
+/** Returns the `DBSynced` step, which migrates the database schema. */
 export function schemaMigrationStep<Spec extends DatabaseSpec>(
   schema: SchemaMigrationOptions<Spec>,
 ): ReconcileStep<Spec, 'database'> {
@@ -30,7 +33,10 @@ export function schemaMigrationStep<Spec extends DatabaseSpec>(
   };
 }
 
-/** What runs on a schema, of which something may have to go once all of it is of a new release. */
+/**
+ * Returns the workloads together with the contract migration Job and its PodDisruptionBudget. The Job removes obsolete
+ * parts of the schema after all workloads run the new release.
+ */
 export function withContractMigration<Spec extends DatabaseSpec>(
   schema: SchemaMigrationOptions<Spec>,
   workloads: readonly ManagedResource<Spec>[],
@@ -38,7 +44,10 @@ export function withContractMigration<Spec extends DatabaseSpec>(
   return [...workloads, ...withMigrationBudget(dbContractJob(schema, workloads))];
 }
 
-/** Bootstrapped: it builds on nothing but Keystone. */
+/**
+ * Returns the `Bootstrapped` step, which registers the service in Keystone. It depends only on Keystone, so it runs in
+ * parallel with the other steps.
+ */
 export function catalogRegistrationStep<Spec extends ApiEndpointSpec>(
   entry: CatalogEntry<Spec>,
 ): ReconcileStep<Spec, 'identity'> {
@@ -50,7 +59,7 @@ export function catalogRegistrationStep<Spec extends ApiEndpointSpec>(
   };
 }
 
-/** What `deletionPolicy: Delete` takes away outside of Kubernetes. */
+/** Returns the Jobs that remove a service's catalog entry and databases under `deletionPolicy: Delete`. */
 export function serviceCleanUpJobs<Spec extends DatabaseSpec>(): readonly ManagedResource<Spec>[] {
   return [catalogRemovalJob<Spec>(), databaseDropJob<Spec>()];
 }

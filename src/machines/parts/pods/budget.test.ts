@@ -4,7 +4,7 @@ import { podDisruptionBudget } from './budget.ts';
 
 const resource = podDisruptionBudget<{ replicas: number }>({ workloadId: 'api', replicas: ({ replicas }) => replicas });
 
-it('a service that runs does not go back for a budget that it never had', () => {
+it('keeps a running service Ready while its PodDisruptionBudget does not exist yet', () => {
   const observation = resource.observe(createRenderContext({ spec: { replicas: 2 } }));
   expect(observation).toMatchObject({ health: 'ready', completed: true, action: { verb: 'create' } });
   expect(resource.observe(createRenderContext({ spec: { replicas: 1 } }))).toMatchObject({ reason: 'NotNeeded' });

@@ -5,15 +5,16 @@ import { serverSideAppliedResource } from '../applied.ts';
 import { nonBlockingResource, optionalResource } from '../optional.ts';
 
 /**
- * Of several Pods of a workload without data, one at a time may be evicted, and one that does not work always; of a single
- * one there is none: it would only keep a node from being drained. The budget is non-blocking: the resource stays
- * Ready while it is absent.
+ * Declares a PodDisruptionBudget that allows one eviction at a time. Unhealthy Pods of a stateless workload can always
+ * be evicted. A single replica gets no budget, because it would only obstruct node drains. The budget is non-blocking:
+ * the custom resource stays Ready while it is absent.
  */
 export function podDisruptionBudget<Spec>(options: {
-  /** The id of the workload. */
   readonly workloadId: string;
   readonly replicas: (spec: Spec) => number;
-  /** They hold what the others need: one that does not work is not to go while another is away. */
+  /**
+   * Set if the Pods are members of a quorum. An unhealthy member then cannot be evicted while another member is down.
+   */
   readonly isQuorumCluster?: true;
 }): ManagedResource<Spec> {
   const resource = serverSideAppliedResource<Spec>({

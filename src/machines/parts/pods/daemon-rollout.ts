@@ -71,7 +71,10 @@ const tooManyUnreachable = {
     'the rollout is blocked because more than half of the nodes are unreachable. Restore or delete these nodes, or increase spec.nodeRollout.maxUnavailable',
 };
 
-/** The change itself may be what disconnects the nodes, for example an Open vSwitch update. It must not reach them all. */
+/**
+ * Returns true if at least two nodes, and more than half of all nodes, are unreachable. The rollout must then stop,
+ * because the change itself may be disconnecting the nodes, for example an Open vSwitch update.
+ */
 export function hasTooManyUnreachableNodes({ unreachableNodes: { length }, total }: DaemonSetPods): boolean {
   return length > 1 && length * 2 > total;
 }

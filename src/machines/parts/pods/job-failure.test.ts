@@ -52,17 +52,17 @@ describe('a Job that failed', () => {
     { attempt: 2, stalled: undefined },
     { attempt: 3, stalled: true },
     { attempt: 9, stalled: true },
-  ])('needs a person after failure $attempt: $stalled', ({ attempt, stalled }) => {
+  ])('reports stalled=$stalled after failure $attempt', ({ attempt, stalled }) => {
     expect(observeSyncJob({ objects: [failed(attempt)] }).stalled).toBe(stalled);
   });
 
-  it('tells exit code, end of the log and when it tries again', () => {
+  it('reports the exit code, the end of the log and the time of the next attempt', () => {
     const { message } = observeSyncJob({ objects: [failed(2), crashed] });
     expect(message).toEqual(mentioning('Job/a-sync', 'Pod/a-sync-x', 'no such table', '2026-01-01T00:00:20'));
     expect(numbersIn(message)).toEqual([2, 3]);
   });
 
-  it('counts past its deadline as failed, and says so', () => {
+  it('reports an exceeded deadline as a failure', () => {
     const observation = observeSyncJob({
       objects: [failed(1, { reason: 'DeadlineExceeded' })],
       settings: { jobDeadlineSeconds: 60 },
@@ -71,7 +71,7 @@ describe('a Job that failed', () => {
     expect(observation.message).toEqual(mentioning(60));
   });
 
-  it('counts on when it is made again for the same key, and from 1 for another', () => {
+  it('increments the attempt for the same inputs, and restarts at 1 for new inputs', () => {
     const attempts = { sync: { key: serializeJobInputs(syncJobInputs('new')), failures: 4 } };
     const attemptOf = ({ action }: Observation) =>
       action?.verb === 'create' ? action.object.metadata.annotations?.[Annotation.attempt] : undefined;
@@ -79,11 +79,11 @@ describe('a Job that failed', () => {
     expect(attemptOf(observeSyncJob({ attempts, spec: { image: 'newer' } }))).toBe('1');
   });
 
-  it('is replaced at once for a nonce, which acts once', () => {
+  it('is replaced immediately on a retry request, once for each nonce', () => {
     const annotations = { [Annotation.retry]: 'now' };
     const requested = observeSyncJob({ objects: [failed(9)], annotations });
     expect(requested).toMatchObject({ action: { verb: 'delete', why: mentioning('now') } });
-    // The request may be lost: the nonce is spent only when a Job carries it.
+    // The nonce counts as handled only when a Job carries it. Otherwise the request could be lost.
     expect(requested.checkpointPatch?.handledRequests).toBeUndefined();
     const retriedJob = buildLiveSyncJob('new', finishedJobStatus('Failed', { reason: 'BackoffLimitExceeded' }), {
       [Annotation.attempt]: '9',
@@ -102,7 +102,7 @@ describe('a Job that failed', () => {
   });
 
   it.each(['abc', '', '-3', '1.5', '0', 'Infinity'])(
-    'counts as the first failure when somebody made its count %j',
+    'counts as the first failure when its attempt annotation is %j',
     (count) => {
       const tampered = buildLiveSyncJob('new', finishedJobStatus('Failed'), { [Annotation.attempt]: count });
       expect(observeSyncJob({ objects: [tampered] })).toMatchObject({
@@ -113,7 +113,7 @@ describe('a Job that failed', () => {
     },
   );
 
-  it('is tried again at once where nobody can say when it failed', () => {
+  it('is retried immediately if the time of the failure is unknown', () => {
     expect(observeSyncJob({ objects: [failed(1, { lastTransitionTime: undefined })] }).action).toMatchObject({
       verb: 'delete',
     });

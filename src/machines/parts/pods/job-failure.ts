@@ -5,19 +5,22 @@ import type { RenderContext } from '../../engine/scope.ts';
 import { buildDeleteAction } from '../deletion-of.ts';
 import { findPodFailure } from './pods.ts';
 
-/** Deleted, and made again once it is gone. */
+/** Returns the action that deletes a Job and its Pods. A later reconcile recreates the Job. */
 export function deleteJobForRerun(live: KubeObject, why: string): { action: Action } {
   return { action: buildDeleteAction(Builtin.Job, live, 'Foreground', why) };
 }
 
-/** 10 s, 20 s, 40 s … 10 min after the first, second, third … failure. */
+/**
+ * Returns the delay before a failed Job is retried. It starts at 10 s and doubles with each attempt, up to 10 minutes.
+ */
 export function jobRetryDelayMs(attempt: number): number {
   return Math.min(10_000 * 2 ** (attempt - 1), 600_000);
 }
 
-/** From this failure on a person is told that it does not get better by itself. */
+/** After this many failed attempts, the resource reports `Stalled`. The retries continue. */
 const stalledAfterAttempts = 3;
 
+/** Reports a failed Job. The Job is deleted for a retry when its back-off has elapsed or a user requests a retry. */
 export function observeFailedJob<Spec>(
   scope: RenderContext<Spec>,
   live: KubeObject,
@@ -55,7 +58,7 @@ export function observeFailedJob<Spec>(
     : { ...base, requeueAt: retryAt };
 }
 
-/** The how-manieth try this Job is; people can write anything into an annotation. */
+/** Returns the attempt number of a Job. Any client can write the annotation, so an invalid value counts as 1. */
 function attemptOf(live: KubeObject): number {
   const text = live.metadata.annotations?.[Annotation.attempt] ?? '';
   return /^[1-9][0-9]{0,5}$/.test(text) ? Number(text) : 1;

@@ -21,8 +21,8 @@ import type { Observation } from '../../engine/child.ts';
 import { serializeJobInputs } from '../../engine/ledger.ts';
 import { jobResource } from './job.ts';
 
-describe('a Job that was never run', () => {
-  it('is created with a fixed name, its key, and nothing that retries by itself', () => {
+describe('a Job that has never run', () => {
+  it('is created with a fixed name, its inputs, and no built-in retries', () => {
     const { action, ...observation } = observeSyncJob();
     expect(observation).toMatchObject({
       health: 'absent',
@@ -44,7 +44,7 @@ describe('a Job that was never run', () => {
     expect(action.object['spec']).not.toHaveProperty('ttlSecondsAfterFinished');
   });
 
-  it('is not created while Pods of an old one are there', () => {
+  it('is not created while Pods of a previous Job exist', () => {
     expect(observeSyncJob({ objects: [runningJobPod] })).toMatchObject({
       health: 'progressing',
       reason: 'PodsTerminating',
@@ -52,7 +52,7 @@ describe('a Job that was never run', () => {
     expect(observeSyncJob({ objects: [runningJobPod] }).action).toBeUndefined();
   });
 
-  it('says why its key cannot be said, and is not created', () => {
+  it('is not created while its inputs are blocked, and reports the reason', () => {
     const blocked = {
       reason: 'DependencyNotReady',
       message: 'no data yet',
@@ -67,14 +67,14 @@ describe('a Job that was never run', () => {
   });
 });
 
-describe('a Job that runs', () => {
-  it('is waited for', () => {
+describe('a running Job', () => {
+  it('is reported as progressing', () => {
     const observation = observeSyncJob({ objects: [buildLiveSyncJob('new'), runningJobPod] });
     expect(observation).toMatchObject({ health: 'progressing', completed: false, reason: 'JobRunning' });
     expect(observation.action).toBeUndefined();
   });
 
-  it('tells what keeps its Pod from starting', () => {
+  it('reports why its Pod cannot start', () => {
     const observation = observeSyncJob({ objects: [buildLiveSyncJob('new'), imagePullBackOffPod] });
     expect(observation).toMatchObject({
       health: 'progressing',
@@ -86,11 +86,11 @@ describe('a Job that runs', () => {
     );
   });
 
-  it('has its labels brought back, and never its spec sent again', () => {
+  it('has its labels restored by a patch that omits the spec', () => {
     const { metadata, ...rest } = buildLiveSyncJob('new');
     const stripped = { ...rest, metadata: { ...metadata, labels: {} } };
     const { action } = observeSyncJob({ objects: [stripped, runningJobPod] });
-    // An apply without the spec would ask for its removal.
+    // A server-side apply without the spec would try to remove the spec.
     expect(action).toMatchObject({
       verb: 'patch',
       patch: { metadata: { uid: 'uid-of-job', labels: metadata.labels } },
@@ -99,7 +99,7 @@ describe('a Job that runs', () => {
   });
 });
 
-describe('a Job whose Pod has containers of others', () => {
+describe('a Job whose Pod has injected sidecars', () => {
   const sidecar = { name: 'proxy', state: { running: {} } };
   const podWithSidecar = (state: object) => {
     const jobPod = buildComponentPod('sync', {
@@ -110,7 +110,7 @@ describe('a Job whose Pod has containers of others', () => {
     return { ...jobPod, metadata: { ...jobPod.metadata, labels } };
   };
 
-  it('keeps those of meshes away', () => {
+  it('opts out of service mesh injection', () => {
     const { action } = observeSyncJob();
     expect(action?.verb === 'create' ? action.object['spec'] : {}).toMatchObject({
       template: {
@@ -122,7 +122,7 @@ describe('a Job whose Pod has containers of others', () => {
     });
   });
 
-  it('has succeeded when its own program has, though they never end', () => {
+  it('succeeds when its main container succeeds, although the sidecars keep running', () => {
     const pods = [podWithSidecar({ terminated: { exitCode: 0, message: 'word' } })];
     expect(observeSyncJob({ objects: [buildLiveSyncJob('new'), ...pods] })).toMatchObject({
       health: 'ready',
@@ -130,7 +130,7 @@ describe('a Job whose Pod has containers of others', () => {
     });
   });
 
-  it('has failed when its own program has, and is tried again', () => {
+  it('fails when its main container fails, and is retried', () => {
     const pods = [
       podWithSidecar({ terminated: { exitCode: 3, message: 'boom', finishedAt: toIsoTimestamp(now - 60_000) } }),
     ];
@@ -140,7 +140,7 @@ describe('a Job whose Pod has containers of others', () => {
     expect(numbersIn(observation.message)).toContain(3);
   });
 
-  it('has not begun while only they have, and gives way to another wish at once', () => {
+  it('is replaced immediately for new inputs if only the sidecars have started', () => {
     const pods = [podWithSidecar({ waiting: { reason: 'ImagePullBackOff' } })];
     expect(observeSyncJob({ objects: [buildLiveSyncJob('old'), ...pods] })).toMatchObject({
       reason: 'KeyChanged',
@@ -150,7 +150,7 @@ describe('a Job whose Pod has containers of others', () => {
 });
 
 describe('a Job that succeeded', () => {
-  it('teaches its key and what it said, and is settled', () => {
+  it('records its inputs and its output in the checkpoint, and is completed', () => {
     const podWithOutput = buildComponentPod('sync', {
       containerStatuses: [{ name: 'sync', state: { terminated: { exitCode: 0, message: 'word\n' } } }],
     });
@@ -164,21 +164,24 @@ describe('a Job that succeeded', () => {
   });
 
   it.each<[string, Observation['health'], KubeObject[], object?]>([
-    ['of its own has ended well', 'ready', [terminatedJobPod('Succeeded')]],
-    ['of its own has ended well, and said nothing yet', 'progressing', [terminatedJobPod('Succeeded', {}, '')]],
+    ['has succeeded', 'ready', [terminatedJobPod('Succeeded')]],
+    ['has succeeded without output so far', 'progressing', [terminatedJobPod('Succeeded', {}, '')]],
     [
-      'of an older Job has ended well',
+      'has succeeded for an older Job',
       'progressing',
       [terminatedJobPod('Succeeded', { [jobControllerUidLabel]: 'older' })],
     ],
-    ['has ended well beside another', 'progressing', [terminatedJobPod('Succeeded'), runningJobPod]],
+    ['has succeeded while another is running', 'progressing', [terminatedJobPod('Succeeded'), runningJobPod]],
     ['has failed', 'progressing', [terminatedJobPod('Failed')]],
-    ['has ended well too late', 'failed', [terminatedJobPod('Succeeded')], finishedJobStatus('Failed')],
-  ])('is known by its Pod, before the Job controller says so: one that %s', (_, is, pods, status = {}) => {
-    expect(observeSyncJob({ objects: [buildLiveSyncJob('new', status), ...pods] }).health).toBe(is);
-  });
+    ['has succeeded after the Job failed', 'failed', [terminatedJobPod('Succeeded')], finishedJobStatus('Failed')],
+  ])(
+    'derives its health from the Pod before the Job controller reports it: a Pod that %s',
+    (_, is, pods, status = {}) => {
+      expect(observeSyncJob({ objects: [buildLiveSyncJob('new', status), ...pods] }).health).toBe(is);
+    },
+  );
 
-  it('and did not say what it had to counts as failed, and is tried again', () => {
+  it('counts as failed and is retried if its output is invalid', () => {
     const observation = observeSyncJob({
       objects: [buildLiveSyncJob('new', finishedJobStatus('Complete')), terminatedJobPod('Succeeded', {}, 'NO WORD')],
     });
@@ -191,7 +194,7 @@ describe('a Job that succeeded', () => {
     expect(observation.action?.verb ?? observation.requeueAt).toBeDefined();
   });
 
-  it('is asked what it said for two minutes while the end of its Pod is not seen: a watch may be silent', () => {
+  it('waits two minutes for its output while the Pod watch lags', () => {
     const objects = [buildLiveSyncJob('new', finishedJobStatus('Complete')), runningJobPod];
     expect(observeSyncJob({ objects })).toMatchObject({
       health: 'progressing',
@@ -203,7 +206,7 @@ describe('a Job that succeeded', () => {
 
   it.each([
     { what: 'deleted', objects: [] },
-    { what: 'there still', objects: [buildLiveSyncJob('new', finishedJobStatus('Complete'))] },
+    { what: 'still present', objects: [buildLiveSyncJob('new', finishedJobStatus('Complete'))] },
   ])('is not run again once it is recorded, when it is $what', ({ objects }) => {
     const observation = observeSyncJob({ checkpoint: completedJobCheckpoint, objects });
     expect(observation).toMatchObject({ health: 'ready', completed: true });
@@ -211,8 +214,8 @@ describe('a Job that succeeded', () => {
   });
 
   it.each([
-    { what: 'has not begun', status: {}, pods: [], due: 'delete' },
-    { what: 'cannot begin', status: {}, pods: [imagePullBackOffPod], due: 'delete' },
+    { what: 'has not started', status: {}, pods: [], due: 'delete' },
+    { what: 'cannot start', status: {}, pods: [imagePullBackOffPod], due: 'delete' },
     { what: 'runs', status: {}, pods: [runningJobPod], due: undefined },
     {
       what: 'has succeeded',
@@ -221,10 +224,10 @@ describe('a Job that succeeded', () => {
       due: 'delete',
     },
     { what: 'has failed', status: finishedJobStatus('Failed'), pods: [terminatedJobPod('Failed')], due: 'delete' },
-  ])('is true no more when one for what was wanted in between $what', ({ status, pods, due }) => {
+  ])('is invalidated when a Job with intermediate inputs $what', ({ status, pods, due }) => {
     const objects = [buildLiveSyncJob('between', status), ...pods];
     const first = observeSyncJob({ checkpoint: completedJobCheckpoint, objects });
-    // On record before anything is done about it.
+    // The invalidation is saved in the checkpoint before any action is taken.
     const jobs = { sync: { ...syncJobInputs('new'), overtaken: 'yes' } };
     expect(first).toMatchObject({ health: 'lost', completed: false, reason: 'Superseded', checkpointPatch: { jobs } });
     expect(first.action).toBeUndefined();
@@ -245,7 +248,7 @@ describe('a Job that succeeded', () => {
     });
   });
 
-  it('is noted as overtaken before another is made', () => {
+  it('is invalidated in the checkpoint before another Job is created', () => {
     const { action } = observeSyncJob({ checkpoint: { jobs: { sync: syncJobInputs('old') } } });
     expect(action).toMatchObject({
       verb: 'create',
@@ -254,14 +257,14 @@ describe('a Job that succeeded', () => {
     expect(observeSyncJob().action).not.toHaveProperty('noted');
   });
 
-  it('is true though one has ended on a database that was replaced since', () => {
+  it('stays valid if another Job finished against a database that has since been replaced', () => {
     const moved = jobResource<JobFixtureSpec>({
       id: 'sync',
       inputs: (scope) => ({ image: 'new', database: scope.cr.spec.image }),
       container: () => ({ name: 'sync', image: 'new', user: 42425, command: ['sync'], mounts: [] }),
     });
     const { action } = moved.observe(jobRenderContext({ spec: { image: 'before' } }));
-    if (action?.verb !== 'create') throw new Error('the Job is not made');
+    if (action?.verb !== 'create') throw new Error('the Job was not created');
     const objects = [
       buildLiveObject(Builtin.Job, 'a-sync', { ...action.object, status: finishedJobStatus('Complete') }),
     ];
@@ -272,7 +275,7 @@ describe('a Job that succeeded', () => {
     });
   });
 
-  it('is not run again when the digest key is another, and records digests of that one', () => {
+  it('does not run again after the digest key changes, and records the new digests', () => {
     const observation = observeSyncJob({ checkpoint: completedJobCheckpoint, digest: digestWithOtherKey });
     expect(observation).toMatchObject({
       health: 'ready',
@@ -280,7 +283,7 @@ describe('a Job that succeeded', () => {
     });
   });
 
-  it('runs again for another password also where the digest key was lost after it ran', () => {
+  it('runs again for a new password even if the digest key was lost after the last run', () => {
     const completedJob = buildLiveSyncJob('new', finishedJobStatus('Complete'));
     const record = { jobs: { sync: { image: 'new', password: digestWithOtherKey('the one before') } } };
     const observation = observeSyncJob({ checkpoint: record, objects: [completedJob], digest: digestWithOtherKey });
@@ -296,11 +299,11 @@ describe('a Job that succeeded', () => {
   });
 });
 
-describe('a Job whose key changed', () => {
+describe('a Job whose inputs changed', () => {
   const before = { jobs: { sync: syncJobInputs('old') } };
 
   // detects-mutation: job-not-rerun
-  it('is lost, and run again when nothing of it is there', () => {
+  it('is reported as lost and runs again if the old Job no longer exists', () => {
     const observation = observeSyncJob({ checkpoint: before });
     expect(observation).toMatchObject({ health: 'lost', completed: false, action: { verb: 'create' } });
     expect(observation).toMatchObject({ reason: 'NotRun', message: mentioning('Job/a-sync', 'image') });
@@ -312,7 +315,7 @@ describe('a Job whose key changed', () => {
     { what: 'failed', objects: [buildLiveSyncJob('old', finishedJobStatus('Failed'))], record: {} },
     { what: 'never started', objects: [buildLiveSyncJob('old'), imagePullBackOffPod], record: {} },
     { what: 'has no Pod', objects: [buildLiveSyncJob('old')], record: {} },
-  ])('is replaced at once when the old one $what', ({ objects, record }) => {
+  ])('is replaced immediately when the old Job $what', ({ objects, record }) => {
     expect(observeSyncJob({ objects, checkpoint: record }).action).toMatchObject({
       verb: 'delete',
       uid: 'uid-of-job',
@@ -320,13 +323,13 @@ describe('a Job whose key changed', () => {
     });
   });
 
-  it('waits for the old one to end when that has started', () => {
+  it('waits for an old Job that has started to finish', () => {
     const observation = observeSyncJob({ objects: [buildLiveSyncJob('old'), runningJobPod], checkpoint: before });
     expect(observation).toMatchObject({ health: 'progressing', completed: false, reason: 'OldRunActive' });
     expect(observation.action).toBeUndefined();
   });
 
-  it('waits until the old one is gone', () => {
+  it('waits until the old Job is deleted', () => {
     const terminating = buildLiveSyncJob('old');
     terminating.metadata.deletionTimestamp = toIsoTimestamp(now);
     expect(observeSyncJob({ objects: [terminating] })).toMatchObject({
@@ -337,14 +340,14 @@ describe('a Job whose key changed', () => {
   });
 });
 
-describe('a Job of a stranger', () => {
+describe('a Job that another client controls', () => {
   it.each([
-    { what: 'of nobody', metadata: { ownerReferences: [], annotations: {} } },
+    { what: 'unowned', metadata: { ownerReferences: [], annotations: {} } },
     {
-      what: 'of another resource',
+      what: 'owned by another resource',
       metadata: { ownerReferences: [{ apiVersion: 'x', kind: 'Glance', name: 'a', uid: 'other', controller: true }] },
     },
-  ])('is left alone when it is $what', ({ metadata }) => {
+  ])('is left unchanged when it is $what', ({ metadata }) => {
     const { metadata: own, ...rest } = buildLiveSyncJob('new', finishedJobStatus('Complete'));
     const observation = observeSyncJob({ objects: [{ ...rest, metadata: { ...own, ...metadata } }] });
     expect(observation).toMatchObject({ health: 'failed', completed: false, stalled: true, reason: 'NameConflict' });
@@ -352,7 +355,7 @@ describe('a Job of a stranger', () => {
     expect(observation.checkpointPatch).toBeUndefined();
   });
 
-  it('is waited for when it is of an earlier resource of this name: it goes with that', () => {
+  it('is left to the garbage collector if it belongs to a deleted custom resource with the same name', () => {
     const { metadata: own, ...rest } = buildLiveSyncJob('new', finishedJobStatus('Complete'));
     const ownerReferences = [{ apiVersion: 'x', kind: 'Keystone', name: 'a', uid: 'older', controller: true }];
     const observation = observeSyncJob({ objects: [{ ...rest, metadata: { ...own, ownerReferences } }] });
@@ -360,7 +363,7 @@ describe('a Job of a stranger', () => {
     expect(observation.action).toBeUndefined();
   });
 
-  it('says that it is suspended, and how to let it run: a queue may hold it', () => {
+  it('is not resumed when suspended, and reports the command that resumes it', () => {
     const suspended = buildLiveSyncJob('new', { conditions: [{ type: 'Suspended', status: 'True' }] });
     const observation = observeSyncJob({ objects: [suspended] });
     expect(observation).toMatchObject({

@@ -40,7 +40,7 @@ import {
   findPodFailure,
 } from './pods.ts';
 
-/** Why a key cannot be said yet. */
+/** The reason why a value, such as the inputs of a Job, cannot be computed yet. */
 export interface BlockedResult {
   readonly blocked: Omit<Observation, 'health' | 'completed' | 'action'>;
 }
@@ -48,27 +48,32 @@ export interface BlockedResult {
 interface JobOptions<Spec> {
   readonly id: string;
   /**
-   * What a run stands for. It is run once for each key; the answer may also be why it cannot be said yet.
-   * Image, database, digests of passwords: never the rendered Pod.
+   * Returns the inputs that identify a run, or the reason why they cannot be computed yet. The Job runs once for each
+   * set of inputs. Use values such as the image, the database and password digests, never the rendered Pod.
    */
   readonly inputs: (scope: RenderContext<Spec>) => JobInputs | BlockedResult;
   readonly container: (scope: RenderContext<Spec>) => ContainerOptions;
-  /** What success taught besides the key. */
+  /** Returns additional checkpoint entries to save when the Job succeeds. */
   readonly checkpointOnSuccess?: (scope: RenderContext<Spec>) => CheckpointPatch;
-  /** What the Job has to say as it ends well; one that says anything else has to run again. */
+  /**
+   * The expected termination message of a successful run. A run with any other message counts as failed and is retried.
+   */
   readonly output?: { readonly description: string; readonly pattern: RegExp };
-  /** The child of the same step that has to be done before. */
+  /** A managed resource of the same step that must complete before this Job starts. */
   readonly after?: ManagedResource<Spec>;
-  /** What it works on, where only one Job may at a time. */
+  /** The name of a lock. Of the Jobs of a custom resource that share a lock, only one runs at a time. */
   readonly mutex?: string;
   /** The Job must not be interrupted: it has no deadline and resists eviction. Declare it with `withMigrationBudget`. */
   readonly isMigration?: true;
 }
 
 /**
- * A Job that runs once for each key, and again where another run or other data has undone that. Its fixed name is the lock:
- * another run begins only when the Job and its Pods are gone. A failed one is replaced after a pause that doubles; one whose
- * key changed is replaced at once if it never started, and waited for if it did.
+ * Declares a Job that runs once for each set of inputs. It runs again if another run or replaced data invalidates the
+ * result.
+ *
+ * The fixed Job name acts as a lock: a new run starts only after the previous Job and its Pods are deleted. A failed
+ * Job is replaced with exponential back-off. A Job with outdated inputs is replaced immediately if it has not started,
+ * and is otherwise allowed to finish.
  */
 export function jobResource<Spec>(options: JobOptions<Spec>): ManagedResource<Spec> {
   const resource: ManagedResource<Spec> = {
@@ -107,12 +112,15 @@ export function jobResource<Spec>(options: JobOptions<Spec>): ManagedResource<Sp
   return resource;
 }
 
-/** The Job of this id that is there under its name, whoever made it. */
+/** Returns the Job with the name for this ID, regardless of its owner. */
 export function getLiveJob<Spec>(scope: RenderContext<Spec>, id: string): KubeObject | undefined {
   return scope.lookup.get(Builtin.Job, { namespace: scope.namespace, name: managedResourceName(scope, id) });
 }
 
-/** While the Job or a Pod of it may still do something. */
+/**
+ * Reports whether the Job holds its lock, which it does while the Job or one of its Pods can still run. For a Job that
+ * has not started, returns the action that deletes it.
+ */
 function getLockState<Spec>(
   scope: RenderContext<Spec>,
   resource: ManagedResource<Spec>,
@@ -126,7 +134,7 @@ function getLockState<Spec>(
   return deleteJobForRerun(live, 'deleting the Job before it starts, because another Job must run first').action;
 }
 
-/** Complete or failed for good. */
+/** Returns true if the Job has the `Complete` or the `Failed` condition. */
 export function isJobFinished(live: KubeObject): boolean {
   return conditionOf(live, 'Complete') !== undefined || conditionOf(live, 'Failed') !== undefined;
 }
@@ -136,7 +144,7 @@ function conditionOf(live: KubeObject, type: string): JobCondition | undefined {
   return conditions.find((entry) => entry.type === type && entry.status === 'True');
 }
 
-/** Where a Job is, whatever it was made for. */
+/** Returns the phase of a Job, regardless of its inputs. */
 export function jobPhase(live: KubeObject, pods: readonly KubeObject[]): 'not begun' | 'at work' | 'failed' | 'done' {
   if (conditionOf(live, 'Complete') !== undefined || hasJobPodSucceeded(live, pods)) return 'done';
   if (isJobFinished(live)) return 'failed';
@@ -144,8 +152,8 @@ export function jobPhase(live: KubeObject, pods: readonly KubeObject[]): 'not be
 }
 
 /**
- * Its one Pod has ended well, and no other of it is left. The Job controller says so too, after a second in which it
- * collects changes of Pods.
+ * Returns true if the Job's Pod has succeeded and no other Pod is running. The Job controller reports this one second
+ * later, because it batches Pod updates.
  */
 function hasJobPodSucceeded(live: KubeObject, pods: readonly KubeObject[]): boolean {
   return pods.every(hasPodFinished) && pods.some((pod) => isPodOwnedByJob(pod, live) && hasPodSucceeded(pod));
@@ -163,7 +171,7 @@ interface JobCondition {
   lastTransitionTime?: string;
 }
 
-/** The nonce of a retry counts as acted on when a Job carries it: before that the request may have been lost. */
+/** Marks a retry request as handled once a Job carries its nonce. Marking it earlier could lose the request. */
 function acknowledgeRetryRequest<Spec>(
   scope: RenderContext<Spec>,
   resource: ManagedResource<Spec>,
@@ -180,8 +188,9 @@ export function isBlocked(inputs: JobInputs | BlockedResult): inputs is BlockedR
 }
 
 /**
- * What is there is asked first, and only then what is on record: a Job of another key that is there has undone the record
- * or may yet do so. It is deleted if it has not begun and waited for if it has; then what is wanted runs, again too.
+ * Observes a Job. The live Job takes precedence over the checkpoint, because a Job with other inputs may invalidate the
+ * recorded run. Such a Job is deleted if it has not started, and is otherwise allowed to finish. The Job with the
+ * desired inputs then runs, even if it has run before.
  */
 function observeJob<Spec>(
   scope: RenderContext<Spec>,
@@ -206,7 +215,7 @@ function observeJob<Spec>(
   if (isRecordValid && supersedingJob === undefined) {
     return {
       ...succeededObservation(involvedObject),
-      // Terms whose digests were made with another key are written anew.
+      // Saving the inputs again refreshes digests that were computed with a previous digest key.
       checkpointPatch: { jobs: { [options.id]: desired } },
       ...repairJobMetadata(scope, resource, live),
     };
@@ -265,7 +274,8 @@ function observeJob<Spec>(
   const terminationOutput = terminationMessage(pods)?.trim();
   const hasValidOutput = options.output === undefined || options.output.pattern.test(terminationOutput ?? '');
   if (complete !== undefined && !hasValidOutput) {
-    // The watch of Pods may have been silent for a while; what the Pod said is known once its end is.
+    // The Pod watch can lag behind the Job watch. The termination message is available only after the Pod's exit is
+    // observed.
     const isPodExitObserved = pods.some((pod) => isPodOwnedByJob(pod, live) && hasPodFinished(pod));
     const waitUntil = Date.parse(complete.lastTransitionTime ?? '') + maxWatchDelayMs;
     const notObservedMessage = `Job/${name} has completed, but the operator has not observed the result of its Pod yet`;
@@ -298,7 +308,7 @@ function observeJob<Spec>(
   const podFailure = findPodFailure(pods);
   const metadataRepair = repairJobMetadata(scope, resource, live);
   if (conditionOf(live, 'Suspended') !== undefined) {
-    // Not ours to undo: a queue may hold it until there is room.
+    // The operator does not resume the Job, because a queueing controller may hold it until there is capacity.
     const message =
       `Job/${name} was suspended by a user or a Job queueing controller. To resume it, run: ` +
       `kubectl patch job ${name} --type merge -p '{"spec":{"suspend":false}}'`;
@@ -349,8 +359,8 @@ function observeJob<Spec>(
 }
 
 /**
- * The Job, which is for something else than what is wanted, if it is ours. One that has ended on a database that was replaced
- * since says nothing about the one that is there.
+ * Given a Job with other inputs, returns it if it invalidates the recorded run. A Job does not invalidate the run if it
+ * has another owner, or if it finished against a database that has since been replaced.
  */
 function findSupersedingJob<Spec>(
   scope: RenderContext<Spec>,
@@ -385,6 +395,7 @@ function succeededObservation(involvedObject: Observation['involvedObject']): Ob
   };
 }
 
+/** Returns an observation for a managed resource that is progressing and needs no action. */
 export function waitingObservation(
   involvedObject: Observation['involvedObject'],
   message: string,
@@ -393,7 +404,7 @@ export function waitingObservation(
   return { health: 'progressing', completed: false, reason, message, involvedObject };
 }
 
-/** Labels and ownership of a Job are kept like those of any child; its spec is never sent again. */
+/** Reverts drift in the labels and the ownership of a Job. It uses a metadata patch and never sends the spec again. */
 function repairJobMetadata<Spec>(
   scope: RenderContext<Spec>,
   resource: ManagedResource<Spec>,
@@ -412,14 +423,14 @@ function repairJobMetadata<Spec>(
     patch,
     ...difference,
   });
-  // A Job that did its work is done, whatever is written on it.
+  // Only the action is returned, so that metadata drift does not affect the health of the Job.
   return action === undefined ? {} : { action };
 }
 
-/** Milliseconds after which a watch that says nothing has been begun anew, and has told what it missed. */
+/** Within this time, a stalled watch is restarted and delivers the events that it missed. */
 const maxWatchDelayMs = 120_000;
 
-/** By which meshes put no proxy into a Pod: beside one, a Job would never end. */
+/** Disables sidecar injection by service meshes. A Job with a proxy sidecar would never complete. */
 const serviceMeshOptOut = {
   labels: { 'sidecar.istio.io/inject': 'false', 'kuma.io/sidecar-injection': 'disabled' },
   annotations: { 'linkerd.io/inject': 'disabled' },
@@ -476,7 +487,10 @@ function buildJobManifest<Spec>(
   };
 }
 
-/** All that is ever asked of a Job: not how many of its Pods do what, nor that it is about to be complete. */
+/**
+ * Returns the parts of a Job that affect reconciliation: its metadata and its `Complete`, `Failed` and `Suspended`
+ * conditions. Changes to Pod counts and interim conditions do not change the result.
+ */
 export function jobFingerprint({ metadata, ...job }: KubeObject): unknown {
   const { conditions = [] } = (job['status'] ?? {}) as JobStatus;
   const relevantConditions = conditions.filter(

@@ -29,7 +29,7 @@ const configOf = (container: KollaContainer) =>
   >;
 
 describe('config.json', () => {
-  it('has the keys that Kolla knows, and no others', () => {
+  it('contains only keys that Kolla supports', () => {
     expect(configOf(compute)).toEqual({
       command: 'compute --config-file /etc/x.conf',
       config_files: [
@@ -41,7 +41,7 @@ describe('config.json', () => {
   });
 
   it.each(['a b', '"a"', '$HOME', 'a;b', 'a|b', '*', 'a?', '[a]', '~', ''])(
-    'takes %j for no word of a command: nothing reads quotes, and patterns are expanded',
+    'rejects the command argument %j, because Kolla ignores quotes and expands patterns',
     (argument) => {
       expect(() => kollaConfigFiles([{ ...server, command: ['server', argument] }])).toThrow('kolla_start');
     },
@@ -49,7 +49,7 @@ describe('config.json', () => {
 });
 
 describe('a Pod in Kolla mode', () => {
-  it('is on the network of its node, finds Services by name, and has no API token', () => {
+  it('uses the host network and cluster DNS, and has no API token', () => {
     expect(pod()).toMatchObject({
       hostNetwork: true,
       dnsPolicy: 'ClusterFirstWithHostNet',
@@ -61,14 +61,14 @@ describe('a Pod in Kolla mode', () => {
     expect(pod({ hostNamespaces: 'everything' })).toMatchObject({ hostPID: true, hostIPC: true });
   });
 
-  it('is privileged where a program has to be, and never read-only', () => {
+  it('is privileged only where a container requires it, and has a writable root filesystem', () => {
     const [first, second] = pod().containers;
     expect(first?.securityContext).toEqual({ privileged: true });
     expect(second).not.toHaveProperty('securityContext');
   });
 
   // detects-mutation: kolla-without-config-strategy
-  it('starts by kolla_start, which copies its configuration each time', () => {
+  it('starts through kolla_start, which copies the configuration on every start', () => {
     const [first] = pod().containers;
     expect(first).not.toHaveProperty('command');
     expect(first?.env).toEqual([
@@ -77,7 +77,7 @@ describe('a Pod in Kolla mode', () => {
     ]);
   });
 
-  it('shows each container its own keys of the Secret', () => {
+  it('mounts only its own keys of the Secret in each container', () => {
     const secretVolume = (name: string) => pod().volumes?.find((volume) => volume.name === name)?.secret;
     expect(secretVolume('compute-config')).toEqual({
       secretName: 'a-config',
@@ -95,7 +95,7 @@ describe('a Pod in Kolla mode', () => {
     });
   });
 
-  it('mounts each directory of the node once, at its own path', () => {
+  it('declares each host directory once and mounts it at the same path', () => {
     const volumes = pod().volumes?.filter(({ secret }) => secret === undefined);
     expect(volumes).toEqual([
       { name: 'lib-modules', hostPath: { path: '/lib/modules', type: 'DirectoryOrCreate' } },
@@ -110,7 +110,7 @@ describe('a Pod in Kolla mode', () => {
     ]);
   });
 
-  it('is prepared by scripts as root that cannot become more', () => {
+  it('runs init scripts as root without privilege escalation', () => {
     const initContainers = [
       { name: 'first', image: 'x:1', script: 'true', env: { A: 'b' }, mounts: [{ path: '/run/x' } as const] },
     ];

@@ -4,17 +4,20 @@ import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
 import { minimalResourceRequests, containerResourcesFor, type ResourceRequests } from './pod-spec.ts';
 
 /**
- * A program in one of Kolla's images, run in *Kolla mode*: `kolla_start` of the image copies files to their places, sets
- * owners, and becomes the command. For parts that need root on a node; everything else is a `directPod`.
+ * A container that starts through the `kolla_start` entry point of its image, which copies files into place, sets
+ * owners and executes the command. Use it for node agents that need root. All other containers use `restrictedPodSpec`.
  */
 export interface KollaContainer {
-  /** The container; `<name>.json` of the Secret `-config` is its config.json. */
+  /** The container name. The key `<name>.json` of the `-config` Secret holds its Kolla `config.json`. */
   readonly name: string;
   readonly image: string;
-  /** Words. Kolla splits the command at blanks and expands patterns; no shell ever reads it, so nothing can be quoted. */
+  /**
+   * Kolla splits the command at whitespace and expands glob patterns. No shell parses it, so arguments cannot be
+   * quoted.
+   */
   readonly command: readonly string[];
   readonly files?: readonly KollaFile[];
-  /** Directories that have to belong to somebody: path → `user:group`. */
+  /** Maps a directory path to the `user:group` that must own it. */
   readonly directoryOwners?: Readonly<Record<string, string>>;
   readonly env?: Readonly<Record<string, KollaEnvValue>>;
   readonly mounts: readonly HostMount[];
@@ -24,26 +27,26 @@ export interface KollaContainer {
   readonly requests?: Partial<ResourceRequests>;
 }
 
-/** A key of the Secret `-config`, and where the program reads it; nobody but its owner can. */
+/** A key of the `-config` Secret that Kolla copies to `dest`. Only `owner` can read the file. */
 export interface KollaFile {
   readonly key: string;
   readonly dest: string;
   readonly owner: string;
 }
 
-/** A text, or what only the node knows. */
+/** The value of an environment variable: a literal, or a Pod field from the downward API. */
 export type KollaEnvValue = string | { readonly fieldPath: 'spec.nodeName' | 'status.hostIP' };
 
-/** A directory of the node, at the same path in the container; or a fresh one. */
+/** A host directory that is mounted at the same path in the container, or an `emptyDir` volume. */
 export type HostMount =
   | {
       readonly path: string;
       readonly readOnly?: true;
-      /** Mounts made in it are seen on both sides. */ readonly shared?: true;
+      /** Enables bidirectional mount propagation. */ readonly shared?: true;
     }
   | { readonly path: string; readonly empty: true };
 
-/** What has to be so before the programs start: a script, as root, in an image that has its tools. */
+/** An init container that runs a shell script as root. */
 export interface KollaInitContainer {
   readonly name: string;
   readonly image: string;
@@ -58,11 +61,14 @@ export interface KollaPodOptions {
   readonly initContainers?: readonly KollaInitContainer[];
   readonly nodeSelector: Readonly<Record<string, string>>;
   readonly tolerations?: readonly object[] | undefined;
-  /** Processes and shared memory of the node, too. */
+  /** `everything` shares the PID and IPC namespaces of the host in addition to its network. Defaults to `network`. */
   readonly hostNamespaces?: 'network' | 'everything';
 }
 
-/** A Pod on the network of its node. It has no API token, and of the Secret `-config` each container sees its own keys only. */
+/**
+ * Returns the spec of a host-network Pod without an API token. Each container mounts only its own keys of the `-config`
+ * Secret.
+ */
 export function kollaPodSpec<Spec>(scope: RenderContext<Spec>, pod: KollaPodOptions): V1PodSpec {
   const { containers, initContainers = [], hostNamespaces = 'network' } = pod;
   const volumes = new Map<string, V1Volume>();
@@ -90,7 +96,7 @@ export function kollaPodSpec<Spec>(scope: RenderContext<Spec>, pod: KollaPodOpti
   };
 }
 
-/** The config.json of each program, for the Secret `-config`. */
+/** Returns the Kolla `config.json` of each container, as files for the `-config` Secret. */
 export function kollaConfigFiles(containers: readonly KollaContainer[]): FileTemplates {
   return Object.fromEntries(
     containers.map((container) => [
@@ -102,7 +108,7 @@ export function kollaConfigFiles(containers: readonly KollaContainer[]): FileTem
 
 const configDirectory = '/var/lib/kolla/config_files';
 
-/** Only keys that Kolla's set_configs knows: it ends on any other. */
+/** Use only keys that Kolla's `set_configs` supports. It exits on any other key. */
 function buildKollaConfig({ command, files = [], directoryOwners = {} }: KollaContainer): object {
   const invalidArgument = command.find((argument) => !/^[-A-Za-z0-9_./:=,@%+]+$/.test(argument));
   if (invalidArgument !== undefined)
@@ -127,7 +133,7 @@ function buildContainer<Spec>(scope: RenderContext<Spec>, container: KollaContai
     image: container.image,
     env: Object.entries({ KOLLA_CONFIG_STRATEGY: 'COPY_ALWAYS', ...container.env }).map(toEnvVar),
     ...containerResourcesFor(container),
-    // It starts as the image says, becomes root by sudo, and writes into its own root: no more can be taken away.
+    // The container cannot be restricted further: `kolla_start` uses sudo and writes to the root filesystem.
     ...(container.privileged === true ? { securityContext: { privileged: true } } : {}),
     ...(container.readiness === undefined ? {} : { readinessProbe: container.readiness }),
     ...(container.liveness === undefined ? {} : { livenessProbe: container.liveness }),
@@ -189,7 +195,7 @@ function toVolumeMount(mount: HostMount) {
   };
 }
 
-/** `/run/openvswitch` → `run-openvswitch`. */
+/** Derives a volume name from a path: `/run/openvswitch` becomes `run-openvswitch`. */
 function volumeName({ path }: HostMount): string {
   return path.slice(1).replaceAll('/', '-');
 }
@@ -197,6 +203,6 @@ function volumeName({ path }: HostMount): string {
 function volumeFor(mount: HostMount): V1Volume {
   const name = volumeName(mount);
   if ('empty' in mount) return { name, emptyDir: {} };
-  // Made also where it is only read: a kernel without modules has no /lib/modules.
+  // Read-only directories are also created if missing, because a kernel without modules has no /lib/modules.
   return { name, hostPath: { path: mount.path, type: 'DirectoryOrCreate' } };
 }

@@ -51,28 +51,28 @@ function cluster(states: readonly MemberState[], rest: Partial<QuorumClusterStat
   };
 }
 
-describe('A cluster', () => {
+describe('a quorum-based cluster', () => {
   const two = (): number => 2;
   const [ready, lost, restarting, unschedulable] = ['answers', 'lost', 'coming back', 'has no room'] as const;
 
   it.each([
-    { what: 'grows out of one that is a member', of: [ready], members: 3, replicas: 3 },
+    { what: 'grows from one ready member', of: [ready], members: 3, replicas: 3 },
     {
-      what: 'is one as long as the first is alone',
+      what: 'stays at one replica while the first Pod is a standalone server',
       of: [ready],
       live: statefulSet(1, 'RollingUpdate'),
       members: 1,
       replicas: 1,
     },
     {
-      what: 'tells the last one to leave, and lets it',
+      what: 'publishes a lower count and waits for the last member to leave',
       of: [ready, ready, ready],
       desired: 1,
       members: 2,
       replicas: 3,
     },
     {
-      what: 'takes away who has left',
+      what: 'removes the Pod of a member that has left',
       of: [ready, ready, lost],
       desired: 1,
       publishedCount: two,
@@ -80,16 +80,22 @@ describe('A cluster', () => {
       replicas: 2,
     },
     {
-      what: 'takes nobody for gone who is out of sight',
+      what: 'does not assume that an unreachable member has left',
       of: [ready, ready, 'out of sight' as const],
       desired: 1,
       publishedCount: two,
       members: 2,
       replicas: 3,
     },
-    { what: 'takes nobody away who was not told', of: [ready, ready, lost], desired: 1, members: 2, replicas: 3 },
     {
-      what: 'calls nobody back who was told, though another is lost',
+      what: 'removes no Pod before the lower count is published',
+      of: [ready, ready, lost],
+      desired: 1,
+      members: 2,
+      replicas: 3,
+    },
+    {
+      what: 'keeps the lower published count when another member fails',
       of: [ready, lost, lost],
       desired: 1,
       publishedCount: two,
@@ -97,21 +103,21 @@ describe('A cluster', () => {
       replicas: 3,
     },
     {
-      what: 'tells nobody to leave while another is away',
+      what: 'does not shrink while another member is down',
       of: [lost, ready, ready],
       desired: 1,
       members: 3,
       replicas: 3,
     },
     {
-      what: 'does not forget who was lost and comes back',
+      what: 'does not shrink while members are restarting',
       of: [ready, restarting, restarting],
       desired: 1,
       members: 3,
       replicas: 3,
     },
     {
-      what: 'gives up who found no place',
+      what: 'removes unschedulable members',
       of: [ready, unschedulable, unschedulable],
       desired: 1,
       publishedCount: two,
@@ -119,7 +125,7 @@ describe('A cluster', () => {
       replicas: 2,
     },
     {
-      what: 'whose set is gone is as large as it was, though Pods are gone too',
+      what: 'keeps its size after its StatefulSet and some Pods are deleted',
       of: [ready],
       live: undefined,
       publishedCount: () => 3,
@@ -134,13 +140,13 @@ describe('A cluster', () => {
     });
   });
 
-  it('is not complete while it is to have more members, or fewer', () => {
+  it('is not complete until it has the desired number of members', () => {
     const { complete, message } = clusterRolloutStatus(statefulSet(1), [pod(0, ready)], 3);
     expect({ complete, counts: numbersIn(message) }).toEqual({ complete: false, counts: [1, 1, 3] });
     expect(clusterRolloutStatus(statefulSet(1), [pod(0, ready)], 1)).toMatchObject({ complete: true, rolling: false });
   });
 
-  it('counts all that answer while one ends, though it was changed long ago', () => {
+  it('counts all ready members while one is down, although currentRevision is stale', () => {
     const live = statefulSet(3);
     live['status'] = { ...(live['status'] as object), currentRevision: 'first', readyReplicas: 2, updatedReplicas: 2 };
     expect(numbersIn(clusterRolloutStatus(live, [pod(0, ready), pod(1, ready), pod(2, lost)], 3).message)).toEqual([
@@ -148,7 +154,7 @@ describe('A cluster', () => {
     ]);
   });
 
-  it('says that it has no majority', () => {
+  it('reports that it has no quorum', () => {
     const live = statefulSet(3);
     live['status'] = { ...(live['status'] as object), readyReplicas: 1 };
     const { message } = clusterRolloutStatus(live, [pod(0, ready), pod(1, lost), pod(2, lost)], 3);

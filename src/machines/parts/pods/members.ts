@@ -11,19 +11,22 @@ import {
 import { type WorkloadStatus, type RolloutStatus, statefulSetRolloutStatus, specReplicas } from './rollout.ts';
 
 /**
- * Members of a cluster that only most of them keep alive. So one at a time is replaced, added to, or taken away, and only
- * while all others answer.
+ * Scaling and rolling updates for quorum-based clusters. To preserve the quorum, the operator replaces or removes one
+ * member at a time, and changes the cluster only while the other members are ready.
  */
 
-/** A cluster as it is, and as it is wanted. */
+/** The observed and the desired state of a quorum-based cluster that runs as a StatefulSet. */
 export interface QuorumClusterState {
   readonly live: KubeObject | undefined;
   readonly pods: readonly KubeObject[];
-  /** How many there are to be in the end. */
+  /** The final number of members that the spec requests. */
   readonly desired: number;
-  /** How many they were last told to be, and the only one who knows how many have data where there is no set. */
+  /**
+   * Returns the member count that was last published to the Pods. Unlike `spec.replicas`, it survives the deletion of
+   * the StatefulSet.
+   */
   readonly publishedCount: () => number | undefined;
-  /** Who is told that it is one too many takes its leave of the others first, and answers nobody when it has. */
+  /** Set if a surplus member leaves the cluster when it reads a lower published count. Its Pod then becomes unready. */
   readonly scaleDownMode: 'by itself' | undefined;
   /** The member count in the checkpoint. Only the operator's own scale-down lowers it. */
   readonly recorded: number | undefined;
@@ -34,8 +37,9 @@ export interface QuorumClusterState {
 }
 
 /**
- * How many there are to be now. More are made once those that are there are as wanted now: the first may have to become a
- * cluster before. One at a time leaves, from the last.
+ * Returns the replicas that the StatefulSet should have in this reconcile. The cluster grows only when the existing
+ * members are ready and up to date, because a standalone server may first have to become a cluster. It shrinks by one
+ * member at a time, starting with the highest ordinal.
  */
 export function nextClusterReplicas(cluster: QuorumClusterState): number {
   const { live, pods, desired, publishedCount, scaleDownMode } = cluster;
@@ -45,7 +49,7 @@ export function nextClusterReplicas(cluster: QuorumClusterState): number {
   if (size === desired || size > liveReplicas(cluster)) return size;
   if (desired > size) return isStable(live, pods, isServing) ? desired : size;
   const last = memberAt(pods, size - 1);
-  // One that is out of sight may not have heard that it is to leave.
+  // A member on an unreachable node may not have read the lower count, so it may still belong to the cluster.
   const mayBeMember = last !== undefined && (isPodReady(last) || isNodeUnreachable(last));
   const mustStay = scaleDownMode === 'by itself' && ((publishedCount() ?? size) >= size || mayBeMember);
   return canRemoveMember(cluster, size - 1) && !mustStay ? size - 1 : size;
@@ -64,7 +68,7 @@ export function liveReplicas({ live }: Pick<QuorumClusterState, 'live'>): number
   return live === undefined ? 0 : specReplicas(live);
 }
 
-/** How many of them are to stay in the cluster: while one leaves by itself, one less than there are. */
+/** Returns the member count to publish to the Pods. While a member is leaving, this is one less than the replicas. */
 export function nextMemberCount(cluster: QuorumClusterState): number {
   const { desired, publishedCount, scaleDownMode } = cluster;
   // A stopped cluster keeps its size. A Pod that read a lower count would not wait for the other members.
@@ -72,18 +76,21 @@ export function nextMemberCount(cluster: QuorumClusterState): number {
   const size = nextClusterReplicas(cluster);
   if (scaleDownMode !== 'by itself') return Math.max(size, liveReplicas(cluster));
   if (desired >= size) return size;
-  // Who was told to leave may have begun to.
+  // The published count is not raised again, because the surplus member may have started to leave.
   const published = publishedCount() ?? size;
   if (published < size) return Math.max(published, desired);
   return size <= liveReplicas(cluster) && canRemoveMember(cluster, size - 1) ? size - 1 : size;
 }
 
-/** As members read it. */
+/** Formats a member count as the content of the file that the members read. */
 export function formatMemberCount(count: number): string {
   return `${count}\n`;
 }
 
-/** One that cannot begin is no member: it may go at once, and others need not wait for it, for there may be no room. */
+/**
+ * Returns true if the member can be removed safely. A Pod that cannot start is not a member yet. It can be removed
+ * immediately and does not block the removal of others, because it may never be scheduled.
+ */
 function canRemoveMember({ live, pods, holdsData }: QuorumClusterState, ordinal: number): boolean {
   const last = memberAt(pods, ordinal);
   // Only a ready member proves that the newest data also exists on another volume.
@@ -98,7 +105,7 @@ export function isPodUnableToStart(pod: KubeObject): boolean {
   return !hasAnyPodStarted([pod]) && findPodFailure([pod]) !== undefined;
 }
 
-/** All are there, as they are wanted now, and well. */
+/** Returns true if all Pods exist, are up to date and satisfy `isHealthy`. */
 function isStable(
   live: KubeObject | undefined,
   pods: readonly KubeObject[],
@@ -122,24 +129,33 @@ function memberAt(pods: readonly KubeObject[], ordinal: number): KubeObject | un
   return pods.find((pod) => ordinalOf(pod) === ordinal);
 }
 
-/** The one to be replaced next, from the last to the first; one that does not answer goes before any that does. */
+/**
+ * Returns the outdated Pod to replace next, or undefined if none can be replaced safely. An unready Pod comes first.
+ * Ready Pods follow in descending ordinal order.
+ */
 export function nextMemberToReplace(live: KubeObject, pods: readonly KubeObject[]): KubeObject | undefined {
   const outdatedMembers = outdatedPods(live, pods);
   const unavailable = pods.filter((pod) => !isServing(pod));
   if (!isGenerationObserved(live) || pods.length < specReplicas(live) || unavailable.length > 1) return undefined;
-  // One that is out of sight may be the one that is written to.
+  // A Pod on an unreachable node is not replaced, because it may still be accepting writes.
   if (unavailable.length === 1) return outdatedMembers.find((pod) => pod === unavailable[0] && !isNodeUnreachable(pod));
   return outdatedMembers.toSorted((a, b) => ordinalOf(b) - ordinalOf(a))[0];
 }
 
-/** Its Pods are members, which we replace: one that was alone is not, before its set was made again. */
+/**
+ * Returns true if the operator replaces the Pods of this StatefulSet itself. This is false for a former standalone
+ * server until its StatefulSet has been recreated.
+ */
 export function usesOnDeleteStrategy(live: KubeObject): boolean {
   return (live['spec'] as { updateStrategy?: { type?: string } } | undefined)?.updateStrategy?.type === 'OnDelete';
 }
 
-/** They are replaced, added and taken away by us, step by step: until it is done, each step may be complete by itself. */
+/**
+ * Returns the rollout status of a cluster. The operator scales it in steps, so the rollout is incomplete until the
+ * final size is reached, even if the StatefulSet is complete.
+ */
 export function clusterRolloutStatus(live: KubeObject, pods: readonly KubeObject[], desired: number): RolloutStatus {
-  // Of such a set the revisions differ for ever after its first change.
+  // With `OnDelete`, `currentRevision` never catches up with `updateRevision`, so the Pod labels are compared instead.
   const hasOutdatedPods = outdatedPods(live, pods).length > 0;
   const state = statefulSetRolloutStatus(live, hasOutdatedPods);
   const { replicas = 0, readyReplicas = 0 } = (live['status'] ?? {}) as WorkloadStatus;
@@ -154,14 +170,20 @@ export function clusterRolloutStatus(live: KubeObject, pods: readonly KubeObject
   };
 }
 
-/** Most of them answer. Those by which it grows count once they have joined: until then the others are the cluster. */
+/**
+ * Returns true if more than half of the members are ready. During a scale-up, new Pods count only after they have
+ * joined.
+ */
 export function hasQuorum(live: KubeObject, pods: readonly KubeObject[]): boolean {
   const { readyReplicas = 0 } = (live['status'] ?? {}) as WorkloadStatus;
   const joined = Math.max(0, ...pods.filter((pod) => !isJoining(pod)).map((pod) => ordinalOf(pod) + 1));
   return readyReplicas * 2 > Math.min(joined, specReplicas(live));
 }
 
-/** Of a cluster without a majority: those on lost nodes, of whom nobody but a person can know whether they come back. */
+/**
+ * Reports the members on unreachable nodes, for a cluster without quorum. Only an administrator can determine whether
+ * those nodes will return.
+ */
 export function findUnreachableMembers(live: KubeObject, pods: readonly KubeObject[]): PodFailure | undefined {
   const missing = pods.filter(isNodeUnreachable).toSorted((a, b) => ordinalOf(a) - ordinalOf(b));
   const [first] = missing;
@@ -173,10 +195,10 @@ export function findUnreachableMembers(live: KubeObject, pods: readonly KubeObje
   return { reason: 'MemberMissing', message, involvedObject: { kind: first.kind, name: first.metadata.name } };
 }
 
-/** How long after it was made a Pod has its first word from its node, at most. */
+/** The longest expected time between the creation of a Pod and the first status from its kubelet. */
 const firstPodStatusDelayMs = 15_000;
 
-/** It has not answered yet, and nobody expects it to. */
+/** Returns true if the Pod is not ready and has never been ready. */
 function isJoining(pod: KubeObject): boolean {
   const { since } = podReadinessTimes(pod, false);
   const createdAt = Date.parse(pod.metadata.creationTimestamp ?? '');

@@ -4,14 +4,17 @@ import type { Observation, PendingDiagnosis } from '../../engine/child.ts';
 import type { RenderContext } from '../../engine/scope.ts';
 import { isPodReady } from './pods.ts';
 
-/** Somebody has to make room, or mend what is asked before a Pod is let in. */
+/**
+ * Observation fields for a Pod that admission rejects. An administrator must raise the quota or fix the admission
+ * policy.
+ */
 export const podAdmissionDenied = { reason: 'FailedCreate', stalled: true } as const;
 
 const podCreationRetryMs = 60_000;
 
 /**
- * Who was refused a Pod asks for it more and more rarely, up to every quarter of an hour. Any write of the object has it ask
- * at once, so that what somebody has made room for comes.
+ * Makes Kubernetes retry a rejected Pod creation once a minute. The workload controllers back off for up to about 15
+ * minutes, but retry immediately after any write to the object, so this function patches an annotation.
  */
 export function retryPodCreation(
   type: ResourceType,
@@ -35,8 +38,8 @@ export function retryPodCreation(
 }
 
 /**
- * Where a workload or a Job has no Pod at all, or fewer than it wants, and nobody can see why: that this is so, and what
- * the cluster said when it was asked.
+ * Diagnoses a workload or Job that has fewer Pods than desired, with no cause visible in the existing Pods. The result
+ * requests an Event lookup, and includes the rejection message if an earlier lookup found one.
  */
 export function diagnoseMissingPods<Spec>(
   { lookup, namespace, now }: RenderContext<Spec>,
@@ -53,7 +56,7 @@ export function diagnoseMissingPods<Spec>(
   const { desiredNumberScheduled } = (live['status'] ?? {}) as { desiredNumberScheduled?: number };
   const { replicas = 1 } = (live['spec'] ?? {}) as { replicas?: number };
   const activePods = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-  // One that is not ready yet is waited for, and may keep the next from being made.
+  // An unready Pod explains the shortfall, because the controller may wait for it before it creates the next Pod.
   if (activePods.length >= (desiredNumberScheduled ?? replicas) || !activePods.every(isPodReady)) return undefined;
   const denialMessage = lookup.diagnosis(uid);
   const createdAt = Date.parse(live.metadata.creationTimestamp ?? '');

@@ -8,8 +8,8 @@ import { nonBlockingResource, optionalResource } from '../optional.ts';
 import type { NetworkPolicySpec } from '../spec.ts';
 
 /**
- * Closes the ports of a resource's Pods to all who have no business there, where it asks for that. Policies add up: who
- * brings Pods of his own lets them in by one of his own.
+ * Declares a NetworkPolicy that admits only the expected clients to the Pods of a custom resource, if
+ * `spec.networkPolicy` is set. NetworkPolicies are additive, so users can admit their own Pods with another policy.
  */
 export function ingressNetworkPolicy<Spec extends NetworkPolicySpec>(): ManagedResource<Spec> {
   const resource = serverSideAppliedResource<Spec>({
@@ -52,7 +52,10 @@ function peerForKinds(kinds: readonly string[]): object {
   return { podSelector: { matchExpressions: [{ key: Label.name, operator: 'In', values }] } };
 }
 
-/** Without `from` it lets in whoever it is; an empty one would do the same. */
+/**
+ * A rule without `from` admits all sources. Kubernetes treats an empty `from` the same way, so an empty list yields no
+ * rule.
+ */
 function ingressRule(portNumbers: readonly number[] = [], from?: readonly object[]): readonly object[] {
   if (portNumbers.length === 0 || from?.length === 0) return [];
   return [{ ...(from === undefined ? {} : { from }), ports: portNumbers.map((port) => ({ protocol: 'TCP', port })) }];

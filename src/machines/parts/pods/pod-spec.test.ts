@@ -22,14 +22,14 @@ const pod = (overrides: Partial<ContainerOptions> = {}) =>
   restrictedPodSpec(createRenderContext(), { ...options, ...overrides });
 const [container] = pod().containers;
 
-describe('a Pod of our own', () => {
+describe('a restricted Pod', () => {
   // detects-mutation: container-without-command
-  it('runs a command of ours: the entry point of the image ends for want of its config.json', () => {
+  it('sets an explicit command, because the entry point of the image exits without a config.json', () => {
     expect(container).toMatchObject({ image: 'keystone:1', command: ['uwsgi', '--ini', '/etc/a/uwsgi.ini'] });
     expect(container).not.toHaveProperty('args');
   });
 
-  it('is the user of the service, who can become nobody else and asks Kubernetes nothing', () => {
+  it('runs as the service user, without privilege escalation or an API token', () => {
     expect(pod()).toMatchObject({
       automountServiceAccountToken: false,
       enableServiceLinks: false,
@@ -48,14 +48,14 @@ describe('a Pod of our own', () => {
     });
   });
 
-  it('takes passwords from Secrets: who may read Pods reads none', () => {
+  it('references passwords in Secrets, so the Pod spec does not expose them', () => {
     expect(container?.env).toEqual([
       { name: 'HOME', value: '/tmp' },
       { name: 'PASSWORD', valueFrom: { secretKeyRef: { name: 'a-password', key: 'password' } } },
     ]);
   });
 
-  it('has each file by itself, so that what the image has beside it stays to be seen; directories follow their Secret', () => {
+  it('mounts single files with subPath, and whole Secrets as directories', () => {
     expect(container?.volumeMounts).toEqual([
       { name: 'a-config', mountPath: '/etc/a/a.conf', subPath: 'a.conf', readOnly: true },
       { name: 'a-config', mountPath: '/etc/a/uwsgi.ini', subPath: 'uwsgi.ini', readOnly: true },
@@ -72,17 +72,17 @@ describe('a Pod of our own', () => {
     ]);
   });
 
-  it('goes where the user wants it, with what the user grants it', () => {
+  it('applies the scheduling settings and resources from the spec', () => {
     const tolerations = [{ operator: 'Exists' }];
     const scheduled = pod({
       scheduling: { resources: { limits: { cpu: '1' } }, nodeSelector: { disk: 'ssd' }, tolerations },
     });
     expect(scheduled).toMatchObject({ nodeSelector: { disk: 'ssd' }, tolerations });
-    // What the user does not speak of is what the program needs; a limit alone is a request too.
+    // Default requests fill in what the spec omits. A limit without a request also acts as the request.
     expect(scheduled.containers[0]?.resources).toEqual({ limits: { cpu: '1' }, requests: { memory: '192Mi' } });
   });
 
-  it('names the Secret for a private registry, where the operator has one', () => {
+  it('uses the image pull Secret that the operator is configured with', () => {
     const scope = createRenderContext({ settings: { pullSecret: 'registry' } });
     expect(restrictedPodSpec(scope, options).imagePullSecrets).toEqual([{ name: 'registry' }]);
   });

@@ -14,12 +14,12 @@ import { desiredRelease, dependencyRelease, versionInImageTag, type ImageSpec } 
 import type { Quantity } from '../spec.ts';
 import { tcpKeepaliveSysctls } from '../time-outs.ts';
 
-/** CPU and memory as users write them. */
+/** CPU and memory requests and limits, as specified in a custom resource. */
 type Resources = Readonly<
   Partial<Record<'requests' | 'limits', Readonly<Partial<Record<string, Quantity>>> | undefined>>
 >;
 
-/** What users may say of Pods: never more than this. */
+/** The only Pod settings that users can specify in a custom resource. */
 export interface PodScheduling {
   readonly resources?: Resources | undefined;
   readonly nodeSelector?: Record<string, string> | undefined;
@@ -28,11 +28,13 @@ export interface PodScheduling {
   readonly topologyKey?: string | undefined;
 }
 
-/** A program in one of Kolla's images, run directly: our own command, no entry script, no root. */
+/**
+ * A container from a Kolla image that runs an explicit command as a non-root user, bypassing the image's entry point.
+ */
 export interface ContainerOptions {
   readonly name: string;
   readonly image: string;
-  /** Kolla's uid of the service; its gid is the same. */
+  /** The UID that Kolla assigns to the service. It is also used as the GID. */
   readonly user: number;
   readonly command: readonly string[];
   readonly env?: Readonly<Record<string, string | { readonly secret: string; readonly key: string }>>;
@@ -41,12 +43,15 @@ export interface ContainerOptions {
   readonly startup?: V1Probe;
   readonly readiness?: V1Probe;
   readonly liveness?: V1Probe;
-  /** A command by which a member hands its work over to others, before SIGTERM. */
+  /** A command that runs before SIGTERM, for example to hand over the work of a cluster member. */
   readonly preStop?: readonly string[];
   /** Seconds between SIGTERM and SIGKILL. */
   readonly gracePeriodSeconds?: number;
   readonly scheduling?: PodScheduling;
-  /** What it needs at rest, where that is not what most need; measured, see docs/configure/resources.md. */
+  /**
+   * Overrides the default requests with the idle usage of this container. See docs/configure/resources.md for the
+   * measurements.
+   */
   readonly requests?: Partial<ResourceRequests>;
 }
 
@@ -56,18 +61,21 @@ export interface ResourceRequests {
 }
 
 export type ContainerMount =
-  /** A fresh directory, writable. */
+  /** A writable `emptyDir` volume. */
   | { readonly path: string; readonly empty: true }
-  /** A whole Secret as a directory: changes of the Secret arrive there without a restart. */
+  /** A whole Secret as a directory. Changes to the Secret appear without a restart. */
   | { readonly path: string; readonly secret: string }
-  /** One key of a Secret as one file, so that the directory's other files stay visible. */
+  /** One key of a Secret as a single file, so that the other files in the directory stay visible. */
   | { readonly path: string; readonly secret: string; readonly file: string }
-  /** A volume claim of ours. */
+  /** A PersistentVolumeClaim that the operator manages. */
   | { readonly path: string; readonly claim: string }
   /** A volume that is declared elsewhere, such as a claim template. */
   | { readonly path: string; readonly volume: string; readonly subPath?: string };
 
-/** A Pod that Pod Security `restricted` admits: non-root, read-only root, no capabilities, no API token. */
+/**
+ * Returns a Pod spec that meets the `restricted` Pod Security Standard. The Pod runs as non-root, with a read-only root
+ * filesystem, no capabilities and no API token.
+ */
 export function restrictedPodSpec<Spec>(
   scope: RenderContext<Spec>,
   options: ContainerOptions,
@@ -128,7 +136,10 @@ export function restrictedPodSpec<Spec>(
   };
 }
 
-/** On a node, and in a zone of `spec.topologyKey`, without another Pod of the component; `Preferred`: where there is one. */
+/**
+ * Returns an anti-affinity that spreads the Pods of a component across nodes and across the domains of
+ * `spec.topologyKey`. With `Preferred`, Pods may share a node or a domain if no other is available.
+ */
 export function podAntiAffinityFor<Spec>(
   scope: RenderContext<Spec>,
   component: string,
@@ -136,7 +147,7 @@ export function podAntiAffinityFor<Spec>(
 ): Pick<V1PodSpec, 'affinity'> {
   const host = 'kubernetes.io/hostname';
   const { topologyKey: zone = host } = scope.cr.spec as PodScheduling;
-  // By the host as well: to nodes without the label a rule of zones says nothing.
+  // The hostname term is always included, because a zone term has no effect on nodes without the zone label.
   const terms = [...new Set([host, zone])].map((topologyKey) => ({
     topologyKey,
     labelSelector: { matchLabels: selectorLabels(scope, component) },
@@ -149,28 +160,28 @@ export function podAntiAffinityFor<Spec>(
   return { affinity: { podAntiAffinity } };
 }
 
-/** A small program in C. */
+/** Requests for a lightweight process, such as a small C daemon. */
 export const minimalResourceRequests: ResourceRequests = { cpu: '20m', memory: '64Mi' };
 
-/** One Python process that has loaded a service. */
+/** Requests for one Python process that has loaded an OpenStack service. */
 const defaultRequests: ResourceRequests = { cpu: '50m', memory: '192Mi' };
 
 /**
- * What the resource says, and of that which it does not speak of what the program needs at rest: a container that asks for
- * nothing is the first to be evicted, and a namespace with a quota admits none. There is no limit by default.
+ * Returns the resources from the spec, with default requests for whatever the spec omits. A container without requests
+ * is evicted first, and a namespace with a quota rejects it. No limits are set by default.
  */
 export function containerResourcesFor({ scheduling, requests }: Pick<ContainerOptions, 'scheduling' | 'requests'>): {
   resources: V1ResourceRequirements;
 } {
   const configured = scheduling?.resources === undefined ? undefined : stringifyQuantities(scheduling.resources);
-  // With a limit alone, Kubernetes asks for as much.
+  // If only a limit is set, Kubernetes uses it as the request, so no default is added.
   const defaults = Object.entries({ ...defaultRequests, ...requests }).filter(
     ([name]) => configured?.requests?.[name] === undefined && configured?.limits?.[name] === undefined,
   );
   return { resources: { ...configured, requests: { ...Object.fromEntries(defaults), ...configured?.requests } } };
 }
 
-/** Quantities as the API server keeps them: a number becomes a text there. */
+/** Converts numeric quantities to strings, which is how the API server stores them. */
 function stringifyQuantities(resources: Resources): V1ResourceRequirements {
   const entries = Object.entries(resources).map(([bound, amounts = {}]) => {
     const strings = Object.entries(amounts).map(([name, amount]) => [name, String(amount)]);
@@ -205,7 +216,7 @@ function volumesFor(mounts: readonly ContainerMount[]): { volumes: V1Volume[]; m
       volumes.set(name, { name, emptyDir: {} });
       return { name, mountPath: mount.path };
     }
-    // Readable by the group, which is the service's own, and by nobody else.
+    // Only root and the service's group can read the files.
     volumes.set(mount.secret, { name: mount.secret, secret: { secretName: mount.secret, defaultMode: 0o440 } });
     return {
       name: mount.secret,
@@ -217,15 +228,17 @@ function volumesFor(mounts: readonly ContainerMount[]): { volumes: V1Volume[]; m
   return { volumes: [...volumes.values()], mounts: volumeMounts };
 }
 
-/** An HTTP probe; Kubernetes takes 200–399 for well. */
+/** Returns an HTTP probe. Kubernetes treats the status codes 200–399 as success. */
 function httpProbe(httpGet: NonNullable<V1Probe['httpGet']>, timing: Partial<V1Probe> = {}): V1Probe {
   return { httpGet, timeoutSeconds: 5, ...timing };
 }
 
 /**
- * The three probes of an HTTP API: it gets five minutes to start, is left out when it did not answer `ready` for half a
- * minute, and is started anew when `alive` is silent for three. One that is only busy stays: without it nobody would
- * answer at all, and to start anew costs more processor than any answer.
+ * Returns the startup, readiness and liveness probes of an HTTP API. The API has five minutes to start, becomes unready
+ * after 30 s of failures, and is restarted after three minutes of failures.
+ *
+ * The thresholds are generous so that a busy API stays in service. It may be the only replica, and a restart costs more
+ * CPU than any request.
  */
 export function httpProbes(
   port: number,
@@ -243,14 +256,14 @@ export function httpProbes(
   };
 }
 
-/** `<prefix>/<name>:<release>-<distro>`, unless the resource names an image. */
+/** Returns `spec.image` if it is set, and otherwise the Kolla image `<prefix>/<name>:<release>-<distro>`. */
 export function imageFor<Spec extends ImageSpec>(scope: RenderContext<Spec>, name: string): string {
   return scope.cr.spec.image ?? kollaImage(scope, name, desiredRelease(scope));
 }
 
 /**
- * The image of a resource that this one uses. Whoever has a password of that one runs by it: who chose the image knows the
- * password anyway, and who chooses that of this resource does not learn it.
+ * Returns the image of a dependency. A Pod that receives a password of the dependency must run this image. The user who
+ * chose it already has access to that password, whereas the user who chooses this resource's image must not obtain it.
  */
 export function dependencyImage<Spec>(scope: RenderContext<Spec>, dependency: string, name: string): string {
   const spec = scope.dependency(dependency).object?.['spec'] as { image?: string } | undefined;
@@ -262,8 +275,8 @@ function kollaImage<Spec>({ settings }: RenderContext<Spec>, name: string, relea
 }
 
 /**
- * The image of one program of a service that has several, `base` being the one that `spec.image` names. What is not
- * called so is one image for all of them.
+ * Returns the image `name` of a service that has several images. It is derived from `spec.image` by replacing the
+ * repository name `base`. If `spec.image` has another repository name, it is used for all containers.
  */
 export function relatedServiceImage<Spec extends ImageSpec>(
   scope: RenderContext<Spec>,
@@ -276,15 +289,21 @@ export function relatedServiceImage<Spec extends ImageSpec>(
   return before === undefined ? image : `${before}${name}${after}`;
 }
 
-/** The same for an image that the one named cannot stand for: where nobody can tell what it is called, it is Kolla's. */
+/**
+ * Like `relatedServiceImage`, for a container that cannot run from `spec.image`. Falls back to the Kolla image if no
+ * name can be derived.
+ */
 export function auxiliaryImage<Spec extends ImageSpec>(scope: RenderContext<Spec>, base: string, name: string): string {
   const related = relatedServiceImage(scope, base, name);
-  // The version of a server, such as 10.11, says nothing of another program.
+  // A server version in the tag, such as 10.11, does not apply to another image.
   const isVersioned = Number(versionInImageTag(related)) < 2000;
   return isVersioned || related === scope.cr.spec.image ? kollaImage(scope, name, desiredRelease(scope)) : related;
 }
 
-/** A digest names one image, and these are several. */
+/**
+ * Returns a CEL rule that forbids a digest in `spec.image`. A digest identifies one image, so related images cannot be
+ * derived from it.
+ */
 export function imageTagRequiredRules(base: string): readonly CelValidationRule[] {
   return [
     {

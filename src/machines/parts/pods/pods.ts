@@ -2,14 +2,14 @@ import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { KubernetesLabel, Label } from '../../engine/annotations.ts';
 import type { RenderContext } from '../../engine/scope.ts';
 
-/** What is wrong with a Pod, in a word for the condition and a sentence for a person. */
+/** A problem with a Pod, as a condition reason and message. */
 export interface PodFailure {
   readonly reason: string;
   readonly message: string;
   readonly involvedObject: { readonly kind: string; readonly name: string };
-  /** Milliseconds since the epoch. */
+  /** When the problem started, in milliseconds since the epoch. */
   readonly since?: number | undefined;
-  /** It has failed too often for anybody to wait for it. */
+  /** True if the container has restarted so often that it is unlikely to recover without intervention. */
   readonly isPersistent?: boolean;
   /** The container status messages that `message` quotes, unmodified. They may contain secrets. */
   readonly quotedMessages?: readonly (string | undefined)[];
@@ -40,26 +40,29 @@ interface ContainerState {
 }
 
 /**
- * The container of a Job's Pod that is ours, by its name: a mesh or a collector may have put others beside it, which
- * begin before it or never end.
+ * Returns the status of the main container of a Job's Pod, which is named after the component. Injected sidecars are
+ * ignored, because they may start earlier or never exit.
  */
 function mainContainerStatus(pod: KubeObject): ContainerStatus | undefined {
   const { containerStatuses = [] } = statusOf(pod);
   return containerStatuses.find(({ name }) => name === pod.metadata.labels?.[Label.component]);
 }
 
-/** How our program ended while others of its Pod go on; undefined where none do. */
+/** Returns the exit state of the main container if sidecars keep the Pod running. Returns undefined otherwise. */
 function mainContainerExit(pod: KubeObject): ContainerState['terminated'] {
   return statusOf(pod).phase === 'Running' ? mainContainerStatus(pod)?.state?.terminated : undefined;
 }
 
-/** When our program failed, while others of its Pod go on and keep the Job from saying so. */
+/**
+ * Detects a failed main container in a Pod that sidecars keep running. The Job controller does not report such a
+ * failure.
+ */
 export function findMainContainerFailure(pod: KubeObject): { readonly finishedAt: string | undefined } | undefined {
   const exit = mainContainerExit(pod);
   return exit === undefined || exit.exitCode === 0 ? undefined : { finishedAt: exit.finishedAt };
 }
 
-/** Pods of one component of this resource. */
+/** Returns the cached Pods of one component of the custom resource. */
 export function listComponentPods<Spec>(scope: RenderContext<Spec>, component: string): readonly KubeObject[] {
   return scope.lookup.pods(scope.namespace, {
     [Label.name]: scope.kind.toLowerCase(),
@@ -68,7 +71,10 @@ export function listComponentPods<Spec>(scope: RenderContext<Spec>, component: s
   });
 }
 
-/** The first trouble of the newest Pod that has one; what is left of an evicted one says nothing while another is there. */
+/**
+ * Returns the first failure of the newest failing Pod. Terminating Pods are skipped. Pods in the `Failed` phase, such
+ * as evicted ones, are checked last.
+ */
 export function findPodFailure(pods: readonly KubeObject[]): PodFailure | undefined {
   for (const pod of newestFirst(pods)) {
     if (pod.metadata.deletionTimestamp !== undefined) continue;
@@ -86,12 +92,15 @@ function newestFirst(pods: readonly KubeObject[]): readonly KubeObject[] {
     : [...pods].sort((a, b) => failedRank(a) - failedRank(b) || createdAt(b) - createdAt(a));
 }
 
-/** How long after its time a Pod may still be going before that is told. */
+/** A Pod counts as stuck if it is still running this long after its `deletionTimestamp`. */
 const stuckTerminatingAfterMs = 30_000;
 
 /**
- * A Pod that was told to end and does not: mostly its node is gone, and nobody but a person can know whether for good.
- * Until then a StatefulSet makes no other. Before it is late: when to look again.
+ * Reports a Pod that is stuck terminating. Usually its node is down, and only an administrator can determine whether
+ * that is permanent. A StatefulSet does not replace the Pod in the meantime.
+ *
+ * If a Pod is terminating but not overdue yet, returns the time at which to check again, in milliseconds since the
+ * epoch.
  */
 export function findStuckTerminatingPod(pods: readonly KubeObject[], now: number): PodFailure | number | undefined {
   const terminating = pods.flatMap((pod) => {
@@ -110,14 +119,17 @@ export function findStuckTerminatingPod(pods: readonly KubeObject[], now: number
   return { reason: 'PodStuckTerminating', message, involvedObject: { kind: Builtin.Pod.kind, name } };
 }
 
-/** Nobody hears of its node: its containers are as they were last told, and it may be dead as well as serving. */
+/** Returns true if the Pod's node is unreachable. Its container statuses are stale and it may still be running. */
 export function isNodeUnreachable(pod: KubeObject): boolean {
   const ready = statusOf(pod).conditions?.find(({ type }) => type === 'Ready');
-  // A kubelet gives a reason.
+  // The kubelet always sets a reason, so a condition without one was written by the node controller.
   return ready?.status === 'False' && ready.reason === undefined && areContainersReady(pod);
 }
 
-/** The first Pod that runs, and does not answer, or whose node does not. `uid`: where its probe may say why. */
+/**
+ * Returns the newest running Pod that is not ready. `uid` is set if the node is reachable, so that the caller can
+ * search the Pod's Events for a probe failure.
+ */
 export function findUnreadyPod(
   pods: readonly KubeObject[],
 ): (Pick<PodFailure, 'message' | 'involvedObject'> & { readonly uid?: string }) | undefined {
@@ -136,8 +148,9 @@ export function findUnreadyPod(
 }
 
 /**
- * Since when a Pod has been ready, or has not, whichever is asked; and when the program that ran before ended. Nothing of
- * one that says the other: whoever counts it has not seen that yet.
+ * Returns the time of the Pod's last readiness transition and of its last container exit, in milliseconds since the
+ * epoch. If `ready` is given and the Pod's readiness differs, the result is empty, because the caller's replica counts
+ * are stale.
  */
 export function podReadinessTimes(
   pod: KubeObject,
@@ -155,10 +168,13 @@ export function podReadinessTimes(
   };
 }
 
-/** After so long it does not mend itself any more, as a rule. */
+/** A Pod failure that lasts this long rarely resolves without intervention. */
 const stalledAfterMs = 5 * 60_000;
 
-/** A trouble that lasts needs a person; until then, when to look again. */
+/**
+ * Returns the severity of a Pod failure. It starts as a warning and becomes stalled after five minutes, or for a crash
+ * loop after five restarts.
+ */
 export function escalatePodFailure(
   { reason, since, isPersistent }: PodFailure,
   now: number,
@@ -188,7 +204,8 @@ function diagnosePod(pod: KubeObject): PodFailure | undefined {
         involvedObject,
         since,
       };
-    // The same in each of its phases: that it runs once more, and how long it waits this time, is no news.
+    // A crash loop gets the same message in every phase, so that restarts and back-off changes do not cause status
+    // updates.
     if (waiting?.reason === crashLoopBackOff || isUnreadySinceCrash(container, since))
       return { ...describeCrashLoop(podRef, container), involvedObject, since };
     if (waiting?.reason !== undefined && !['ContainerCreating', 'PodInitializing'].includes(waiting.reason)) {
@@ -234,7 +251,7 @@ function diagnosePod(pod: KubeObject): PodFailure | undefined {
 
 const crashLoopBackOff = 'CrashLoopBackOff';
 
-/** From so many times on it is no chance, and does not end by itself. */
+/** After this many restarts, a crash loop is considered persistent. */
 const persistentRestartCount = 5;
 
 function describeCrashLoop(
@@ -243,7 +260,7 @@ function describeCrashLoop(
 ): Omit<PodFailure, 'involvedObject'> {
   const last = lastState?.terminated ?? {};
   const { reason: exitReason = 'Error' } = last;
-  // That it had no memory left is the cause, however often.
+  // OOMKilled is kept as the reason regardless of the restart count, because it names the cause.
   const reason =
     exitReason !== 'OOMKilled' && (exitReason === 'Error' || restartCount > 1) ? crashLoopBackOff : exitReason;
   return {
@@ -254,15 +271,21 @@ function describeCrashLoop(
   };
 }
 
-/** It runs, and its last run ended badly. */
+/** Returns true if the container is running and its previous run exited with an error. */
 function isRestartedAfterFailure({ state, lastState }: ContainerStatus): boolean {
   return state?.running !== undefined && (lastState?.terminated?.exitCode ?? 0) !== 0;
 }
 
-/** Who ends again and again mostly answers for a moment in between. */
+/**
+ * A restarted container must stay ready this long, because a crash-looping container is often ready briefly between
+ * crashes.
+ */
 const stabilizationMs = 10_000;
 
-/** It has not answered since it failed. Where it has, its end, maybe months ago, is not why it does not now. */
+/**
+ * Returns true if the container has not been stably ready since it crashed. If it has, the crash may be months old and
+ * does not explain the current state.
+ */
 function isUnreadySinceCrash(container: ContainerStatus, unreadySince = NaN): boolean {
   const startedAt = Date.parse(container.state?.running?.startedAt ?? '');
   return (
@@ -271,8 +294,8 @@ function isUnreadySinceCrash(container: ContainerStatus, unreadySince = NaN): bo
 }
 
 /**
- * A Pod that answers, but only just, after its program has failed: the trouble is not over yet. Its workload may also count
- * one still that has failed again since.
+ * Finds a Pod that has crashed and has not been ready long enough to count as recovered. `until` is the end of that
+ * period. Also finds a Pod that has crashed again, because the workload status may still count it as ready.
  */
 export function findRecentlyCrashedPod(
   pods: readonly KubeObject[],
@@ -313,8 +336,8 @@ function describeExit(terminated: NonNullable<ContainerState['terminated']>): st
 }
 
 /**
- * A Pod of an older revision that cannot come up. A StatefulSet waits for it for ever before it makes the one that
- * could, so it has to be deleted.
+ * Returns a failing Pod of an outdated revision. The operator must delete it, because a StatefulSet waits indefinitely
+ * for it to become ready before replacing it.
  */
 export function findFailingOutdatedPod(
   pods: readonly KubeObject[],
@@ -331,19 +354,19 @@ export function findFailingOutdatedPod(
   });
 }
 
-/** One of them ends, and too few others answer. */
+/** Returns true if a Pod is terminating and fewer than `desiredReplicas` Pods are ready. */
 export function isDegradedByPodDeletion(pods: readonly KubeObject[], desiredReplicas: number): boolean {
   const hasTerminatingPod = pods.some(({ metadata }) => metadata.deletionTimestamp !== undefined);
   return hasTerminatingPod && pods.filter(isPodReady).length < desiredReplicas;
 }
 
-/** Names of the nodes on which one of these Pods is ready, in order. */
+/** Returns the sorted names of the nodes on which one of these Pods is ready. */
 export function nodesWithReadyPods(pods: readonly KubeObject[]): string[] {
   const names = pods.filter(isPodReady).map((pod) => pod['nodeName']);
   return [...new Set(names.filter((name) => typeof name === 'string'))].sort();
 }
 
-/** Every program of it answers, and it is not to end. */
+/** Returns true if all containers of the Pod are ready and the Pod is not terminating. */
 export function isPodReady(pod: KubeObject): boolean {
   return areContainersReady(pod) && pod.metadata.deletionTimestamp === undefined;
 }
@@ -353,7 +376,10 @@ function areContainersReady(pod: KubeObject): boolean {
   return containerStatuses.length > 0 && containerStatuses.every(({ ready }) => ready === true);
 }
 
-/** True once the program of any of these Pods has begun: from then on it may have changed something. */
+/**
+ * Returns true if a container of any of these Pods has started, and so may have had side effects. Only the main
+ * container counts if it can be identified.
+ */
 export function hasAnyPodStarted(pods: readonly KubeObject[]): boolean {
   return pods.some((pod) => {
     const { containerStatuses = [], initContainerStatuses = [] } = statusOf(pod);
@@ -367,7 +393,7 @@ export function hasAnyPodStarted(pods: readonly KubeObject[]): boolean {
   });
 }
 
-/** It does nothing any more. */
+/** Returns true if the Pod, or at least its main container, has terminated. */
 export function hasPodFinished(pod: KubeObject): boolean {
   return ['Succeeded', 'Failed'].includes(statusOf(pod).phase ?? '') || mainContainerExit(pod) !== undefined;
 }
@@ -376,12 +402,12 @@ export function hasPodSucceeded(pod: KubeObject): boolean {
   return statusOf(pod).phase === 'Succeeded' || mainContainerExit(pod)?.exitCode === 0;
 }
 
-/** Whether this very Job made it, not one of the same name. */
+/** Returns true if this Job created the Pod. The UID comparison excludes earlier Jobs with the same name. */
 export function isPodOwnedByJob(pod: KubeObject, job: KubeObject): boolean {
   return pod.metadata.labels?.[KubernetesLabel.job] === job.metadata.uid;
 }
 
-/** What the program of a Job said as it ended well. */
+/** Returns the termination message of the first Pod whose main container exited successfully. */
 export function terminationMessage(pods: readonly KubeObject[]): string | undefined {
   for (const pod of pods) {
     const { exitCode, message } = mainContainerStatus(pod)?.state?.terminated ?? {};
@@ -391,8 +417,8 @@ export function terminationMessage(pods: readonly KubeObject[]): string | undefi
 }
 
 /**
- * All that is ever asked above about a Pod, as one text. While it stays the same, nothing is decided otherwise, though the
- * kubelet writes more often.
+ * Serializes everything that reconciliation reads from a Pod. A Pod update that leaves this value unchanged needs no
+ * reconcile.
  */
 export function podFingerprint(pod: KubeObject): string {
   const pods = [pod];
@@ -405,8 +431,8 @@ export function podFingerprint(pod: KubeObject): string {
 }
 
 /**
- * How a Pod has turned out so far: how it ended, or what is wrong with it. Of one that comes up as it should, and of none,
- * there is nothing to say.
+ * Returns values that identify how a Pod has terminated or failed. The list is empty for a Pod that is starting or
+ * running normally, so such a Pod compares equal to no Pod.
  */
 export function podOutcomeFingerprint(pod: KubeObject): readonly unknown[] {
   const isBeingDeleted = pod.metadata.deletionTimestamp !== undefined;

@@ -4,33 +4,33 @@ import { httpProbes } from './pod-spec.ts';
 import { tcpConnectedProbes } from './program.ts';
 import { renderUwsgiConfig } from './uwsgi.ts';
 
-describe('what is asked of a program', () => {
-  it('is asked often only while a daemon starts', () => {
+describe('container probes', () => {
+  it('probe a daemon frequently only during startup', () => {
     const { startup, readiness } = tcpConnectedProbes(5672);
     expect([startup?.periodSeconds, readiness?.periodSeconds]).toEqual([2, 10]);
-    // 5672, as the kernel writes it.
+    // /proc/net/tcp shows port 5672 in hexadecimal.
     expect(startup?.exec?.command?.at(-1)).toContain(':(1628)$');
   });
 
-  it('leaves an API that is only busy where it is: the only Keystone was taken away from those who waited for it', () => {
+  it('keep a busy API in its Service for at least 30 s', () => {
     const { readiness } = httpProbes(5000, '/v3');
     expect((readiness?.periodSeconds ?? 0) * (readiness?.failureThreshold ?? 3)).toBeGreaterThanOrEqual(30);
   });
 
-  it('gives an API that is only busy time before it is started anew: on a full node that took a minute, and filled it', () => {
+  it('wait at least three minutes before restarting a busy API', () => {
     const { liveness } = httpProbes(9696, '/healthcheck');
     expect((liveness?.periodSeconds ?? 0) * (liveness?.failureThreshold ?? 3)).toBeGreaterThanOrEqual(180);
   });
 });
 
 describe('uwsgi', () => {
-  it('loads the application once to begin with, and again only for more work', () => {
+  it('starts one process and adds more only under load', () => {
     const text = renderTemplate(renderUwsgiConfig({ module: 'a.wsgi:application', port: 1 }), () => '');
     expect(text).toMatch(/^cheaper = 1$/m);
     expect(text).toMatch(/^processes = 4$/m);
   });
 
-  it('ends no worker before the next one is loaded: for a minute and more, none was there on a full node', () => {
+  it('allows a new worker at least 60 s to load before it stops an idle one', () => {
     const text = renderTemplate(renderUwsgiConfig({ module: 'a.wsgi:application', port: 1 }), () => '');
     expect(Number(/^cheaper-overload = (\d+)$/m.exec(text)?.[1])).toBeGreaterThanOrEqual(60);
   });

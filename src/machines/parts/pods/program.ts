@@ -2,21 +2,21 @@ import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
 import { caFilesByMountPath } from '../data/encryption.ts';
 import type { ContainerMount, ContainerOptions } from './pod-spec.ts';
 
-/** Where the Python programs of an OpenStack service are in Kolla's images. */
+/** The Python virtual environment that contains the OpenStack service in a Kolla image. */
 export const kollaVenvPath = '/var/lib/kolla/venv';
 
-/** The path of such a program. */
+/** Returns the path of an executable in the Kolla virtual environment. */
 export function kollaVenvBinary(executable: string): string {
   return `${kollaVenvPath}/bin/${executable}`;
 }
 
 /**
- * Python, first in a program that runs once. A third of the time in which a service loads and ends is a search for garbage
- * where there is none. It is still collected, for a migration may go through millions of rows.
+ * Python statements that reduce garbage collection in a short-lived process. Collection otherwise takes a third of the
+ * time that a service needs to load and exit. It stays enabled, because a migration may process millions of rows.
  */
 export const relaxedGcPythonSnippet = 'import atexit, gc; gc.set_threshold(50_000); atexit.register(gc.freeze)';
 
-/** The command of a Job, so: where it is the `…-manage` of a service; any other as it is. */
+/** Wraps a `…-manage` command so that it runs with `relaxedGcPythonSnippet`. Returns other commands unchanged. */
 export function withRelaxedPythonGc(command: readonly string[]): readonly string[] {
   if (command[0]?.endsWith('-manage') !== true) return command;
   const run = 'import runpy, sys; del sys.argv[0]; runpy.run_path(sys.argv[0], run_name="__main__")';
@@ -24,8 +24,10 @@ export function withRelaxedPythonGc(command: readonly string[]): readonly string
 }
 
 /**
- * Files of the resource's Secret `-config`, each by itself, so that what the image has in the same directory stays to
- * be seen; and a writable /tmp. `files` is path → key of the Secret. With them comes whom the program trusts.
+ * Returns mounts for files of the `-config` Secret, for the trusted CA certificates and for a writable /tmp. Each file
+ * is mounted separately, so that the image's files in the same directory stay visible.
+ *
+ * @param files Maps a mount path to a key of the Secret.
  */
 export function configFileMounts<Spec>(
   scope: RenderContext<Spec>,
@@ -38,14 +40,18 @@ export function configFileMounts<Spec>(
 }
 
 /**
- * Succeeds while the process has an open connection to one of these ports, or to anything where none is named. It needs
- * nothing of the image but a shell and awk. For readiness only: to restart a program does not bring its peer back.
+ * Returns a probe that succeeds while the Pod has an established connection to one of these ports, or to any port if
+ * none is given. It requires only a shell and awk. Do not use it for liveness, because a restart does not fix an
+ * unavailable server.
  */
 export function tcpConnectedProbe(...ports: readonly number[]): { readonly exec: { command: string[] } } {
   return { exec: { command: ['sh', '-c', tcpConnectionCheckCommand('remote', ports)] } };
 }
 
-/** Shell that succeeds while a connection is open with one of these ports at that end, also one that nobody has accepted yet. */
+/**
+ * Returns a shell command that succeeds while an established TCP connection uses one of these ports on the given side.
+ * Connections in the accept queue also count.
+ */
 export function tcpConnectionCheckCommand(side: 'local' | 'remote', ports: readonly number[]): string {
   const hex = ports.map((port) => port.toString(16).toUpperCase().padStart(4, '0')).join('|');
   const portFilter = hex === '' ? '' : ` && ${side === 'local' ? '$2' : '$3'} ~ /:(${hex})$/`;
@@ -53,8 +59,9 @@ export function tcpConnectionCheckCommand(side: 'local' | 'remote', ports: reado
 }
 
 /**
- * Ready while it is connected so. Asked often while it starts, for others wait for it, and seldom afterwards: to begin a
- * process in a Pod costs more than the question. One that came to no connection in ten minutes is started anew.
+ * Returns startup and readiness probes that use `tcpConnectedProbe`. The startup probe runs often, because other steps
+ * wait for the Pod. The readiness probe runs less often, because each exec costs CPU. A container that does not connect
+ * within ten minutes is restarted.
  */
 export function tcpConnectedProbes(...ports: readonly number[]): Pick<ContainerOptions, 'startup' | 'readiness'> {
   const probe = { ...tcpConnectedProbe(...ports), timeoutSeconds: 5 };

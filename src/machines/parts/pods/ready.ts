@@ -3,18 +3,19 @@ import { usesClusteredDependency } from '../availability.ts';
 import { databaseFailoverTimeoutSeconds } from '../time-outs.ts';
 import type { ContainerOptions } from './pod-spec.ts';
 
-/** Where an application reads the way to its database. */
+/** The configuration file and section that contain the database URL of a service. */
 export interface DatabaseConfigLocation {
   readonly conf: string;
-  /** The section that names the database; `database` unless said otherwise. */
+  /** The section with the `connection` option. Defaults to `database`. */
   readonly section?: string;
 }
 
 export const readinessPath = '/readyz';
 
 /**
- * Ready is who reaches the database, which every request needs: a Pod that alone has lost it is left out after half a
- * minute, and a loss that all of them share for as long leaves no Service empty.
+ * Returns a readiness probe that checks the database connection, which every request needs. A Pod without a connection
+ * is removed from its Service after about 30 s. A shorter database outage therefore does not leave the Service without
+ * endpoints.
  */
 export function databaseReadinessProbe({
   readiness,
@@ -53,7 +54,10 @@ elif service == 'barbican':
     policy.init()
 `;
 
-/** A WSGI application, in Python: answers 204 while the database does, and tells the log when that changes. */
+/**
+ * Returns the Python source of a WSGI application that responds with 204 while the database is reachable, and with 503
+ * otherwise. It logs each change.
+ */
 export const databaseReadinessScript = <Spec>(
   scope: RenderContext<Spec>,
   { conf, section = 'database' }: DatabaseConfigLocation,

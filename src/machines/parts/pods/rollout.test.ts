@@ -30,18 +30,18 @@ const withCounts = (rollout: RolloutStatus) => ({ ...rollout, counts: numbersIn(
 const changed = { updateRevision: 'b' };
 const upTo = (max: number): number[] => Array.from({ length: max + 1 }, (_, count) => count);
 
-describe('A rollout', () => {
+describe('a rollout', () => {
   it.each([
     ['of a Deployment', deploymentRolloutStatus, {}],
     ['of a StatefulSet', statefulSetRolloutStatus, {}],
     ['of a StatefulSet with another template', statefulSetRolloutStatus, changed],
-  ])('%s never says that all is there while it waits, whatever the counts', (_, getStatus, overrides) => {
+  ])('%s reports matching replica counts only when it is complete', (_, getStatus, overrides) => {
     for (const desired of upTo(3))
       for (const total of upTo(5))
         for (const updated of upTo(total))
           for (const ready of upTo(total)) {
             const { complete, message } = getStatus(live(desired, total, updated, ready, overrides));
-            const counts = `${desired} wanted, ${total} there, ${updated} updated, ${ready} answer: ${message}`;
+            const counts = `${desired} desired, ${total} total, ${updated} updated, ${ready} ready: ${message}`;
             expect(complete, counts).toBe([total, updated, ready].every((count) => count === desired));
             const numbers = numbersIn(message);
             expect(numbers.length === 2 && numbers[0] === numbers[1], counts).toBe(complete);
@@ -49,19 +49,19 @@ describe('A rollout', () => {
           }
   });
 
-  it('to fewer Pods is a change that was asked for, not an outage', () => {
+  it('treats a scale-down as a requested change, not as an outage', () => {
     expect(withCounts(statefulSetRolloutStatus(live(3, 4, 3, 4)))).toMatchObject({ rolling: true, counts: [3, 3, 1] });
     expect(withCounts(deploymentRolloutStatus(live(1, 3, 3, 3)))).toMatchObject({ rolling: true, counts: [1, 1, 2] });
   });
 
-  it('that is taken back is not complete while a Pod of it runs', () => {
+  it('is incomplete while a Pod of a reverted change still runs', () => {
     expect(withCounts(statefulSetRolloutStatus(live(3, 3, 2, 3)))).toMatchObject({
       complete: false,
       counts: [3, 3, 1],
     });
   });
 
-  it('counts the new Pods, and says so, while old ones answer', () => {
+  it('counts only the new Pods while old ones are still ready', () => {
     expect(numbersIn(statefulSetRolloutStatus(live(3, 3, 0, 3, changed)).message)).toEqual([0, 3]);
     expect(numbersIn(deploymentRolloutStatus(live(2, 3, 1, 3)).message)).toEqual([1, 2]);
   });

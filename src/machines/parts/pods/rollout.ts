@@ -1,11 +1,11 @@
 import type { KubeObject } from '../../../kube/object.ts';
 
-/** How far a rollout is, read from the status. */
+/** The progress of a workload's rollout, derived from the workload status. */
 export interface RolloutStatus {
   readonly complete: boolean;
-  /** Pods of another template take the place of those that are there, or fewer are wanted than there are. */
+  /** True while Pods are being replaced with a new template, or while the workload is scaling down. */
   readonly rolling: boolean;
-  /** Where it is not complete, it says what is missing. */
+  /** Describes the progress, including what an incomplete rollout is waiting for. */
   readonly message: string;
   /** The Pods that can block this rollout. Defaults to all Pods of the workload. */
   readonly pods?: readonly KubeObject[];
@@ -14,15 +14,17 @@ export interface RolloutStatus {
     | {
         readonly reason: string;
         readonly message: string;
-        /** Since when no Pod is let in. */ readonly deniedAt?: number;
+        /** When admission started to reject new Pods, in milliseconds since the epoch. */ readonly deniedAt?: number;
       };
 }
 
+/** Returns the image of the first container in the Pod template of a workload. */
 export function workloadImage(live: KubeObject): string | undefined {
   const spec = live['spec'] as { template?: { spec?: { containers?: { image?: string }[] } } } | undefined;
   return spec?.template?.spec?.containers?.[0]?.image;
 }
 
+/** The status fields of a Deployment or a StatefulSet. */
 export interface WorkloadStatus {
   observedGeneration?: number;
   replicas?: number;
@@ -60,7 +62,7 @@ export function deploymentRolloutStatus(live: KubeObject): RolloutStatus {
       !isObserved ||
       updatedReplicas < replicas ||
       replicas > desired ||
-      // Where no two may be there at once, the old one goes first.
+      // With the Recreate strategy, the old Pod is deleted before the new one is created.
       (updatedReplicas < desired && failedCondition === undefined) ||
       progress === 'ReplicaSetUpdated' ||
       progress === 'NewReplicaSetCreated',
@@ -71,7 +73,7 @@ export function deploymentRolloutStatus(live: KubeObject): RolloutStatus {
   };
 }
 
-/** What passes by itself does so sooner. */
+/** A rejected Pod creation is reported as stalled only after this time. Transient rejections clear sooner. */
 export const admissionDenialGraceMs = 5_000;
 
 function toRolloutFailure({
@@ -86,7 +88,9 @@ function toRolloutFailure({
 
 const notObservedMessage = 'waiting for the Kubernetes controller to observe the latest spec of the workload';
 
-/** How many answer; and where those are enough, what else there is to wait for. `hasOld`: of a template before. */
+/**
+ * Formats the number of ready or available replicas. If there are enough, adds what else the rollout is waiting for.
+ */
 function describeReplicaCounts(
   status: WorkloadStatus,
   desired: number,
@@ -94,7 +98,7 @@ function describeReplicaCounts(
   hasOutdatedPods: boolean,
 ): string {
   const { replicas = 0, updatedReplicas = 0, [`${countType}Replicas` as const]: serving = 0 } = status;
-  // Those that answer may be the old ones first.
+  // The status does not show which Pods are ready, so assume that the outdated ones are.
   const count = hasOutdatedPods ? Math.max(0, serving - (replicas - updatedReplicas)) : serving;
   const text = `${Math.min(count, desired)} of ${desired} ${hasOutdatedPods ? 'new ' : ''}replicas ${countType}`;
   if (count < desired) return text;
@@ -102,7 +106,10 @@ function describeReplicaCounts(
   return updatedReplicas < desired ? `${text}; outdated Pods left to update: ${desired - updatedReplicas}` : text;
 }
 
-/** `hasOld`: whether it has Pods of a template before, where that is known better than by its revisions. */
+/**
+ * Returns the rollout status of a StatefulSet. Pass `hasOutdatedPods` if the caller has more accurate information than
+ * the revisions in the status.
+ */
 export function statefulSetRolloutStatus(live: KubeObject, hasOutdatedPods?: boolean): RolloutStatus {
   const status = (live['status'] ?? {}) as WorkloadStatus;
   const desired = specReplicas(live);
@@ -111,7 +118,8 @@ export function statefulSetRolloutStatus(live: KubeObject, hasOutdatedPods?: boo
   const isChanged = status.updateRevision !== status.currentRevision;
   const mayHaveOutdatedPods = isChanged && updatedReplicas < Math.min(replicas, desired);
   return {
-    // The revisions are the same again as soon as a change is taken back, while its Pods still run.
+    // The revisions are not compared. After a reverted change they are equal again, although Pods with that change
+    // still run.
     complete: isObserved && updatedReplicas === desired && replicas === desired && readyReplicas === desired,
     rolling: !isObserved || isChanged || replicas > desired,
     message: isObserved
@@ -142,7 +150,7 @@ export function daemonSetRolloutStatus(live: KubeObject): RolloutStatus {
   };
 }
 
-/** By which nodes opt in. */
+/** Formats the labels that a node needs to run the DaemonSet. */
 function formatNodeSelector(live: KubeObject): string {
   const spec = live['spec'] as { template?: { spec?: { nodeSelector?: Record<string, string> } } } | undefined;
   const labels = Object.entries(spec?.template?.spec?.nodeSelector ?? {});

@@ -7,7 +7,7 @@ it.each([
   { ipFamilies: ['IPv4'], reason: 'Exists' },
   { ipFamilies: ['IPv4', 'IPv6'], reason: 'Exists' },
   { ipFamilies: ['IPv6'], reason: 'IPv6Unsupported' },
-])('a Service to which the cluster gives $ipFamilies: $reason', ({ ipFamilies, reason }) => {
+])('reports $reason for a Service with the IP families $ipFamilies', ({ ipFamilies, reason }) => {
   const resource = serviceResource<object>({ id: 'api', workloadId: 'api', ports: { api: 5000 } });
   const { object } = resource.observe(createRenderContext()).action as { object: KubeObject };
   const live = { ...object, spec: { ...(object['spec'] as object), ipFamilies } };

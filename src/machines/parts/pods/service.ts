@@ -4,21 +4,24 @@ import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/scope.ts';
 import { serverSideAppliedResource } from '../applied.ts';
 
-/** A Service in front of one component. `headless` gives each Pod a name of its own, ready or not. */
+/**
+ * Declares a Service for one workload. A headless Service gives each Pod a DNS name, by default even if the Pod is not
+ * ready.
+ */
 export function serviceResource<Spec>(options: {
   readonly id: string;
   readonly suffix?: string;
-  /** The id of the workload it leads to. */
+  /** The ID of the workload that the Service selects. */
   readonly workloadId: string | ((scope: RenderContext<Spec>) => string);
   readonly ports: Readonly<Record<string, number>> | ((scope: RenderContext<Spec>) => Readonly<Record<string, number>>);
-  /** Where all of them lead to one. */
+  /** Set this to route all ports to a single container port. */
   readonly targetPort?: number;
   readonly headless?: boolean;
-  /** The Pod of a StatefulSet that it leads to, by its number: then it is a name of that one. */
+  /** Selects only the StatefulSet Pod with this ordinal, which gives that Pod a stable address. */
   readonly podIndex?: string;
-  /** It leads to Pods that are not ready, too. */
+  /** Set this to also route traffic to Pods that are not ready. */
   readonly alsoRoutesTo?: 'not ready';
-  /** Where a headless one is to name only those that are ready. */
+  /** Returns true if a headless Service should publish only ready Pods. */
   readonly publishesOnlyReady?: (scope: RenderContext<Spec>) => boolean;
 }): ManagedResource<Spec> {
   const resolveWorkloadId = (scope: RenderContext<Spec>): string =>
@@ -47,7 +50,7 @@ export function serviceResource<Spec>(options: {
       },
     }),
     assessHealth: (_, { metadata: { name }, spec }) => {
-      // Otherwise only probes would tell, by a connection that is refused.
+      // Without this check, an IPv6 cluster would show only probes that fail with "connection refused".
       if ((spec as { ipFamilies?: readonly string[] } | undefined)?.ipFamilies?.[0] !== 'IPv6')
         return { health: 'ready', completed: true, reason: 'Exists', message: `Service/${name} exists` };
       const message = `Service/${name} uses IPv6 as its primary IP family, but the operator supports only IPv4. Use a cluster whose primary Service IP family is IPv4`;

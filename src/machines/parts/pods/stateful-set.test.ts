@@ -11,7 +11,7 @@ import { Builtin } from '../../../kube/object.ts';
 describe('a StatefulSet', () => {
   const current = { ...readyWorkloadStatus, currentRevision: 'r2', updateRevision: 'r2' };
 
-  it('is complete when every replica is ready at the present revision', () => {
+  it('is complete when every replica is ready at the current revision', () => {
     expect(
       statefulSetFixture.observe(
         workloadRenderContext({ objects: [buildLiveWorkload(statefulSetFixture, {}, current)] }),
@@ -26,12 +26,12 @@ describe('a StatefulSet', () => {
 
   // detects-mutation: observed-generation-ignored
   it.each([
-    { what: 'nothing is said yet', status: {} },
-    { what: 'the change is not seen yet', status: { ...current, observedGeneration: 1 } },
+    { what: 'the status is empty', status: {} },
+    { what: 'the latest generation is not observed', status: { ...current, observedGeneration: 1 } },
     { what: 'a replica is not ready', status: { ...current, readyReplicas: 0 } },
-    { what: 'a replica too many is left', status: { ...current, replicas: 2 } },
-    { what: 'a replica is of the old revision', status: { ...current, currentRevision: 'r1', updatedReplicas: 0 } },
-  ])('is not complete where $what', ({ status }) => {
+    { what: 'a surplus replica remains', status: { ...current, replicas: 2 } },
+    { what: 'a replica has the old revision', status: { ...current, currentRevision: 'r1', updatedReplicas: 0 } },
+  ])('is not complete when $what', ({ status }) => {
     const observation = statefulSetFixture.observe(
       workloadRenderContext({ objects: [buildLiveWorkload(statefulSetFixture, {}, status)] }),
     );
@@ -39,7 +39,7 @@ describe('a StatefulSet', () => {
   });
 
   // detects-mutation: existing-object-not-updated
-  it('is applied again where what is wanted has changed: image, replicas or configuration', () => {
+  it('is applied again when its image, replicas or configuration change', () => {
     const objects = [buildLiveWorkload(statefulSetFixture, {}, current)];
     for (const spec of [{ image: 'image:2' }, { replicas: 2 }, { config: 'other' }]) {
       expect(statefulSetFixture.observe(workloadRenderContext({ objects, spec })).action).toMatchObject({
@@ -50,7 +50,7 @@ describe('a StatefulSet', () => {
     expect(statefulSetFixture.observe(workloadRenderContext({ objects })).action).toBeUndefined();
   });
 
-  it('is made again without its Pods when its volumes are to grow', () => {
+  it('is recreated without deleting its Pods when the storage size increases', () => {
     const objects = [buildLiveWorkload(statefulSetFixture, {}, current)];
     expect(statefulSetFixture.observe(workloadRenderContext({ objects, spec: { size: '20Gi' } })).action).toMatchObject(
       {
@@ -64,7 +64,7 @@ describe('a StatefulSet', () => {
     ).not.toBe('delete');
   });
 
-  it('has a Pod of an older revision deleted that cannot come up, and no other', () => {
+  it('deletes a Pod only if it is both failing and outdated', () => {
     const broken = { containerStatuses: [{ name: 'api', state: { waiting: { reason: 'ImagePullBackOff' } } }] };
     const podWithRevision = (hash: string, status: object) => {
       const base = buildComponentPod('api', status);

@@ -34,13 +34,16 @@ import { workloadResource, type ReplicatedWorkloadOptions } from './workload.ts'
 interface StatefulSetOptions<Spec> extends ReplicatedWorkloadOptions<Spec> {
   readonly service: (scope: RenderContext<Spec>) => string;
   readonly storage: (spec: Spec) => StorageSpec;
-  /** Its Pods are members of one cluster: they wait for each other as they start, and too few of them are none. */
+  /**
+   * Returns true if the Pods form a quorum-based cluster. They then start in parallel, and a minority does not count as
+   * available.
+   */
   readonly isQuorumCluster?: (spec: Spec) => boolean;
-  /** Who is one too many leaves the cluster by itself, before its Pod ends. */
+  /** Set if a surplus member leaves the cluster itself before its Pod is deleted. */
   readonly scaleDownMode?: 'by itself';
 }
 
-/** A StatefulSet with one claim template, `data`. */
+/** Declares a StatefulSet with one volume claim template, named `data`. */
 export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): ManagedResource<Spec> {
   const isQuorumCluster = (scope: RenderContext<Spec>): boolean => options.isQuorumCluster?.(scope.cr.spec) === true;
   const resource = workloadResource(
@@ -56,7 +59,7 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
         : options.replicas(scope.cr.spec),
       serviceName: options.service(scope),
       volumeClaimTemplates: [claimTemplate(scope, options.id, options.storage(scope.cr.spec))],
-      // Kubernetes would replace one while another is away.
+      // The operator replaces the Pods itself, because a rolling update would replace one member while another is down.
       ...(isQuorumCluster(scope) ? { podManagementPolicy: 'Parallel', updateStrategy: { type: 'OnDelete' } } : {}),
     }),
   );
@@ -113,7 +116,7 @@ export function requiredClaimCount(cluster: QuorumClusterState): number {
   return cluster.desired === 0 ? 0 : Math.max(cluster.desired, currentClusterSize(cluster));
 }
 
-/** Less than half of a cluster answers, and serves nobody. */
+/** Marks a cluster without quorum as unavailable, even if some of its Pods are ready. */
 function withQuorumCheck(
   observation: Observation,
   live: KubeObject | undefined,
@@ -129,12 +132,15 @@ function withQuorumCheck(
 
 export type QuorumClusterOptions<Spec> = Pick<StatefulSetOptions<Spec>, 'id' | 'suffix' | 'replicas' | 'scaleDownMode'>;
 
-/** How many are to be members now, which a spec of more or fewer changes step by step. */
+/**
+ * Returns the member count to publish to the Pods now. During scaling, it approaches the replicas in the spec step by
+ * step.
+ */
 export function memberCountToPublish<Spec>(scope: RenderContext<Spec>, options: QuorumClusterOptions<Spec>): number {
   return nextMemberCount(getQuorumClusterState(scope, options));
 }
 
-/** Returns the observed and the desired state of the cluster that the StatefulSet `part` runs. */
+/** Returns the observed and the desired state of the cluster that a StatefulSet runs. */
 export function getQuorumClusterState<Spec>(
   scope: RenderContext<Spec>,
   options: QuorumClusterOptions<Spec>,
@@ -171,7 +177,10 @@ function getLiveStatefulSet<Spec>(
   });
 }
 
-/** A set takes whatever has the name of a claim of its: so each is there, and ours, before the set makes a Pod for it. */
+/**
+ * Withholds a create or apply action until all PVCs exist and belong to this custom resource. A StatefulSet would
+ * otherwise mount any PVC with a matching name.
+ */
 function waitForClaims<Spec>(
   scope: RenderContext<Spec>,
   id: string,
@@ -203,7 +212,10 @@ interface StatefulSetSpec {
   readonly volumeClaimTemplates?: readonly { spec?: { resources?: { requests?: { storage?: string } } } }[];
 }
 
-/** What cannot be changed of a set: it is deleted without its Pods and made again. */
+/**
+ * Returns a delete action if an immutable field must change. The Pods are orphaned, and a later reconcile recreates the
+ * StatefulSet.
+ */
 function recreateForImmutableFields(live: KubeObject, size: Quantity, isQuorumCluster: boolean): Action | undefined {
   const { volumeClaimTemplates: templates = [], podManagementPolicy: policy } = (live['spec'] ?? {}) as StatefulSetSpec;
   const currentSizeRequest = templates[0]?.spec?.resources?.requests?.storage;
@@ -238,7 +250,8 @@ function replaceOutdatedPod(live: KubeObject, pods: readonly KubeObject[]): Acti
     stuck === undefined
       ? 'replacing the outdated Pod now that all other cluster members are ready'
       : 'replacing the outdated Pod, because it is failing and blocks the rollout of the StatefulSet';
-  // One that answers by now is to be taken in its turn.
+  // The precondition prevents the deletion of a Pod that has become ready in the meantime. That Pod follows the normal
+  // rollout order.
   const { resourceVersion } = pod.metadata;
   return { ...buildDeleteAction(Builtin.Pod, pod, 'Background', why), resourceVersion };
 }

@@ -8,7 +8,7 @@ import { workloadImage } from './rollout.ts';
 
 /** Workloads of one resource that receive a new image at the same time. */
 export interface UpgradeStage {
-  /** Child IDs. */
+  /** The IDs of the managed resources in this stage. */
   readonly ids: readonly string[];
   /**
    * Returns true if a workload receives its image without waiting for other stages. A stage needs this if the readiness of
@@ -18,12 +18,13 @@ export interface UpgradeStage {
 }
 
 /**
- * Returns a function that makes a child follow the order of `stages` when its image changes. Apply it to every child that
- * a stage names. It returns other children unchanged.
+ * Returns a function that makes a workload follow the order of `stages` when its image changes. Apply it to every
+ * workload that a stage names. It returns other managed resources unchanged.
  *
  * A workload keeps its image until the earlier stages are rolled out. While it waits, it receives no other update.
  *
- * @param rollbackOrder The order of the stages if the tag of the desired image has a lower version than the current one.
+ * @param rollbackOrder The order of the stages if the tag of the desired image has a lower version than the current
+ * one.
  */
 export function orderWorkloadUpgrades<Spec>(
   stages: readonly UpgradeStage[],

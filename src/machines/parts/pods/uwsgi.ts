@@ -19,13 +19,16 @@ import {
 interface UwsgiServerOptions extends DatabaseConfigLocation {
   readonly module: string;
   readonly port: number;
-  /** Tells the application when the server began, as the same number in each process. */
+  /** Passes the server's start time to the application, with the same value in every process. */
   readonly startTime?: boolean;
-  /** Whether bodies are as large as disks, and work goes on after the answer. */
+  /** Set if request bodies can be disk images, and if work continues after the response is sent. */
   readonly handlesLargeTransfers?: boolean;
 }
 
-/** What a service under uwsgi reads, for the Secret `-config`; `name` where it has several servers. */
+/**
+ * Returns the uWSGI configuration and the readiness application for the `-config` Secret. Pass `name` if the service
+ * has several servers.
+ */
 export function uwsgiConfigFiles<Spec>(
   scope: RenderContext<Spec>,
   server: UwsgiServerOptions,
@@ -37,13 +40,13 @@ export function uwsgiConfigFiles<Spec>(
   };
 }
 
-/** Paths that the application answers by itself; `alive` is `up` unless said otherwise. */
+/** The HTTP paths of a service's own health checks. `livenessPath` defaults to `startupPath`. */
 export interface HealthCheckPaths {
   readonly startupPath: string;
   readonly livenessPath?: string;
 }
 
-/** The server as a program. */
+/** Returns the command, ports, probes, requests and mounts of a container that runs an API under uWSGI. */
 export function uwsgiContainerOptions<Spec>(
   scope: RenderContext<Spec>,
   options: {
@@ -66,7 +69,7 @@ export function uwsgiContainerOptions<Spec>(
     healthPaths.livenessPath,
     servesPlainHttp ? 'HTTP' : 'HTTPS',
   );
-  // In the application's own interpreter, or all that both load would be there twice.
+  // The readiness application shares the service's interpreter, so that common modules are loaded only once.
   const readinessAppArguments = ['--single-interpreter', '--mount', `${readinessPath}=${directory}/ready.py`];
   const isEventlet = apiUsesEventlet(scope.kind, desiredRelease(scope as RenderContext<ImageSpec>));
   return {
@@ -108,8 +111,9 @@ const defaultWorkerOptions = { processes: 4, cheaper: 1, 'cheaper-overload': 60,
 const eventletArguments = ['--threads', '1', '--cheaper', '2'];
 
 /**
- * A transfer has a thread for as long as it takes, and probes need one, too. No process is ended for being idle: an import
- * may go on in it. Who sends may stop for a while (4 s by default), and in pieces larger than 1 MiB.
+ * Each transfer occupies a thread until it completes, and probes also need one. Idle processes are not stopped, because
+ * they may be running a background import. The timeouts (4 s by default) and the chunk limit (1 MiB by default) are
+ * raised for clients that pause or send large chunks.
  */
 const transferWorkerOptions = {
   processes: 2,
@@ -120,8 +124,9 @@ const transferWorkerOptions = {
 };
 
 /**
- * A worker shakes hands only when it is free, and gateways wait ten seconds for that. So uwsgi's router does it, a process of
- * its own; not before transfers, which have threads to spare.
+ * Returns the options of the TLS listener. uWSGI's router process terminates TLS, because a busy worker delays the
+ * handshake and gateways wait only ten seconds for it. Servers for large transfers have spare threads, so their workers
+ * terminate TLS directly.
  */
 function tlsListenerOptions({
   port,
@@ -140,7 +145,7 @@ function tlsListenerOptions({
   };
 }
 
-/** uwsgi for one WSGI module. */
+/** Returns the `uwsgi.ini` for one WSGI module. */
 export function renderUwsgiConfig(
   options: Omit<UwsgiServerOptions, keyof DatabaseConfigLocation>,
   tlsSpec: TlsSpec = {},
@@ -159,10 +164,11 @@ export function renderUwsgiConfig(
       'die-on-term': true,
       'hook-master-start': 'unix_signal:15 gracefully_kill_them_all',
       'worker-reload-mercy': 80,
-      // Without an application it would answer 500 for ever; so it ends, and the Pod says why.
+      // uWSGI exits if the application fails to load, so the Pod status shows the error. It would otherwise return 500
+      // indefinitely.
       'need-app': true,
       'buffer-size': 65535,
-      // Clients that keep a connection otherwise lose requests when a worker closes it.
+      // Without this header, keep-alive clients lose requests when a worker closes the connection.
       'add-header': 'Connection: close',
       'log-x-forwarded-for': true,
       ...(options.startTime === true ? { 'start-time': '%t' } : {}),

@@ -19,7 +19,7 @@ import { daemonSetResource } from './daemon-set.ts';
 import { deploymentResource } from './workload.ts';
 
 describe('a Deployment', () => {
-  it('does not count as serving just after its program has failed, and is asked again once that is over', () => {
+  it('is unavailable just after a container crash, and is requeued for the end of the stabilization period', () => {
     const readySince = now - 4000;
     const status = {
       phase: 'Running',
@@ -46,7 +46,7 @@ describe('a Deployment', () => {
     });
   });
 
-  it('is complete with every replica of the present template available, and that is learned', () => {
+  it('is complete when all updated replicas are available, and records its image in the checkpoint', () => {
     const observation = deploymentFixture.observe(
       workloadRenderContext({ objects: [buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus)] }),
     );
@@ -60,37 +60,40 @@ describe('a Deployment', () => {
   });
 
   it.each([
-    { what: 'nothing is said yet', status: {} },
-    { what: 'the change is not seen yet', status: { ...readyWorkloadStatus, observedGeneration: 1 } },
+    { what: 'the status is empty', status: {} },
+    { what: 'the latest generation is not observed', status: { ...readyWorkloadStatus, observedGeneration: 1 } },
     {
       what: 'a replica is not available',
       status: { ...readyWorkloadStatus, availableReplicas: 0 },
       reason: 'Degraded',
     },
     { what: 'an old replica is left', status: { ...readyWorkloadStatus, replicas: 2 } },
-    { what: 'a replica is of the old template', status: { ...readyWorkloadStatus, updatedReplicas: 0 } },
-  ])('is not complete where $what, and settled only if it once was', ({ status, reason = 'RollingOut' }) => {
-    const objects = [buildLiveWorkload(deploymentFixture, {}, status)];
-    expect(deploymentFixture.observe(workloadRenderContext({ objects }))).toMatchObject({
-      health: 'progressing',
-      completed: false,
-      reason: 'RollingOut',
-    });
-    expect(
-      deploymentFixture.observe(workloadRenderContext({ objects, ...previouslyCompletedOverrides })),
-    ).toMatchObject({ health: 'progressing', completed: true, reason });
-    const other = { checkpoint: { completed: { api: 'image:0' } } };
-    expect(deploymentFixture.observe(workloadRenderContext({ objects, ...other })).completed).toBe(false);
-  });
+    { what: 'a replica has the old template', status: { ...readyWorkloadStatus, updatedReplicas: 0 } },
+  ])(
+    'is progressing when $what, and completed only if it was rolled out before',
+    ({ status, reason = 'RollingOut' }) => {
+      const objects = [buildLiveWorkload(deploymentFixture, {}, status)];
+      expect(deploymentFixture.observe(workloadRenderContext({ objects }))).toMatchObject({
+        health: 'progressing',
+        completed: false,
+        reason: 'RollingOut',
+      });
+      expect(
+        deploymentFixture.observe(workloadRenderContext({ objects, ...previouslyCompletedOverrides })),
+      ).toMatchObject({ health: 'progressing', completed: true, reason });
+      const other = { checkpoint: { completed: { api: 'image:0' } } };
+      expect(deploymentFixture.observe(workloadRenderContext({ objects, ...other })).completed).toBe(false);
+    },
+  );
 
-  it('of four and more takes none away in a rollout before another answers; of fewer that is so by default', () => {
+  it('sets maxUnavailable to 0 for four or more replicas, and relies on the default for fewer', () => {
     const spec = (replicas: number) =>
       buildLiveWorkload(deploymentResource({ ...commonWorkloadOptions, replicas: () => replicas }))['spec'];
     expect(spec(4)).toMatchObject({ strategy: { rollingUpdate: { maxUnavailable: 0 } } });
     expect(spec(3)).not.toHaveProperty('strategy');
   });
 
-  it('with no replicas is complete with none', () => {
+  it('is ready when scaled to zero', () => {
     const none = { observedGeneration: 2 };
     expect(
       deploymentFixture.observe(
@@ -117,7 +120,7 @@ describe('a Deployment', () => {
     });
   });
 
-  it('tells of the Pod that cannot come up, or of what the controller says', () => {
+  it('reports a failing Pod, or else the failure condition of the Deployment', () => {
     const crash = buildComponentPod('api', {
       containerStatuses: [
         {
@@ -148,7 +151,7 @@ describe('a Deployment', () => {
     });
   });
 
-  it('counts no Pod of the template before, and tells of the newest Pod, not of what is left of an evicted one', () => {
+  it('counts only updated Pods, and reports the newest Pod instead of an evicted one', () => {
     const evicted = buildComponentPod('api', { phase: 'Failed', reason: 'Evicted' });
     const other = buildComponentPod('api', {
       containerStatuses: [{ name: 'api', state: { waiting: { reason: 'ErrImagePull' } } }],
@@ -161,9 +164,9 @@ describe('a Deployment', () => {
   });
 
   it.each([
-    { what: 'by its end, where it has not answered since', unreadySeconds: 1, reason: 'CrashLoopBackOff' },
-    { what: 'by what is now, where it has', unreadySeconds: 60, reason: 'Degraded' },
-  ])('whose program failed once is explained $what', ({ unreadySeconds, reason }) => {
+    { what: 'the crash if the container has not been ready since', unreadySeconds: 1, reason: 'CrashLoopBackOff' },
+    { what: 'the current state if the container has been ready since', unreadySeconds: 60, reason: 'Degraded' },
+  ])('after one container crash, reports $what', ({ unreadySeconds, reason }) => {
     const at = (seconds: number) => new Date(now + (seconds - 65) * 1000).toISOString();
     const conditions = [{ type: 'Ready', status: 'False', lastTransitionTime: at(unreadySeconds) }];
     const state = { running: { startedAt: at(0) } };
@@ -178,7 +181,7 @@ describe('a Deployment', () => {
     ).toMatchObject({ reason });
   });
 
-  it('that was complete names the Pod that does not answer, and its node', () => {
+  it('names an unready Pod and its node after a completed rollout', () => {
     const conditions = [{ type: 'Ready', status: 'False' }];
     const unreadyPod = { ...buildComponentPod('api', { phase: 'Running', conditions }), nodeName: 'one' };
     const objects = [
@@ -204,7 +207,7 @@ describe('a Deployment', () => {
     { what: 'nothing', spec: {} },
     { what: 'an empty list', spec: { tolerations: [] } },
     { what: 'a fraction of a core', spec: { cpu: '0.7' }, stored: '700m' },
-  ])('is not applied again where the spec says $what', (row) => {
+  ])('is not applied again when the spec sets $what', (row) => {
     const liveObject = buildLiveWorkload(deploymentFixture, row.spec, readyWorkloadStatus);
     const text = JSON.stringify(liveObject).replaceAll('"0.7"', `"${row.stored}"`);
     expect(
@@ -213,7 +216,7 @@ describe('a Deployment', () => {
     ).toBeUndefined();
   });
 
-  it('is brought back where somebody changed it, with both values in the reason', () => {
+  it('reverts drift and reports the live and the desired value', () => {
     const changed = buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus);
     (changed['spec'] as { replicas: number }).replicas = 7;
     const { action } = deploymentFixture.observe(workloadRenderContext({ objects: [changed] }));
@@ -221,7 +224,7 @@ describe('a Deployment', () => {
     expect(action).not.toMatchObject({ cause: expect.anything() });
   });
 
-  it('restarts its Pods for another configuration, and for no other digest key', () => {
+  it('restarts its Pods when the configuration changes, but not when the digest key changes', () => {
     const objects = [buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus)];
     const restarted = deploymentFixture.observe(workloadRenderContext({ objects, spec: { config: 'other' } })).action;
     const templateOf = (due: typeof restarted) =>
@@ -233,7 +236,7 @@ describe('a Deployment', () => {
     expect(templateOf(otherKey)?.annotations[Annotation.config]).toBe(digest('config'));
   });
 
-  it('restarts its Pods for another configuration also after the digest key was lost', () => {
+  it('restarts its Pods for a new configuration even after the digest key was lost', () => {
     const actionFor = (live: KubeObject, config = 'config') =>
       deploymentFixture.observe(
         workloadRenderContext({ objects: [live], digest: digestWithOtherKey, spec: { config } }),
@@ -250,7 +253,7 @@ describe('a Deployment', () => {
     expect(actionFor(updated, 'other').object).toMatchObject(withConfigDigest(digestWithOtherKey('other')));
   });
 
-  it('lets a Pod that others call answer for a while when another takes its place, where one does', () => {
+  it('delays the termination of Pods with ports, except with the Recreate strategy', () => {
     const podWithPort = (context: ReturnType<typeof workloadRenderContext>) => {
       const spec = commonWorkloadOptions.pod(context);
       const ports = [{ containerPort: 80 }];
@@ -268,7 +271,7 @@ describe('a Deployment', () => {
     expect(containerOf(deploymentFixture)).not.toHaveProperty('lifecycle');
   });
 
-  it('none of whose Pods is let in quotes the cluster, once that was asked for', () => {
+  it('reports the admission error for rejected Pods once the Event lookup has found it', () => {
     const live = buildLiveWorkload(
       statefulSetFixture,
       {},
@@ -288,7 +291,7 @@ describe('a Deployment', () => {
       message: mentioning('StatefulSet/a-api', 'pods "a-api-0" is forbidden: exceeded quota: small'),
       pendingDiagnosis: unexplained,
     });
-    // One that only starts is no riddle.
+    // A Pod that is merely starting needs no Event lookup.
     const startingPod = buildComponentPod('api', {
       phase: 'Pending',
       containerStatuses: [{ name: 'api', ready: false }],
@@ -298,7 +301,7 @@ describe('a Deployment', () => {
     );
   });
 
-  it('that is being deleted is waited for, and one of a stranger left alone', () => {
+  it('is left unchanged while it is terminating or has another owner', () => {
     const terminating = buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus);
     terminating.metadata.deletionTimestamp = 'now';
     expect(deploymentFixture.observe(workloadRenderContext({ objects: [terminating] }))).toMatchObject({
@@ -317,7 +320,7 @@ describe('a Deployment', () => {
   });
 });
 
-describe('a Pod that does not end', () => {
+describe('a Pod that is stuck terminating', () => {
   const terminatingPod = (ms: number) => {
     const base = buildComponentPod('api', { phase: 'Running' });
     const deletionTimestamp = new Date(now + ms).toISOString();
@@ -334,12 +337,12 @@ describe('a Pod that does not end', () => {
       }),
     );
 
-  it('is waited for until it is half a minute late', () => {
+  it('is tolerated until 30 s after its deletionTimestamp', () => {
     expect(observeAt(-10_000)).toMatchObject({ reason: 'Degraded', requeueAt: now + 20_000 });
     expect(observeAt(-10_000).stalled).toBeUndefined();
   });
 
-  it('needs a person then, who is told the node and what to do', () => {
+  it('is then reported as stalled, with its node and the command to run', () => {
     const observation = observeAt(-30_000);
     expect(observation).toMatchObject({
       stalled: true,
@@ -381,25 +384,25 @@ describe('a DaemonSet', () => {
   it.each([
     { what: 'one Pod on each node', status: rolledOut, is: 'ready', counts: [2, 2] },
     {
-      what: 'a node without',
+      what: 'a node without a ready Pod',
       status: { ...rolledOut, numberAvailable: 1 },
       is: 'progressing',
       counts: [1, 2],
     },
     {
-      what: 'a node that has the old one',
+      what: 'a node with an outdated Pod',
       status: { ...rolledOut, updatedNumberScheduled: 1 },
       is: 'progressing',
       counts: [1, 2],
     },
     {
-      what: 'a change that is not seen yet',
+      what: 'an unobserved generation',
       status: { ...rolledOut, observedGeneration: 1 },
       is: 'progressing',
       counts: [],
     },
     {
-      what: 'no node that it may run on',
+      what: 'no eligible node',
       status: { observedGeneration: 2 },
       is: 'ready',
       counts: [],

@@ -33,13 +33,15 @@ import {
 export interface WorkloadOptions<Spec> {
   readonly id: string;
   readonly suffix?: string;
-  /** Why its Pods cannot be described now. */
+  /**
+   * Returns a reason if the Pod template cannot be computed at the moment. An existing workload is then left unchanged.
+   */
   readonly blockedBy?: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
   readonly image: (scope: RenderContext<Spec>) => string;
   readonly pod: (scope: RenderContext<Spec>) => V1PodSpec;
   /** The digest of the configuration that the Pods read at startup. A new digest restarts them. */
   readonly config?: (scope: RenderContext<Spec>) => string | undefined;
-  /** What the resource is there for goes on without it. */
+  /** Set if the custom resource stays available while this workload is down. */
   readonly isAuxiliary?: true;
 }
 
@@ -47,7 +49,10 @@ export interface ReplicatedWorkloadOptions<Spec> extends WorkloadOptions<Spec> {
   readonly replicas: (spec: Spec) => number;
 }
 
-/** A Deployment. It is settled for an image once it was complete with it; a Pod restart does not take that away. */
+/**
+ * Declares a Deployment. It counts as completed for an image once it has been fully rolled out with that image. A later
+ * Pod restart does not reset this.
+ */
 export function deploymentResource<Spec>(
   options: ReplicatedWorkloadOptions<Spec> & {
     readonly strategy?: 'Recreate';
@@ -56,7 +61,7 @@ export function deploymentResource<Spec>(
   },
 ): ManagedResource<Spec> {
   const podWithAntiAffinity = (scope: RenderContext<Spec>): V1PodSpec => ({
-    // Two on one node would be lost with it.
+    // Spread the replicas, so that the loss of one node does not affect several of them.
     ...podAntiAffinityFor(scope, options.id, 'Preferred'),
     ...options.pod(scope),
   });
@@ -72,8 +77,8 @@ export function deploymentResource<Spec>(
 }
 
 /**
- * A rollout takes no Pod away before the one in its place answers. Of up to three that is so by default, which is a quarter
- * of them, rounded down.
+ * Returns a strategy that never removes a Pod before its replacement is ready. Up to three replicas need no setting,
+ * because the default `maxUnavailable` of 25% rounds down to zero.
  */
 function strategyOf(type: 'Recreate' | undefined, replicas: number): object {
   if (type !== undefined) return { strategy: { type } };
@@ -86,7 +91,10 @@ type RolloutStatusReader<Spec> = (
   scope: RenderContext<Spec>,
 ) => RolloutStatus;
 
-/** A workload of this type; `spec`: what is its own in it, beside selector and template. */
+/**
+ * Declares a Deployment, StatefulSet or DaemonSet. `spec` returns the fields that are specific to the type, without the
+ * selector and the Pod template.
+ */
 export function workloadResource<Spec>(
   options: WorkloadOptions<Spec>,
   type: ResourceType,
@@ -120,8 +128,8 @@ export function workloadResource<Spec>(
 }
 
 /**
- * Whether any Pod answers, of whatever revision. Since when can be said where there is to be one alone; `until`: when to ask
- * again, though nothing changes.
+ * Reports whether a Pod of any revision is ready. The transition times are known only for a single replica. `until` is
+ * the time at which the result can change without a watch event.
  */
 function assessAvailability(
   live: KubeObject | undefined,
@@ -136,7 +144,7 @@ function assessAvailability(
   const [pod] = pods;
   if (specReplicas(live) !== 1 || pod === undefined || pods.length > 1) return { available: isAvailable, ...until };
   const times = podReadinessTimes(pod, isAvailable);
-  // Another Pod may have taken its place while it answered.
+  // Prefer the workload's `Available` condition, because the Pod may have replaced another one without an outage.
   const availableCondition = conditions?.find(({ type }) => type === 'Available');
   const since =
     (availableCondition?.status === 'True') === isAvailable
@@ -173,7 +181,10 @@ function configDigestMetadata(config: string | undefined): { readonly annotation
   return config === undefined ? {} : { annotations: { [Annotation.config]: config } };
 }
 
-/** Digests of a configuration: the one that Pods bear, and, where that says nothing any more, what it is known to stand for. */
+/**
+ * `podDigest` is the configuration digest in the Pod template. After a digest key change, `equivalentDigest` is the
+ * digest of the same configuration under the new key.
+ */
 interface ConfigDigests {
   readonly podDigest?: string | undefined;
   readonly equivalentDigest?: string;
@@ -238,7 +249,7 @@ function assessWorkloadHealth<Spec>(
       checkpointPatch: { completed: { [options.id]: image } },
     };
   }
-  // What was given another image since is complete with that one no more, also when it is changed back.
+  // Once the workload has received another image, the recorded completion is invalid, even if the change is reverted.
   const isCompletionStale =
     completedImage !== undefined && !isSameImage(completedImage, workloadImage(live)) && !isDesiredUnchanged;
   const isCompleted = completedImage === image && !isCompletionStale;
@@ -305,7 +316,8 @@ function assessWorkloadHealth<Spec>(
       ...stuckRequeue,
     };
   }
-  // As it comes up that is no news; afterwards it is what somebody looks for.
+  // An unready Pod is expected during the first rollout, so the message names it only after the workload has completed
+  // once.
   const unreadyPod = isCompleted ? findUnreadyPod(pods) : undefined;
   const cause = unreadyPod?.uid === undefined ? undefined : scope.lookup.diagnosis(unreadyPod.uid);
   return {

@@ -19,14 +19,11 @@ import {
 import type { TlsSpec } from '../spec.ts';
 
 /**
- * The certificate of an API. Pods read a Secret of ours, never that of whoever signs: what he offers is taken once it is
- * fit, and its authority is trusted by all who call. Until then they go on with what they have.
+ * Declares the resources for the TLS certificate of an API. Pods mount the operator-managed Secret
+ * `<name>-internal-tls`, never the Secret of the issuer. A candidate certificate comes from a CA in a Secret or from
+ * cert-manager. It replaces the current certificate only after it is valid and all clients trust its CA.
  *
- *     authority of a Secret ─┐
- *                            ├─► offer ── fit? trusted? ──► NAME-internal-tls ──► Pods
- *     issuer of cert-manager ┘
- *
- * `suffixes`: of the Services that lead to the API.
+ * @param serviceSuffixes The name suffixes of the Services that route to the API.
  */
 export function apiCertificateResources(...serviceSuffixes: readonly string[]): readonly ManagedResource<TlsSpec>[] {
   const dnsNames = (scope: RenderContext<TlsSpec>): string[] =>
@@ -76,7 +73,7 @@ export function apiCertificateResources(...serviceSuffixes: readonly string[]): 
   ];
 }
 
-/** Whether the offered certificate is valid and the clients of the API trust its CA. */
+/** Returns true if the candidate certificate is valid and the clients of the API trust its CA. */
 function isUsable(scope: RenderContext<TlsSpec>, candidate: CandidateCertificate): boolean {
   if (candidate.problem !== undefined) return false;
   const served = getServedCertificate(scope);
@@ -103,14 +100,20 @@ function planRenewal(scope: RenderContext<TlsSpec>, candidate: CandidateCertific
     : { reason: 'reissuing the certificate because it is outdated or due for renewal' };
 }
 
-/** An API that has a certificate loses no step for what is wrong with its next one. */
+/**
+ * Marks the observation as completed if the API already has a certificate, so that a problem with the next certificate
+ * does not block later steps.
+ */
 function withoutBlockingIfServing(scope: RenderContext<TlsSpec>, observation: Observation): Observation {
   return observation.completed || getServedCertificate(scope) === undefined
     ? observation
     : { ...observation, completed: true };
 }
 
-/** A Secret of somebody else, which is watched by name; what is wrong with it is said of the offer. */
+/**
+ * Watches a Secret that the operator does not manage. Problems with its contents are reported on the API's certificate
+ * Secret.
+ */
 function watchedSecret(
   id: string,
   getName: (scope: RenderContext<TlsSpec>) => string | undefined,
@@ -135,7 +138,7 @@ function watchedSecret(
   };
 }
 
-/** What its end adds to the finding of the Secret. */
+/** Returns the fields that the certificate's expiry adds to the observation of its Secret. */
 function observeExpiry(scope: RenderContext<TlsSpec>): Partial<Observation> {
   const expiry = getServedCertificate(scope)?.expiry;
   if (expiry === undefined) return {};
@@ -145,7 +148,7 @@ function observeExpiry(scope: RenderContext<TlsSpec>): Partial<Observation> {
   return { message, requeueAt, ...(status === 'True' ? { events: [{ type: 'Warning', reason, message }] } : {}) };
 }
 
-/** `CertificateExpiring`, of an API whose certificate has an end. */
+/** Returns the `CertificateExpiring` condition, or no condition if the API has no certificate with an expiry time. */
 export function certificateExpiryConditions(scope: RenderContext<TlsSpec>): readonly ConditionInput[] {
   const expiry = getServedCertificate(scope)?.expiry;
   return expiry === undefined ? [] : [expiringCondition(expiry, scope.now)];
@@ -168,6 +171,7 @@ function expiringCondition(
   };
 }
 
+/** Schema of `status.certificate`. */
 export const certificateStatusField = z
   .object({
     caBundle: z
@@ -194,6 +198,7 @@ export interface CertificateStatus {
   readonly certificate?: z.output<typeof certificateStatusField>;
 }
 
+/** Returns `status.certificate`. It includes the next CA while a CA change is pending. */
 export function certificateStatus(scope: RenderContext<TlsSpec>): CertificateStatus {
   const served = getServedCertificate(scope);
   if (served === undefined) return {};

@@ -3,9 +3,9 @@ import { caFilePath, hasApiTls } from '../data/encryption.ts';
 import type { TlsSpec } from '../spec.ts';
 import { tlsPort } from '../../engine/reached.ts';
 
-/** Where an API answers by TLS, and what those are told who call it. */
+/** The ports of an API in each TLS mode, and the CA settings of its clients. */
 
-/** Under which ports the API answers. */
+/** Returns the named ports on which the API listens: `api` for HTTP and `api-tls` for HTTPS. */
 export function apiPortsForTlsMode(spec: TlsSpec, port: number): Readonly<Record<string, number>> {
   return {
     ...(isPlainHttpServed(spec) ? { api: port } : {}),
@@ -13,24 +13,33 @@ export function apiPortsForTlsMode(spec: TlsSpec, port: number): Readonly<Record
   };
 }
 
-/** Whether others call it by TLS. */
+/**
+ * Returns true if other services connect to the API over TLS, which is the case in the `Preferred` and `Required`
+ * modes.
+ */
 export function shouldClientsUseTls({ tls: tlsSpec }: TlsSpec): boolean {
   return tlsSpec !== undefined && tlsSpec.mode !== 'Optional';
 }
 
+/** Returns true if the API listens on its plain HTTP port. */
 export function isPlainHttpServed({ tls: tlsSpec }: TlsSpec): boolean {
   return tlsSpec?.mode !== 'Required';
 }
 
-/** Where a server has its certificate. */
+/** The directory in which API Pods mount their certificate and key. */
 export const apiCertificateDirectory = '/etc/openstack/tls';
 
-/** For every section by which a service calls an API: whom it trusts. */
+/**
+ * Returns the `cafile` option for each configuration section through which a service calls an API. It is empty if TLS
+ * is disabled.
+ */
 export function apiCAFileOption<Spec>(scope: RenderContext<Spec>): { cafile?: string } {
   return hasApiTls(scope) ? { cafile: caFilePath('apis') } : {};
 }
 
-/** The same for a script that calls one. */
+/**
+ * Returns the environment variable that makes a Python script trust the CA of the APIs. It is empty if TLS is disabled.
+ */
 export function apiCABundleEnv<Spec>(scope: RenderContext<Spec>): { REQUESTS_CA_BUNDLE?: string } {
   return hasApiTls(scope) ? { REQUESTS_CA_BUNDLE: caFilePath('apis') } : {};
 }

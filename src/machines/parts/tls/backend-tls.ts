@@ -15,11 +15,12 @@ import { mergePemBundles } from './bundle.ts';
 import { getCertificateStatus, isReadyAtCurrentGeneration, getTlsSpec, type ControlPlaneTlsSpec } from './cloud-tls.ts';
 
 /**
- * A gateway calls the APIs by TLS. It says whether it can only of a port that a route leads to, and one that cannot would
- * turn all users away there. So a route first names that port with the weight 0, and goes over once the policy is accepted.
+ * TLS between a Gateway and the APIs. A Gateway reports the status of a BackendTLSPolicy only for a port that a route
+ * references, and a Gateway without support for the policy would fail all requests to that port. A route therefore
+ * first lists the TLS port with weight 0, and switches to it after the policy is accepted.
  */
 
-/** Port → weight, for the route to this API. */
+/** Returns the `[port, weight]` pairs for the backends of an API's HTTPRoute. */
 export function routeBackendWeights(
   scope: RenderContext<ControlPlaneTlsSpec>,
   api: PublicApi,
@@ -30,14 +31,14 @@ export function routeBackendWeights(
   const policy = scope.lookup.get(BackendTLSPolicy, policyRef(scope, api));
   const shouldUseTlsPort =
     getTlsSpec(live).tls?.mode === 'Required' ||
-    // Not back before the other port is open again.
+    // Stay on the TLS port until the plain HTTP port is open again.
     (findTlsRoute(scope, api) !== undefined && (isBackendTlsEnabled(scope) || !isReadyAtCurrentGeneration(live))) ||
     (isBackendTlsEnabled(scope) && policy !== undefined && assessPolicyHealth(policy).health === 'ready');
   if (shouldUseTlsPort) return [[tlsPort(port), 1]];
   return [[port, 1], ...(isBackendTlsEnabled(scope) ? [[tlsPort(port), 0] as const] : [])];
 }
 
-/** Whether who comes from outside still needs the ports without TLS. */
+/** Returns true if external traffic still reaches any API through its plain HTTP port. */
 export function needsPlainHttpPorts(scope: RenderContext<ControlPlaneTlsSpec>, apis: readonly PublicApi[]): boolean {
   if (scope.cr.spec.endpoints?.public !== undefined && !isBackendTlsEnabled(scope)) return true;
   // An obsolete route is no longer updated, so it may still name the plaintext port.
@@ -51,7 +52,7 @@ export function needsPlainHttpPorts(scope: RenderContext<ControlPlaneTlsSpec>, a
   });
 }
 
-/** Whom the gateway is to trust, and a policy for each API that says so. */
+/** Declares the ConfigMap with the CA bundle that the Gateway trusts, and one BackendTLSPolicy per API. */
 export function backendTlsResources(apis: readonly PublicApi[]): readonly ManagedResource<ControlPlaneTlsSpec>[] {
   const notNeededUnlessUsed = (scope: RenderContext<ControlPlaneTlsSpec>, candidates: readonly PublicApi[]) => {
     const isUsed = (api: PublicApi): boolean =>
@@ -102,7 +103,7 @@ function backendTlsPolicyResource(id: string, api: string, service: string): Man
     type: BackendTLSPolicy,
     desired: (scope, self) => {
       const configMapRef = { kind: 'ConfigMap', name: managedResourceName(scope, caBundleId) };
-      // A stranger's of that name would say whom the gateway trusts.
+      // Never reference an unowned ConfigMap, because its author would control which CAs the Gateway trusts.
       if (
         !ownedObjectExists(scope, {
           id: caBundleId,
@@ -146,7 +147,7 @@ function assessPolicyHealth(policy: KubeObject): HealthResult {
   return { health: 'progressing', completed: true, reason: 'PolicyNotAccepted', message: `${policyLabel}: ${detail}` };
 }
 
-/** What gateways say of a route or a policy. */
+/** Returns the current `Accepted` conditions that Gateways have reported for a route or a policy. */
 function acceptedConditions(live: KubeObject): readonly ExternalCondition[] {
   const { parents = [], ancestors = parents } = (live['status'] ?? {}) as Record<
     string,
@@ -160,7 +161,7 @@ function isBackendTlsEnabled({ cr: { spec } }: RenderContext<ControlPlaneTlsSpec
   return spec.tls.enabled && gateway !== undefined && gateway.backendTLS !== false;
 }
 
-/** The route of the API, where it has gone over. */
+/** Returns the HTTPRoute of the API if it has switched to the TLS port. */
 function findTlsRoute(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): KubeObject | undefined {
   const route = listRouteSlots(scope, api).find(({ isDesired }) => isDesired)?.live;
   return usesTlsPort(route, api) ? route : undefined;

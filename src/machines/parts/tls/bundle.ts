@@ -1,11 +1,11 @@
-/** Sets of certificates, each set one text in PEM. The same certificates are always the same text. */
+/** Set operations on PEM certificate bundles. The output is sorted, so equal sets produce identical text. */
 
-/** All that are in any of these. */
+/** Returns the union of the bundles, without duplicates. */
 export function mergePemBundles(...bundles: readonly (string | undefined)[]): string {
   return [...new Set(bundles.flatMap(splitPemBundle))].sort().join('');
 }
 
-/** Those of the first that the second lacks. */
+/** Returns the certificates in `bundle` that are not in `others`. */
 export function subtractPemBundle(bundle: string, others: string | undefined): string {
   return mergePemBundles(...splitPemBundle(bundle).filter((certificate) => others?.includes(certificate) !== true));
 }

@@ -41,6 +41,7 @@ function caSubject<Spec>(scope: RenderContext<Spec>, id: string): CertificateSub
   return defaultCertificateSubject(scope, `${managedResourceName(scope, id)}@${Math.floor(scope.now / 1000)}`);
 }
 
+/** A valid operator-managed CA, and a reference to the Secret that holds its key. */
 export interface SigningCA {
   readonly certificate: ParsedCertificate;
   readonly source: SecretVersionRef;

@@ -8,6 +8,7 @@ const maxCertificateHours = 87_600;
 const subjectValues = (label: string, value: z.ZodString = z.string().min(1).max(64)) =>
   z.array(value).min(1).max(4).optional().describe(`${label} in the certificate subject.`);
 
+/** Schema of `spec.tls.certificate`. */
 export const certificateOptionsField = z
   .strictObject({
     commonName: z

@@ -144,7 +144,9 @@ function trackPods() {
   return { check, failures, outdated };
 }
 
-/** Runs the cloud for an hour, and expects all resources to be Ready and all Pods to have the current certificates. */
+/**
+ * Runs the simulation for an hour, and expects all resources to be Ready and all Pods to have the current certificates.
+ */
 async function converge(tracker: ReturnType<typeof trackPods>, onStep = () => {}): Promise<void> {
   await cloud.clock.advanceUntil(() => {
     tracker.check();
@@ -169,7 +171,7 @@ const isPodReady = ({ metadata, status }: KubeObject) =>
 const readyMembers = (set: string) =>
   list().filter((pod) => pod.metadata.ownerReferences?.[0]?.name === set && isPodReady(pod)).length;
 
-describe('a whole cloud', () => {
+describe('the certificates of a control plane', () => {
   const manifests: ResourceManifest[] = [['OpenStackControlPlane', 'c', haSpec]];
   const sets = ['c-mariadb', 'c-rabbitmq', 'c-ovn-nb-db', 'c-ovn-sb-db'];
   const secretsByRole = (isCA: boolean) => secretsWithCertificates().filter((name) => certificateIn(name).ca === isCA);
@@ -181,7 +183,7 @@ describe('a whole cloud', () => {
     await startOperator(settings);
     const labels = { 'pod-security.kubernetes.io/enforce': 'privileged' };
     await cloud.admin.mergePatch(Builtin.Namespace, { name: 'default' }, { metadata: { labels } });
-    // A second Nova adds the computes with libvirt and consoles.
+    // A second Nova adds the libvirt compute nodes and the consoles.
     const nova = {
       ...(cloud.cr('Nova', 'c-nova')?.['spec'] as object),
       consoleEndpoint: 'https://console.example.org',
@@ -255,7 +257,7 @@ describe('a whole cloud', () => {
   it.each([
     { what: 'the leaf certificates', downtime: 100 * dayMs },
     { what: 'the CAs', downtime: 4000 * dayMs },
-  ])('recovers after the operator was down past the expiry of $what', async ({ downtime }) => {
+  ])('recovers after the operator was down past the expiry of $description', async ({ downtime }) => {
     await start(manifests);
     const tracker = trackPods();
     const old = new Set(serverPods().map(({ metadata }) => metadata.uid));
@@ -349,7 +351,7 @@ describe('an API certificate', () => {
     await cloud.clock.advance(600_000);
   }
 
-  it('has the subject, lifetime and key type of the spec of the control plane', async () => {
+  it('has the subject, lifetime and key type from the control plane spec', async () => {
     await start([['OpenStackControlPlane', 'c', minimalSpec]]);
     await cloud.apply('OpenStackControlPlane', 'c', { ...minimalSpec, tls: { enabled: true, certificate } });
     await cloud.clock.advance(600_000);
@@ -364,7 +366,7 @@ describe('an API certificate', () => {
     expect(Math.round((+certificateIn('c-glance-internal-tls').validToDate - cloud.clock.now()) / 3_600_000)).toBe(48);
   });
 
-  it('is requested from cert-manager with these fields', async () => {
+  it('is requested from cert-manager with the configured subject, lifetime and key type', async () => {
     await start(keystoneStack());
     await installStubCrd(cloud, Certificate);
     await cloud.apply('Keystone', 'keystone', { tls: { issuerRef: { name: 'vault' }, certificate } });

@@ -42,7 +42,7 @@ const endpointOf = (kind: string) => (api(kind)?.['status'] as { apiEndpoint?: s
 const readSecretKey = (secret: string, key: string): string =>
   atob((cloud.get(Builtin.Secret, secret)?.['data'] as Record<string, string> | undefined)?.[key] ?? '');
 
-/** Until all is Ready and as it is to be in the end; which modes all APIs had in common on the way, in order. */
+/** Waits until all APIs are Ready in `targetMode`. Returns, in order, the modes that all APIs shared along the way. */
 async function waitForMode(targetMode: string): Promise<string[]> {
   const seen: string[] = [];
   const hasConverged = (): boolean => {
@@ -56,7 +56,7 @@ async function waitForMode(targetMode: string): Promise<string[]> {
   return seen;
 }
 
-it('a new cloud with TLS answers to nothing else, by certificates that all of its services trust', async () => {
+it('a new control plane with TLS serves only HTTPS, with certificates that all services trust', async () => {
   await startReady({ tls: { enabled: true } });
   expect(endpointOf('Keystone')).toBe('https://c-keystone-api.default.svc:13000/v3');
   expect(readSecretKey('c-keystone-config', 'uwsgi.ini')).toMatch(/^https = 0\.0\.0\.0:13000,/m);
@@ -70,7 +70,7 @@ it('a new cloud with TLS answers to nothing else, by certificates that all of it
   );
 });
 
-it('a cloud that runs goes to TLS and back step by step, each when all are Ready with the one before', async () => {
+it('a running control plane enables and disables TLS one mode at a time', async () => {
   await startReady({});
   await cloud.apply('OpenStackControlPlane', 'c', { ...minimalSpec, tls: { enabled: true } });
   expect(await waitForMode('Required')).toEqual(['Optional', 'Preferred', 'Required']);
@@ -79,12 +79,12 @@ it('a cloud that runs goes to TLS and back step by step, each when all are Ready
   expect(endpointOf('Nova')).toBe('http://c-nova-api.default.svc:8774/v2.1');
 });
 
-it('a cloud goes with its authority, which its own services name', async () => {
+it('deleting a control plane also deletes the CA that its services reference', async () => {
   await cloud.apply('OpenStackControlPlane', 'c', { ...minimalSpec, tls: { enabled: true }, deletionPolicy: 'Delete' });
   await waitForMode('Required');
   await cloud.admin.delete(cloud.typeOf('OpenStackControlPlane'), { namespace: 'default', name: 'c' });
   const isDeleted = () => cloud.cr('OpenStackControlPlane', 'c') === undefined;
-  expect(await cloud.clock.advanceUntil(isDeleted, 3_600_000), 'it is gone').toBe(true);
+  expect(await cloud.clock.advanceUntil(isDeleted, 3_600_000), 'the control plane is deleted').toBe(true);
   expect(cloud.get(Builtin.Secret, 'c-authority')).toBeUndefined();
 });
 
@@ -102,12 +102,14 @@ async function waitFor(predicate: () => boolean): Promise<void> {
   expect(await cloud.clock.advanceUntil(predicate, 3_600_000), readyCondition()?.message).toBe(true);
 }
 
-/** Waits until Keystone's Ready condition has this reason and mentions `data`, and checks that it stays so. */
+/**
+ * Waits until Keystone's Ready condition has this reason and mentions `data`, and checks that the condition persists.
+ */
 async function expectReported(reason: string, ...data: readonly string[]): Promise<void> {
   const condition = () => conditionOf(api('Keystone'), 'Ready');
   const isReported = () => condition()?.reason === reason && data.every((item) => condition()?.message.includes(item));
   await cloud.clock.advanceUntil(isReported, 600_000);
-  // It stays so, and whatever would follow from it has had its time.
+  // Allow time for any follow-up actions, which must not change the condition.
   await cloud.clock.advance(60_000);
   expect(condition()).toMatchObject({ reason, message: mentioning(...data) });
 }
@@ -121,7 +123,10 @@ async function writeSecret(name: string, texts: Readonly<Record<string, string>>
 
 const caSecretData = ({ certificate, key }: CertificateAuthority) => ({ 'tls.crt': certificate, 'tls.key': key });
 
-/** Until this authority alone is left. A Pod has what its Secrets had as it was made: all the while each trusts all. */
+/**
+ * Waits until this is the only trusted CA, and checks that every Pod trusts every API throughout. Each Pod is modeled
+ * with the Secret contents from the time of its creation.
+ */
 async function waitForCARollover({ certificate }: CertificateAuthority): Promise<void> {
   const podsByUid = new Map<string | undefined, { pod: string; trusts: string; issuerCA: string }>();
   const trustFailures = new Set<string>();
@@ -146,8 +151,8 @@ async function waitForCARollover({ certificate }: CertificateAuthority): Promise
   expect(servedFiles('ca.crt')).toEqual(apis.map(() => certificate));
 }
 
-describe('The authority of a Secret', () => {
-  it('is trusted by every Pod before it signs for any, and the old one until it signs for none', async () => {
+describe('a user-provided CA', () => {
+  it('is trusted by every Pod before it signs a certificate, and the old CA stays trusted while it is in use', async () => {
     await startReady({ tls: { enabled: true } });
     const [first, second] = [await createTestCa(), await createTestCa()];
     await writeSecret('mine', caSecretData(first));
@@ -155,12 +160,12 @@ describe('The authority of a Secret', () => {
     await waitForCARollover(first);
     await writeSecret('mine', caSecretData(second));
     await waitForCARollover(second);
-    // The way back needs the authority that the spec names no more.
+    // Disabling TLS still needs the CA, although the spec no longer names it.
     await cloud.apply('OpenStackControlPlane', 'c', minimalSpec);
     await waitForMode('none');
   });
 
-  it('is told to be unfit, and no Pod is touched for it', async () => {
+  it('is reported if it is invalid, and no Pod is replaced', async () => {
     const validCA = await createTestCa();
     await writeSecret('mine', caSecretData(validCA));
     await enableTls({ caSecretName: 'mine' });
@@ -186,7 +191,7 @@ describe('The authority of a Secret', () => {
     expect(pods()).toEqual(before);
   });
 
-  it('is told to end before it does; one that has ended gives way to the next at once', async () => {
+  it('is reported before it expires, and is replaced immediately after it has expired', async () => {
     const expiresAt = cloud.clock.now() + dayMs / 24;
     await writeSecret('mine', caSecretData(await createTestCa(expiresAt)));
     await enableTls({ caSecretName: 'mine' });
@@ -203,13 +208,13 @@ describe('The authority of a Secret', () => {
   });
 });
 
-describe('An issuer of cert-manager', () => {
+describe('a cert-manager issuer', () => {
   const issuerRef = { name: 'site', kind: 'ClusterIssuer' };
   const requests = () => cloud.world.api.store.list(Certificate, 'default');
 
   type Texts = Record<string, string>;
 
-  /** As cert-manager answers all that it is asked for. */
+  /** Simulates cert-manager by issuing all requested Certificates. */
   async function issue(
     ca: CertificateAuthority,
     change = (texts: Texts): Texts | Promise<Texts> => texts,
@@ -226,7 +231,7 @@ describe('An issuer of cert-manager', () => {
     }
   }
 
-  it('takes a cloud over once it answers well, renews for the APIs alone, and changes its authority', async () => {
+  it('is used once it issues valid certificates, restarts only API Pods on renewal, and can change its CA', async () => {
     await startReady({ tls: { enabled: true } });
     const before = pods();
     await enableTls({ issuerRef });
@@ -246,7 +251,7 @@ describe('An issuer of cert-manager', () => {
 
     await waitFor(() => pods().every(({ metadata }) => metadata.deletionTimestamp === undefined));
     const old = pods().map(({ metadata }) => metadata.uid);
-    // Of the same name, and with another key.
+    // The second CA has the same subject as the first, but a different key.
     await issue(second, (texts) => ({ ...texts, 'ca.crt': '' }));
     await expectReported('CertificateInvalid', 'ca.crt', 'Secret/root');
     expect(pods().map(({ metadata }) => metadata.uid)).toEqual(old);
@@ -269,7 +274,7 @@ describe('An issuer of cert-manager', () => {
     await waitForCARollover(second);
   });
 
-  it('that never answers may be given up', async () => {
+  it('can be removed from the spec if it never issues a certificate', async () => {
     await startReady({});
     await installStubCrd(cloud, Certificate);
     const before = pods();

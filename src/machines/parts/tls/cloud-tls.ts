@@ -11,7 +11,7 @@ import { mergePemBundles, subtractPemBundle } from './bundle.ts';
 import { selfSignedCASecret } from './ca.ts';
 import { certificateOptionsField } from './certificate-options.ts';
 
-/** TLS of all APIs of a cloud, which go from step to step together. */
+/** Schema of the control plane's `spec.tls`, which applies to all APIs. */
 export const controlPlaneTlsField = z
   .strictObject({
     enabled: z.boolean().default(false).describe('Whether the OpenStack APIs serve TLS. Defaults to false.'),
@@ -24,12 +24,13 @@ export const controlPlaneTlsField = z
     'TLS configuration of all OpenStack APIs. The operator generates a CA unless issuerRef or caSecretName is set. You can change these settings on a running control plane.',
   );
 
+/** The control plane spec fields that TLS depends on. */
 export interface ControlPlaneTlsSpec {
   readonly tls: z.output<typeof controlPlaneTlsField>;
   readonly endpoints?: { readonly public?: PublicEndpointsSpec | undefined } | undefined;
 }
 
-/** Signs the certificates of the APIs, where nobody has named another authority. */
+/** The generated CA that signs the API certificates if the spec names neither an issuer nor a CA Secret. */
 export const controlPlaneCASecret: ManagedResource<ControlPlaneTlsSpec> = selfSignedCASecret<ControlPlaneTlsSpec>(
   CertificateSecretID.authority,
   'ECDSA-P256',
@@ -37,8 +38,8 @@ export const controlPlaneCASecret: ManagedResource<ControlPlaneTlsSpec> = selfSi
 );
 
 /**
- * What the API of this block is told, by how all of them are now. `needsPlain`: whether somebody calls them without TLS
- * whatever the catalog says.
+ * Returns the `tls` field for the spec of one service, based on the current state of all APIs. `needsPlainHttp` returns
+ * true if a client connects over plain HTTP regardless of the catalog.
  */
 export function buildServiceTlsSpec(
   scope: RenderContext<ControlPlaneTlsSpec>,
@@ -55,7 +56,7 @@ export function buildServiceTlsSpec(
   const mode = nextTlsMode(Object.fromEntries(apis), id, targetMode);
   if (mode === undefined) return {};
   const currentTls = getTlsSpec(getLiveApi(id as ApiId)).tls;
-  // On the way back it keeps who has signed, though the spec may not name him any more.
+  // While TLS is being disabled, keep the current issuer, even if the control plane spec no longer names it.
   const issuerSpec = issuerSpecOf(tls) ?? (tls.enabled ? undefined : issuerSpecOf(currentTls ?? {}));
   const trust = planTrustBundles(
     apis.map(([, live]) => live),
@@ -81,11 +82,12 @@ function issuerSpecOf({ issuerRef: issuer, caSecretName: secret }: IssuerSpec): 
 }
 
 /**
- * Another authority is trusted by all before it signs for any, and the old one until it signs for none; each step is taken
- * when all are Ready with the one before. `before`: the caBundle that this API has.
+ * Returns the CA bundles for an API during a CA change. All services trust a new CA before it signs any certificate,
+ * and trust the old CA until no API uses it. Each phase starts after all APIs are Ready.
  *
- *     caBundle      old    old    old, new    new
- *     nextCABundle         new
+ * 1. The new CA is added as `nextCABundle`.
+ * 2. It moves to `caBundle`, next to the old CA.
+ * 3. The old CA is removed from `caBundle`.
  */
 function planTrustBundles(apis: readonly KubeObject[], currentBundle: string | undefined) {
   const activeCAs = mergePemBundles(...apis.map((api) => getCertificateStatus(api)?.caBundle));
@@ -106,16 +108,19 @@ type TlsMode = (typeof tlsModes)[number] | undefined;
 const modeSequence: readonly TlsMode[] = [undefined, ...tlsModes];
 
 /**
- * Who calls before whom he calls: a program keeps the catalog that it was given as it logged in. Each is started anew with
- * its step, and only then is a port closed to which it might have been sent.
+ * The services in caller-first order. Clients cache the catalog that they receive at authentication, so each service
+ * must restart before a port that it calls is closed.
  */
 const apisInCallerOrder = ['neutron', 'nova', 'placement', 'glance', 'keystone'] as const;
 type ApiId = (typeof apisInCallerOrder)[number];
 
 /**
- * The next step on the way to `end`: first all answer by TLS as well, then they call each other by it, then one after the
- * other answers to nothing else; and back. Each is begun once all are Ready with the one before. What is new begins at the
- * end.
+ * Returns the next TLS mode of one API on the way to `targetMode`. All APIs first serve both HTTP and HTTPS
+ * (`Optional`), then call each other over HTTPS (`Preferred`), and then close their HTTP ports one at a time
+ * (`Required`). Disabling TLS reverses the order.
+ *
+ * Each transition starts after all APIs are Ready in the previous mode. A new control plane starts directly in
+ * `targetMode`.
  */
 export function nextTlsMode(apis: LiveApis, id: string, targetMode: TlsMode): TlsMode {
   const modeIndexOf = (api: KubeObject): number => modeSequence.indexOf(getTlsSpec(api).tls?.mode);
@@ -128,7 +133,8 @@ export function nextTlsMode(apis: LiveApis, id: string, targetMode: TlsMode): Tl
   const liveApi = apis[id];
   if (liveApi === undefined || currentIndexes.length === 0)
     return currentIndexes.length === 0 ? targetMode : modeSequence[target > lowest ? highest : lowest];
-  // Who never got a certificate is never Ready with it, and nobody has been sent to that port.
+  // An API that never received a certificate cannot become Ready, and no client uses its TLS port, so TLS can be
+  // disabled immediately.
   const withoutCertificateCount = Object.values(apis).filter(
     (api) => modeIndexOf(api) > 0 && getCertificateStatus(api) === undefined,
   ).length;
@@ -139,7 +145,7 @@ export function nextTlsMode(apis: LiveApis, id: string, targetMode: TlsMode): Tl
     return undefined;
   const isTransitioning = lowest !== highest;
   if (!isTransitioning && !Object.values(apis).every(isReadyAtCurrentGeneration)) return modeSequence[lowest];
-  // Some may have gone on already.
+  // If some APIs have already changed mode, complete that transition first.
   const next = isTransitioning ? (target > lowest ? highest : lowest) : lowest + Math.sign(target - lowest);
   const closesPort = modeSequence[next] === undefined || modeSequence[next] === 'Required';
   const isDone = (api: KubeObject | undefined): boolean =>
@@ -150,10 +156,12 @@ export function nextTlsMode(apis: LiveApis, id: string, targetMode: TlsMode): Tl
   return modeSequence[!closesPort || isNext ? next : modeIndexOf(liveApi)];
 }
 
+/** Returns the spec of a service's custom resource, typed for access to its `tls` field. */
 export function getTlsSpec(api: KubeObject | undefined): TlsSpec {
   return api?.['spec'] ?? {};
 }
 
+/** Returns `status.certificate` of a service's custom resource. */
 export function getCertificateStatus(api: KubeObject | undefined): CertificateStatus['certificate'] {
   return (api?.['status'] as CertificateStatus | undefined)?.certificate;
 }

@@ -6,8 +6,9 @@ import type { ContainerMount } from '../pods/pod-spec.ts';
 const scriptFileName = 'sitecustomize.py';
 
 /**
- * OpenSSL wants the error queue of a thread empty before each read and write; Python does not see to that (python/cpython#148594),
- * and under eventlet all connections have one thread. A conductor was seen to spin for ever so: connected, ready, and silent.
+ * Clears OpenSSL's error queue before each TLS read and write. OpenSSL requires the thread's queue to be empty, but
+ * Python does not ensure that (python/cpython#148594), and under eventlet all connections share one thread. This was
+ * observed to make nova-conductor spin indefinitely while it stayed connected and ready.
  */
 export const opensslErrorWorkaroundScript = `import _ssl
 import ctypes
@@ -28,16 +29,19 @@ for name in ("read", "write", "send", "do_handshake"):
     setattr(ssl.SSLSocket, name, clearing(getattr(ssl.SSLSocket, name)))
 `;
 
+/** The workaround script, as a file for the configuration Secret. */
 export const opensslErrorWorkaroundFiles: FileTemplates = { [scriptFileName]: [opensslErrorWorkaroundScript] };
 
 interface WorkaroundContainerOptions {
   readonly env: Readonly<Record<string, string>>;
   readonly mounts: readonly ContainerMount[];
-  /** Instead of `mounts`, of a program that Kolla starts. */
+  /** Use these instead of `mounts` for a container that starts through Kolla's entrypoint. */
   readonly files: readonly KollaFile[];
 }
 
-/** The environment and files that make Python load the script when a program of this service starts. */
+/**
+ * Returns the environment and files that make Python load the workaround script when a process of this service starts.
+ */
 export function opensslErrorWorkaround<Spec>(scope: RenderContext<Spec>, service: string): WorkaroundContainerOptions {
   const directory = `/etc/${service}`;
   const path = `${directory}/${scriptFileName}`;

@@ -45,7 +45,7 @@ export function certificateWithDedicatedCA<Spec>(
   const observe = (scope: RenderContext<Spec>): Observation => {
     if (isUnused(scope.cr.spec)) return baseSecret.observe(scope);
     const ca = readSigningCA(scope, caID);
-    // The CA child replaces a CA that is due, and this child continues in the next pass.
+    // The CA resource replaces a CA that is due for renewal. The leaf certificate is handled in the next pass.
     if (ca === undefined || scope.now >= ca.renewAt)
       return waitingForCA(scope, managedResourceName(scope, id), managedResourceName(scope, caID));
     const plan = planLeaf(scope, options, ca);

@@ -8,7 +8,10 @@ import { currentConditionsOfType, type ExternalCondition } from '../said.ts';
 import { apiCertificateCommonName, certManagerCertificateId } from './signer.ts';
 import type { TlsSpec } from '../spec.ts';
 
-/** What cert-manager is asked for, where the spec names an issuer. It renews it by itself. */
+/**
+ * Declares the cert-manager Certificate of an API if the spec names an issuer. cert-manager renews the certificate
+ * automatically.
+ */
 export function certManagerCertificate(
   getDnsNames: (scope: RenderContext<TlsSpec>) => readonly string[],
 ): ManagedResource<TlsSpec> {
@@ -28,7 +31,7 @@ export function certManagerCertificate(
         },
       },
     }),
-    // How long it lasts and of which type its key is may be said by a policy of the cluster.
+    // Additional fields are not drift, because a cluster policy may set the lifetime and the key type.
     withDefaults: (_, live) => live,
     assessHealth: assessCertificateHealth,
   });

@@ -29,14 +29,17 @@ export function certificateValidityPeriod(
   return { notBefore: now - clockSkewMs, notAfter: Math.min(now + duration, earliestExpiryTime(issuers)) };
 }
 
-/** When to renew a certificate. Infinity if its issuers expire with it, so that a new one would not last longer. */
+/**
+ * Returns the time at which to renew a certificate. Returns Infinity if an issuer expires no later than the
+ * certificate, because a new certificate would not last longer.
+ */
 export function certificateRenewalTime(
   now: number,
   { notBefore, notAfter = Infinity }: ParsedCertificate,
   { renewBefore }: CertificateLifetime,
   issuers: readonly ParsedCertificate[] = [],
 ): number {
-  // It was issued while the operator's clock was ahead.
+  // A certificate that is not valid yet was issued while the operator's clock was ahead. Renew it now.
   if (now < notBefore) return now;
   return notAfter < earliestExpiryTime(issuers) ? notAfter - renewBefore : Infinity;
 }

@@ -6,19 +6,25 @@ import { mergePemBundles } from './bundle.ts';
 import { chainExpiry, apiCertificateLifetime, getCachedSecret, type CertificateExpiry } from './signer.ts';
 import type { TlsSpec } from '../spec.ts';
 
-/** The Secret with the certificate of an API for who calls it inside. That for users outside is called `-tls`. */
+/**
+ * Returns the name of the Secret with an API's in-cluster certificate. The Secret for its public endpoint has the
+ * suffix `-tls`.
+ */
 export function apiCertificateSecretName(scope: { readonly name: string }): string {
   return managedResourceName(scope, CertificateSecretID.api);
 }
 
 interface ServedCertificate {
   readonly certificate: ParsedCertificate;
-  /** In PEM. */
+  /** The PEM-encoded CA certificates that clients must trust. */
   readonly caBundle: string;
   readonly expiry: CertificateExpiry | undefined;
 }
 
-/** What the Pods of an API are given to answer with; undefined while there is nothing that they could. */
+/**
+ * Returns the certificate that the Pods of an API mount, or undefined if TLS is disabled or the Secret is missing,
+ * unowned or damaged.
+ */
 export function getServedCertificate(scope: RenderContext<TlsSpec>): ServedCertificate | undefined {
   const secret = scope.cr.spec.tls && getCachedSecret(scope, apiCertificateSecretName(scope));
   if (secret?.certificates?.hasMatchingKey !== true || !isTrustedSecret(scope, secret)) return undefined;
@@ -32,11 +38,13 @@ export function getServedCertificate(scope: RenderContext<TlsSpec>): ServedCerti
   };
 }
 
-/** Whom a service trusts when it calls an API: who has signed its own certificate, and whom it is told to. */
+/**
+ * Returns the CA bundle that a service uses to call the APIs: the CA of its own certificate, and the CAs in `spec.tls`.
+ */
 export function apiTrustBundleTemplate(scope: RenderContext<TlsSpec>): SecretTemplate {
   const { caBundle, nextCABundle } = scope.cr.spec.tls ?? {};
   const ownCABundle = getServedCertificate(scope)?.caBundle;
-  // The file waits for that Secret.
+  // Reference the certificate's Secret, so that the configuration is not rendered until that Secret is valid.
   if (ownCABundle === undefined) return [{ secret: apiCertificateSecretName(scope), key: 'ca.crt', encoding: 'pem' }];
   return [mergePemBundles(ownCABundle, caBundle, nextCABundle)];
 }

@@ -13,24 +13,24 @@ import {
 } from './lifetime.ts';
 import type { TlsSpec } from '../spec.ts';
 
-/** The certificate that an API could have now, by whoever the spec names to sign it. */
+/** A certificate that an API could switch to now, from the CA or the issuer in its spec. */
 export interface CandidateCertificate {
-  /** How the Secret that its Pods read is made. */
+  /** The generators for the Secret that the API's Pods mount. */
   readonly keys: SecretGenerators;
-  /** Whom its clients have to trust, in PEM. */
+  /** The PEM-encoded CA certificates that clients must trust. */
   readonly caBundle: string;
   /** When the served certificate of the same CA must be replaced, in milliseconds since the epoch. 0 if it is outdated. */
   readonly replaceAt: (served: ParsedCertificate) => number;
-  /** Why it is none that an API could answer with. */
+  /** The reason why the API cannot use this certificate, or undefined if it can. */
   readonly problem: CertificateProblem | undefined;
 }
 
 export type CertificateProblem = Pick<Observation, 'reason' | 'message' | 'involvedObject' | 'stalled' | 'requeueAt'>;
 
-/** The id of what cert-manager is asked for, and of the Secret that it answers in. */
+/** The ID of the cert-manager Certificate. It is also the name suffix of the Secret that cert-manager writes. */
 export const certManagerCertificateId = 'issued-tls';
 
-/** `names`: those of the DNS by which the API is called. */
+/** Returns the candidate certificate for an API that is reachable under `dnsNames`. */
 export function buildCandidateCertificate(
   scope: RenderContext<TlsSpec>,
   dnsNames: readonly string[],
@@ -91,10 +91,13 @@ export function defaultCertificateSubject(
   return { organizations: ['openstack-operator'], organizationalUnits: [namespace], commonName };
 }
 
-/** RFC 5280, appendix A.1. */
+/** The upper bound from RFC 5280, appendix A.1. */
 const maxCommonNameLength = 64;
 
-/** The common name of an API certificate. `names` are its DNS names. */
+/**
+ * Returns the common name of an API certificate. It defaults to the first DNS name, or to that name's first label if
+ * the name is too long.
+ */
 export function apiCertificateCommonName({ cr }: RenderContext<TlsSpec>, [dnsName = '']: readonly string[]): string {
   return (
     cr.spec.tls?.certificate?.commonName ?? (dnsName.length > maxCommonNameLength ? dnsName.split('.')[0]! : dnsName)
@@ -148,7 +151,10 @@ function candidateFromCertManager(scope: RenderContext<TlsSpec>, dnsNames: reado
   };
 }
 
-/** With those above it that lie in another Secret: an authority may get another key and keep its name. */
+/**
+ * Extends a chain with issuers from `others`. Key IDs are compared as well as subjects, because a CA can change its key
+ * and keep its name.
+ */
 function completeChain(
   chain: readonly ParsedCertificate[],
   others: readonly ParsedCertificate[],
@@ -166,7 +172,10 @@ function completeChain(
       );
 }
 
-/** What may be wrong with any Secret of a certificate and its key; `unfit` says what is with this one besides. */
+/**
+ * Returns the first problem with a Secret that holds a certificate and its key, or undefined if there is none.
+ * `validationError` is the result of the caller's additional checks.
+ */
 function findCertificateProblem(
   scope: RenderContext<TlsSpec>,
   name: string,
@@ -218,20 +227,23 @@ function findCertificateProblem(
   return { reason: 'CertificatePending', message, involvedObject, requeueAt: Math.min(validFrom, scope.now + 60_000) };
 }
 
-/** Times are milliseconds since the epoch. */
+/** The expiry of a certificate chain. Times are in milliseconds since the epoch. */
 export interface CertificateExpiry {
-  /** Which certificate, in words. */
+  /** Names the certificate that expires first, for use in messages. */
   readonly description: string;
   readonly expiresAt: number;
-  /** The same by RFC 3339. */
+  /** `expiresAt` in RFC 3339 format. */
   readonly timestamp: string;
-  /** From then on it should have been renewed: cert-manager begins with that when a third of its life is left. */
+  /**
+   * The time after which the renewal counts as overdue. cert-manager starts a renewal earlier, when one third of the
+   * lifetime is left.
+   */
   readonly overdueAt: number;
 }
 
 const monthMs = 30 * 86_400_000;
 
-/** A certificate ends with the first of those that it is signed by; undefined: none of them has an end. */
+/** Returns the earliest expiry in a certificate chain, or undefined if none of its certificates expires. */
 export function chainExpiry(
   chain: readonly ParsedCertificate[],
   { renewBefore }: CertificateLifetime,

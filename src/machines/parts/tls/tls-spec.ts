@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { objectNameField, celValidations, patternStringField } from '../validation.ts';
 import { certificateOptionsField } from './certificate-options.ts';
 
+/** The TLS modes of an API, from least to most strict. */
 export const tlsModes = ['Optional', 'Preferred', 'Required'] as const;
 
 export const issuerRefField = z
@@ -33,6 +34,7 @@ const pemBundleField = patternStringField(
   'a CA bundle must contain only PEM-encoded certificates, each followed by a newline, and no private key',
 ).optional();
 
+/** Schema of a service's `spec.tls`. */
 export const apiTlsField = z
   .strictObject({
     issuerRef: issuerRefField,
@@ -60,7 +62,7 @@ export const apiTlsField = z
   .optional()
   .describe('TLS configuration of the API. If omitted, the API serves plain HTTP.');
 
-/** What a resource with an API says of it. */
+/** The TLS part of the spec of a custom resource that serves an API. */
 export interface TlsSpec {
   readonly tls?: z.output<typeof apiTlsField>;
 }

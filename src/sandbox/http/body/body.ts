@@ -6,7 +6,10 @@ import type { ServedResourceType } from '../../store/registry.ts';
 import { type RequestBody, mediaTypeOf } from '../request.ts';
 import { findDuplicateJsonKeys, parseJsonObjectWithGoErrors } from './go-json.ts';
 
-/** The object in the body of a create or replace. What the body leaves out of its type is that of the request. */
+/**
+ * Parses the body of a create or replace request. For built-in kinds, a missing `apiVersion` or `kind` defaults to the
+ * type in the URL.
+ */
 export function parseObjectBody(
   body: RequestBody,
   requestedType: ResourceType,
@@ -30,7 +33,7 @@ export function parseObjectBody(
   } as unknown as KubeObject;
 }
 
-/** What an apply sends: YAML, or JSON, which is YAML too. */
+/** Parses the body of a server-side apply request as YAML, which also accepts JSON. */
 export function parseApplyBody({ text }: RequestBody, requestedType: ResourceType, isStrict: boolean): KubeObject {
   let value: unknown;
   try {
@@ -52,7 +55,7 @@ export function parseApplyBody({ text }: RequestBody, requestedType: ResourceTyp
   return { ...config, metadata: isRecord(config.metadata) ? config.metadata : {} } as KubeObject;
 }
 
-/** DeleteOptions; without a body there are none. */
+/** Parses the DeleteOptions in a request body. An empty body yields empty options. */
 export function parseDeleteOptionsBody({ contentType, text }: RequestBody): JsonObject {
   if (text.trim() === '') return {};
   checkMediaType(contentType);
@@ -100,7 +103,7 @@ function checkMediaType(contentType: string | undefined): void {
   throw new StatusError('Unsupported', detail, 415, undefined, 'UnsupportedMediaType');
 }
 
-/** A custom resource has to say what it is. */
+/** A custom resource must specify a `kind` and an `apiVersion` that match the URL. */
 function checkCustomType(value: JsonObject, requestedType: ResourceType, text: string): void {
   const { kind, apiVersion, metadata } = value as Partial<KubeObject>;
   if (kind === undefined || kind === '') {
@@ -125,13 +128,13 @@ function parseYamlObject(text: string): JsonObject {
   return value;
 }
 
-/** As much of a body as a message shows of it. */
+/** Returns the start of a body as the API server quotes it in errors: as text for a JSON object, otherwise as hex. */
 function excerpt(text: string): string {
   if (text === '') return '<empty>';
   return text.startsWith('{') ? text.slice(0, 1024) : Buffer.from(text).toString('hex').slice(0, 2048);
 }
 
-/** In the words of the server's YAML reader, as far as they are known. */
+/** Translates a YAML parse error into the API server's wording, for the cases where that wording is known. */
 function formatYamlError(error: unknown, text: string): string {
   const prefix = 'error converting YAML to JSON: yaml:';
   if (!(error instanceof YAMLParseError)) return `error decoding YAML: ${messageOf(error)}`;

@@ -1,6 +1,6 @@
 import { isRecord, type JsonObject } from '../../json.ts';
 
-/** Reads JSON; what it throws says what Go's decoder says. */
+/** Parses JSON. Syntax errors use the wording of Go's JSON decoder. */
 export function parseJsonWithGoErrors(text: string): unknown {
   try {
     return JSON.parse(text);
@@ -9,7 +9,10 @@ export function parseJsonWithGoErrors(text: string): unknown {
   }
 }
 
-/** An object in JSON, null standing for an empty one; `into` is the Go type that the server reads it into. */
+/**
+ * Parses a JSON object and treats null as an empty object. `goType` is the API server's target type, which appears in
+ * the error message.
+ */
 export function parseJsonObjectWithGoErrors(text: string, goType: string): JsonObject {
   const value = parseJsonWithGoErrors(text);
   if (value === null) return {};
@@ -18,7 +21,7 @@ export function parseJsonObjectWithGoErrors(text: string, goType: string): JsonO
   throw new SyntaxError(`json: cannot unmarshal ${jsonType} into Go value of type ${goType}`);
 }
 
-/** The paths of keys that stand twice in one object of a JSON text. */
+/** Returns the paths of keys that occur more than once in the same JSON object. */
 export function findDuplicateJsonKeys(text: string): string[] {
   const found: string[] = [];
   const stack: { readonly path: string; readonly keys: Set<string> | undefined; key: string; index: number }[] = [];

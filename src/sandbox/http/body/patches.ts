@@ -6,7 +6,10 @@ import type { ServedResourceType } from '../../store/registry.ts';
 import { parseJsonWithGoErrors, parseJsonObjectWithGoErrors } from './go-json.ts';
 import { applyStrategicMergePatch } from './strategic.ts';
 
-/** How a patch of each media type changes an object; apply is not among them. */
+/**
+ * Parses a JSON, merge or strategic merge patch and returns a function that applies it to an object. Server-side apply
+ * is handled separately.
+ */
 export function parsePatchRequest(
   mediaType: string,
   text: string,
@@ -62,7 +65,7 @@ function applyJsonPatch(live: KubeObject, operations: readonly Operation[]): unk
   return patched;
 }
 
-/** The server's library replaces what is not there, too. */
+/** The API server's JSON patch library accepts `replace` on a missing path, so convert that case to `add`. */
 function replaceMissingAsAdd(target: KubeObject, operation: Operation): Operation {
   if (operation.op !== 'replace') return operation;
   return Pointer.fromJSON(operation.path).get(target) === undefined ? { ...operation, op: 'add' } : operation;

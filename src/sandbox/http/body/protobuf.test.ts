@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { decodeProtobufObject } from './protobuf.ts';
 
-/** What kubectl 1.36 sends. */
+/** Request bodies from kubectl 1.36, in base64. */
 const deployment =
   'azhzAAoVCgdhcHBzL3YxEgpEZXBsb3ltZW50ErwBCiEKBHplcm8SABoAIgAqADIAOABCAFoLCgNhcHASBHplcm8SiAEIABINCgsKA2FwcBIEemVybxptCh0K' +
   'ABIAGgAiACoAMgA4AEIAWgsKA2FwcBIEemVybxJMEi4KBW5naW54EgVuZ2lueCoAMgoKABAAGFAiACoAQgBqAHIAgAEAiAEAkAEAogEAGgAyAEIASgBSAFgA' +
@@ -11,7 +11,7 @@ const deleteOptions = 'azhzAAoTCgJ2MRINRGVsZXRlT3B0aW9ucxIAGgAiAA==';
 
 const decodeBase64Body = (body: string): unknown => decodeProtobufObject(Buffer.from(body, 'base64'));
 
-it('reads what `kubectl create deployment --replicas=0` sends: the zero that was meant, and none that Go adds', () => {
+it('decodes `kubectl create deployment --replicas=0`, keeping the explicit zero and dropping Go zero values', () => {
   expect(decodeBase64Body(deployment)).toEqual({
     apiVersion: 'apps/v1',
     kind: 'Deployment',
@@ -27,7 +27,7 @@ it('reads what `kubectl create deployment --replicas=0` sends: the zero that was
   });
 });
 
-it('reads Secrets and the options of a deletion', () => {
+it('decodes a Secret and DeleteOptions', () => {
   expect(decodeBase64Body(secret)).toEqual({
     apiVersion: 'v1',
     kind: 'Secret',
@@ -37,7 +37,7 @@ it('reads Secrets and the options of a deletion', () => {
   expect(decodeBase64Body(deleteOptions)).toEqual({ apiVersion: 'v1', kind: 'DeleteOptions' });
 });
 
-it('reads a time to the microsecond', () => {
+it('decodes a MicroTime with microsecond precision', () => {
   const time = Buffer.from('0880c2c79a0610c0843d', 'hex');
   const lease = encodeMessage(
     [1, encodeMessage([1, 'coordination.k8s.io/v1'], [2, 'Lease'])],
@@ -53,12 +53,12 @@ it('reads a time to the microsecond', () => {
 
 it.each([
   ['JSON', Buffer.from('{}')],
-  ['a body that was cut', Buffer.from(deployment, 'base64').subarray(0, 60)],
-])('refuses %s', (_description, body) => {
+  ['a truncated body', Buffer.from(deployment, 'base64').subarray(0, 60)],
+])('rejects %s', (_description, body) => {
   expect(() => decodeProtobufObject(body)).toThrow(expect.objectContaining({ code: 400 }));
 });
 
-/** Fields that are all shorter than 128 bytes. */
+/** Encodes length-delimited fields. Each value must be shorter than 128 bytes. */
 function encodeMessage(...fields: [number: number, value: string | Buffer][]): Buffer {
   return Buffer.concat(
     fields.flatMap(([number, value]) => {

@@ -6,8 +6,9 @@ import { PROTOBUF_FIELDS } from './protobuf-fields.ts';
 export const PROTOBUF_MEDIA_TYPE = 'application/vnd.kubernetes.protobuf';
 
 /**
- * The object in a body of protobuf, as JSON has it. Go programs send built-in kinds so, `kubectl create configmap` among
- * them, and do not ask first whether the server reads it. Undefined for other kinds; `BadRequest` for what is no such body.
+ * Decodes a Kubernetes protobuf body to its JSON form. Go clients such as `kubectl create configmap` send built-in
+ * kinds as protobuf without negotiating first. Returns undefined for an empty body or an unknown kind.
+ * @throws A `BadRequest` error if the body is malformed.
  */
 export function decodeProtobufObject(body: Buffer): JsonObject | undefined {
   if (body.length === 0) return undefined;
@@ -29,7 +30,7 @@ const MAGIC = 'k8s\0';
 const EMPTY_BUFFER = Buffer.alloc(0);
 
 interface FieldDescriptor {
-  /** Empty where the message inside adds its own fields. */
+  /** Empty for an embedded message, whose fields are inlined into the parent. */
   readonly name: string;
   readonly type: string;
 }
@@ -48,7 +49,7 @@ function parseFieldDescriptor(text: string): [number, FieldDescriptor] {
   return [Number(number), { name, type }];
 }
 
-/** Fields that a newer client knows are left out, as a server does. */
+/** Decodes one message. Unknown fields from newer clients are ignored, as on the real API server. */
 function decodeMessage(name: string, bytes: Buffer): JsonObject {
   const object: Record<string, unknown> = {};
   for (const [number, wireValue] of readWireFields(bytes)) {
@@ -68,7 +69,7 @@ function addField(object: Record<string, unknown>, { name, type }: FieldDescript
   } else {
     const value = decodeValue(inner, wireValue);
     if (name === '') Object.assign(object, value);
-    // Go writes what is not set as well, unless it may be left out.
+    // Go encodes unset non-pointer fields as zero values, so keep a zero value only for a pointer field.
     else if (value !== null && (type.startsWith('*') || !isZero(value))) object[name] = value;
   }
 }
@@ -96,7 +97,7 @@ function decodeValue(type: string, wireValue: WireValue): unknown {
   }
 }
 
-/** Null for a time that is not set. */
+/** Decodes a Time or MicroTime to RFC 3339. Returns null if the time is unset. */
 function decodeTime(bytes: Buffer, hasMicroseconds: boolean): string | null {
   const { 1: seconds, 2: nanos = 0n } = Object.fromEntries(readWireFields(bytes)) as Record<number, bigint>;
   if (seconds === undefined) return null;
@@ -115,7 +116,7 @@ function isZero(value: unknown): boolean {
 
 type WireValue = bigint | Buffer;
 
-/** Field by field: numbers as they are, all else as its bytes. */
+/** Yields each field's number and value. Varints are returned as bigint, and length-delimited fields as bytes. */
 function* readWireFields(bytes: Buffer): Generator<[number: number, wireValue: WireValue]> {
   let offset = 0;
   const varint = (): bigint => {

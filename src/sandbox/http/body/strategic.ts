@@ -3,8 +3,8 @@ import { isRecord, type JsonObject } from '../../json.ts';
 import { badRequestError, notEmulatedError } from '../../refusal.ts';
 
 /**
- * A strategic merge patch, as kubectl sends it for built-in kinds: lists that have a key are merged by it. Shares with
- * both arguments.
+ * Applies a strategic merge patch, which kubectl sends for built-in kinds. Lists with a merge key are merged by that
+ * key. The result may share subtrees with `live` and `patch`.
  */
 export function applyStrategicMergePatch(live: unknown, patch: unknown, topology: MergeTopology): unknown {
   return mergeRecord(isRecord(live) ? live : {}, isRecord(patch) ? patch : {}, topology);
@@ -86,14 +86,14 @@ function listAt(record: JsonObject, field: string): readonly unknown[] {
   return Array.isArray(list) ? list : [];
 }
 
-/** Lists are merged by the first of their keys: a port by its number alone, whatever its protocol. */
+/** Strategic merge uses only the first key of a list. For example, ports merge by number regardless of protocol. */
 function mergeKeyOf({ keys }: MergeTopology): string | undefined {
   return keys?.[0];
 }
 
 /**
- * The items that the patch names, in its order; the others in theirs. Between the two, what stood first in the live
- * list stays first, and otherwise the patch goes first.
+ * Orders a merged list. Items in the patch keep the patch's order, and the other items keep their own. The two groups
+ * are interleaved by position in the live list. If an item has no live position, the patch item comes first.
  */
 function orderMergedList(
   list: readonly unknown[],

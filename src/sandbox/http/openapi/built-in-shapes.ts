@@ -7,7 +7,7 @@ import {
   QUANTITY_FIELD_NAMES,
 } from './models.ts';
 
-/** The shapes of built-in kinds, from the model classes of the client library. */
+/** Derives the decoding shapes of built-in kinds from the model classes of `@kubernetes/client-node`. */
 export async function loadBuiltInShapes(types: readonly ResourceType[]): Promise<Map<ResourceType, BuiltInTypeShape>> {
   const models = await loadKubernetesClientModels();
   const shapeCache = new Map<string, BuiltInTypeShape>();
@@ -28,7 +28,7 @@ function structShape(
   if (cached !== undefined) return cached;
   const properties = new Map<string, BuiltInTypeShape>();
   const shape: BuiltInTypeShape = { ...EMPTY, name: goTypeName(model), types: ['object'], properties, zeroValue: {} };
-  // Known before its fields are: some types hold themselves.
+  // Cache the shape before its fields are resolved, because some types are recursive.
   shapeCache.set(model, shape);
   for (const { baseName, type, format } of models.get(model)?.getAttributeTypeMap() ?? []) {
     const isAny = QUANTITY_FIELD_NAMES.has(baseName) || UNTYPED_FIELDS.has(baseName);
@@ -68,12 +68,17 @@ function mapShape(values: BuiltInTypeShape): BuiltInTypeShape {
   return { ...EMPTY, name: `map[string]${values.name}`, types: ['object'], values, zeroValue: null };
 }
 
-/** Quantities may be numbers; what else is in such a field is of no sort in particular. */
+/**
+ * Returns a shape that accepts any value, or a map of any values. A quantity, for example, can be a string or a number.
+ */
 function untypedShape(type: string): BuiltInTypeShape {
   return type.startsWith('{') ? mapShape(ANY) : ANY;
 }
 
-/** `V1PodSpec` is `v1.PodSpec`; the library sets the group before a name that more than one group has. */
+/**
+ * Converts a model name to a Go type name: `V1PodSpec` becomes `v1.PodSpec`. Drops the group prefix that the library
+ * adds to names that exist in several groups.
+ */
 function goTypeName(model: string): string {
   const [, version = '', name = ''] = /^(?:[A-Z][a-z]+)?(V\d[a-z0-9]*)(.*)$/.exec(model) ?? [];
   return `${version.toLowerCase()}.${name}`;
@@ -90,7 +95,7 @@ const EMPTY: BuiltInTypeShape = {
 };
 const ANY: BuiltInTypeShape = { ...EMPTY, name: 'any', preservesUnknownFields: true };
 const BYTES: BuiltInTypeShape = { ...EMPTY, name: '[]uint8', types: ['string'], zeroValue: '' };
-/** Fields whose types read more than one sort of value. */
+/** Fields that accept more than one JSON type. */
 const UNTYPED_FIELDS = new Set(['fieldsV1', 'default', 'example']);
-/** Schemas of CustomResourceDefinitions are looked at elsewhere. */
+/** Models whose content is not checked here. CRD schemas have their own validation. */
 const UNTYPED_MODELS = new Set(['V1JSONSchemaProps', 'V1MicroTime', 'RawExtension']);

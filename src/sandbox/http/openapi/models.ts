@@ -1,6 +1,8 @@
 import type { ResourceType } from '../../../kube/object.ts';
 
-/** The classes of the client library that tell the fields of built-in kinds, and their types. */
+/**
+ * The model classes of `@kubernetes/client-node` by name. They describe the field names and types of built-in kinds.
+ */
 export type KubernetesClientModels = ReadonlyMap<string, Model>;
 
 interface Model {
@@ -9,7 +11,7 @@ interface Model {
 
 let modelsPromise: Promise<KubernetesClientModels> | undefined;
 
-// The library is large: only who serves HTTP pays for it.
+// The library is large, so it is loaded lazily and only by processes that serve HTTP.
 export function loadKubernetesClientModels(): Promise<KubernetesClientModels> {
   modelsPromise ??= import('@kubernetes/client-node').then(extractModels);
   return modelsPromise;
@@ -21,7 +23,10 @@ function extractModels(library: object): KubernetesClientModels {
   return new Map(Object.entries(library).filter(isModel));
 }
 
-/** The library sets the group before a name that more than one group has. */
+/**
+ * Returns the name of the model class for a type. The library adds a group prefix to names that exist in several
+ * groups, such as `CoreV1Event`.
+ */
 export function findClientModelName(
   { group, version, kind }: ResourceType,
   models: KubernetesClientModels,
@@ -32,7 +37,7 @@ export function findClientModelName(
   return [prefix + name, name].find((candidate) => models.has(candidate));
 }
 
-/** Fields that hold quantities: to the library they are text. */
+/** Fields that hold resource quantities. The client library declares them as plain strings. */
 export const QUANTITY_FIELD_NAMES = new Set([
   'allocatable',
   'allocatedResources',

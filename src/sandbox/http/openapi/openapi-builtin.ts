@@ -18,8 +18,8 @@ import {
 } from './openapi-schema.ts';
 
 /**
- * The schemas of these kinds, of their lists and of all that is in them, by name. They are made of the model classes of
- * the client library, which know names and types, but neither descriptions nor what is required.
+ * Returns the schemas of the given kinds, their lists and all nested types, by schema name. They are derived from the
+ * client library's model classes, which have field names and types but no descriptions or required fields.
  */
 export async function buildBuiltInOpenApiSchemas(types: readonly ResourceType[]): Promise<OpenApiSchemasByName> {
   const models = await loadKubernetesClientModels();
@@ -36,7 +36,7 @@ export async function buildBuiltInOpenApiSchemas(types: readonly ResourceType[])
   return schemas;
 }
 
-/** The metadata of an object and of a list. */
+/** Returns the schemas of ObjectMeta and ListMeta, and of the types that they reference. */
 export async function buildMetadataOpenApiSchemas(): Promise<OpenApiSchemasByName> {
   const models = await loadKubernetesClientModels();
   const schemas: OpenApiSchemasByName = {};
@@ -51,7 +51,7 @@ function schemaNameOf(model: string): string {
   );
 }
 
-/** Adds the schema of a model, and before it returns those of all that it refers to. */
+/** Adds the schema of a model, and of every model that it references, to `schemas`. */
 function collectSchema(model: string, models: KubernetesClientModels, schemas: OpenApiSchemasByName): OpenApiSchema {
   const name = schemaNameOf(model);
   const existing = schemas[name];
@@ -83,7 +83,7 @@ interface SchemaFactories {
   readonly stringSchema: () => OpenApiSchema;
 }
 
-/** The schema of a type as the library writes it. */
+/** Converts a type string of the client library, such as `Array<V1Container>`, to a schema. */
 function schemaFor(type: string, format: string, factories: SchemaFactories): OpenApiSchema {
   const list = /^Array<(.*)>$/.exec(type)?.[1];
   if (list !== undefined) return { type: 'array', items: schemaFor(list, format, factories) };

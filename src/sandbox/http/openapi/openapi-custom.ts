@@ -10,7 +10,7 @@ import {
   groupVersionKindExtension,
 } from './openapi-schema.ts';
 
-/** The schemas of custom resources as their definitions have them, with what every object has. */
+/** Returns the OpenAPI schemas of custom resources: each CRD's schema plus `apiVersion`, `kind` and `metadata`. */
 export async function buildCrdOpenApiSchemas(
   served: readonly { readonly type: ResourceType; readonly definition?: KubeObject }[],
 ): Promise<OpenApiSchemasByName> {
@@ -33,12 +33,12 @@ export async function buildCrdOpenApiSchemas(
   return schemas;
 }
 
-/** The group backwards, as a host name would be read by a package. */
+/** Returns the schema name, which starts with the group in reverse domain notation. */
 function schemaNameOf({ group, version, kind }: ResourceType): string {
   return [...group.split('.').reverse(), version, kind].join('.');
 }
 
-/** A part of a schema, with what its Kubernetes extensions mean in plain OpenAPI. */
+/** Converts a CRD schema node for publication, expanding its Kubernetes extensions into plain OpenAPI. */
 function toPublishedSchema(schema: unknown): OpenApiSchema {
   if (!isRecord(schema)) return {};
   const { properties, items, additionalProperties, ...rest } = schema;

@@ -3,7 +3,7 @@ import { subresourcesOf } from '../discovery-resource.ts';
 
 type Paths = Record<string, object>;
 
-/** The addresses of a type with its verbs, and the query parameters that each of them understands. */
+/** Returns the OpenAPI paths of a type, with their operations and supported query parameters. */
 export function buildOpenApiPaths(served: ServedResourceType): Paths {
   const { type } = served;
   const { group, version, kind, plural, namespaced } = type;
@@ -28,7 +28,7 @@ export function buildOpenApiPaths(served: ServedResourceType): Paths {
     [collectionPath]: {
       get: operation('list', LIST_PARAMETERS),
       post: operation('post', WRITE_PARAMETERS, true),
-      // A Namespace goes one at a time only.
+      // Namespaces do not support deletecollection.
       ...(kind === 'Namespace' && group === '' ? {} : { delete: operation('deletecollection', LIST_PARAMETERS) }),
       parameters: pathParameters(scopeParameters),
     },
@@ -47,7 +47,7 @@ export function buildOpenApiPaths(served: ServedResourceType): Paths {
 
 type Parameter = readonly [name: string, type: 'string' | 'boolean' | 'integer'];
 
-/** kubectl lets the server find unknown fields where a verb understands `fieldValidation`. */
+/** kubectl uses server-side validation of unknown fields if the operation lists `fieldValidation`. */
 const WRITE_PARAMETERS: readonly Parameter[] = [
   ['dryRun', 'string'],
   ['fieldManager', 'string'],
@@ -80,8 +80,8 @@ function pathParameters(names: readonly string[]): object[] {
   return names.map((name) => parameter(name, 'path', 'string'));
 }
 
-// Strategic merge patches are understood, but not told of: kubectl would look here for the keys of lists, which the
-// schemas do not have. It falls back to those it was built with.
+// Strategic merge patch is supported but not advertised. Otherwise kubectl would read list merge keys from these
+// schemas, which do not have them. Without it, kubectl uses its compiled-in merge keys.
 const PATCH_MEDIA_TYPES = [
   'application/apply-patch+yaml',
   'application/json-patch+json',

@@ -1,6 +1,6 @@
 import type { ResourceType } from '../../../kube/object.ts';
 
-/** The parts that the schemas of built-in and of custom kinds share. */
+/** OpenAPI building blocks that built-in and custom kinds share. */
 
 export type OpenApiSchema = Record<string, unknown>;
 export type OpenApiSchemasByName = Record<string, OpenApiSchema>;
@@ -9,21 +9,21 @@ export function openApiSchemaRef(name: string): OpenApiSchema {
   return { allOf: [{ $ref: `#/components/schemas/${name}` }] };
 }
 
-/** By this kubectl finds the schema of a kind. */
+/** Returns the `x-kubernetes-group-version-kind` extension, which kubectl uses to find the schema of a kind. */
 export function groupVersionKindExtension({ group, version, kind }: ResourceType, suffix = ''): OpenApiSchema {
   return { 'x-kubernetes-group-version-kind': [{ group, version, kind: kind + suffix }] };
 }
 
 const META_V1_PREFIX = 'io.k8s.apimachinery.pkg.apis.meta.v1';
 
-/** The name of a model that belongs to no group of its own. */
+/** Returns the full schema name of a meta/v1 type such as ObjectMeta, or undefined for any other type. */
 export function metaV1SchemaName(name: string): string | undefined {
   return META_NAMES.has(name) ? `${META_V1_PREFIX}.${name}` : undefined;
 }
 
 const META_NAMES = new Set(['ObjectMeta', 'ListMeta', 'OwnerReference', 'ManagedFieldsEntry', 'LabelSelector']);
 
-/** What every object says of itself. */
+/** The `apiVersion` and `kind` properties that every object has. */
 export const TYPE_META_PROPERTIES = {
   apiVersion: { description: 'API group and version of the object.', type: 'string' },
   kind: { description: 'Kind of the object.', type: 'string' },
@@ -39,7 +39,7 @@ export const LIST_META_SCHEMA = {
   ...openApiSchemaRef(`${META_V1_PREFIX}.ListMeta`),
 };
 
-/** Values with a shape of their own that are no object. */
+/** Schema names of the apimachinery types that have a custom JSON encoding. */
 export const SCALAR_SCHEMA_NAMES = {
   FieldsV1: 'io.k8s.apimachinery.pkg.apis.meta.v1.FieldsV1',
   IntOrString: 'io.k8s.apimachinery.pkg.util.intstr.IntOrString',

@@ -8,8 +8,9 @@ import { buildOpenApiPaths } from './openapi-paths.ts';
 const OPENAPI_V3_PATH = '/openapi/v3';
 
 /**
- * The OpenAPI documents: at `/openapi/v3` which there are, below it one for each group and version. They say what
- * kubectl asks of them: the fields of every kind, and which parameters a verb understands. Undefined for other paths.
+ * Returns the OpenAPI index at `/openapi/v3`, or the document of one group version below that path. Returns undefined
+ * for other paths. The documents contain only what kubectl needs: the fields of each kind and the parameters of each
+ * verb.
  */
 export async function getOpenApiDocument(
   path: string,
@@ -20,7 +21,10 @@ export async function getOpenApiDocument(
   return path === OPENAPI_V3_PATH ? buildIndex(types) : documentAt(path.slice(OPENAPI_V3_PATH.length + 1), types);
 }
 
-/** Where the document of each group and version is. The address changes with the content: clients keep what they read. */
+/**
+ * Lists the URL of each group version's document. The URL includes a content hash, because clients cache documents by
+ * URL.
+ */
 async function buildIndex(types: readonly ServedResourceType[]): Promise<object> {
   const paths: Record<string, object> = {};
   for (const group of ['', ...listApiGroups(types)]) {
@@ -47,7 +51,7 @@ interface CachedDocument {
   readonly hash: string;
 }
 
-// One for each address; a definition that changes makes a new one.
+// One entry per group version. An entry is rebuilt when a CRD in it changes.
 const DOCUMENT_CACHE = new Map<string, CachedDocument>();
 
 async function documentFor(

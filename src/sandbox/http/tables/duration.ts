@@ -1,4 +1,7 @@
-/** How long ago `timestamp` was, as kubectl shows an age: two units at most, and fewer the longer it is. */
+/**
+ * Formats the time since `timestamp` like kubectl's AGE column, with at most two units and less precision for older
+ * times. `now` is in epoch milliseconds.
+ */
 export function formatTimestampAge(timestamp: unknown, now: number): string {
   const timeMs = typeof timestamp === 'string' ? Date.parse(timestamp) : NaN;
   return Number.isNaN(timeMs) ? '<unknown>' : formatHumanDuration(now - timeMs);
@@ -6,7 +9,7 @@ export function formatTimestampAge(timestamp: unknown, now: number): string {
 
 export function formatHumanDuration(ms: number): string {
   const seconds = Math.trunc(ms / 1000);
-  // A little skew between clocks is no mistake.
+  // Tolerate a small clock skew.
   if (seconds < -1) return '<invalid>';
   if (seconds < 0) return '0s';
   if (seconds < 2 * MINUTE) return `${seconds}s`;

@@ -4,7 +4,7 @@ import { formatTimestampAge } from './duration.ts';
 import { compileJsonPath } from './table-path.ts';
 import { numberOrZero, type TableColumn, NAME_COLUMN, type TablePrinter, stringOrEmpty } from './table-printer.ts';
 
-/** By the `additionalPrinterColumns` of the definition; without any, the age. */
+/** Returns a printer for the CRD's `additionalPrinterColumns`, or for an Age column if it has none. */
 export function crdTablePrinter(definition: KubeObject): TablePrinter {
   const cached = PRINTER_CACHE.get(definition);
   if (cached !== undefined) return cached;
@@ -23,7 +23,7 @@ export function crdTablePrinter(definition: KubeObject): TablePrinter {
   return printer;
 }
 
-// Reading the paths is dear, and a definition that is in the store is never changed.
+// Parsing the JSONPaths is expensive. Stored CRD objects are immutable, so they are safe cache keys.
 const PRINTER_CACHE = new WeakMap<KubeObject, TablePrinter>();
 
 const DEFAULT_AGE_COLUMN = { name: 'Age', type: 'date', jsonPath: '.metadata.creationTimestamp' };
@@ -40,7 +40,7 @@ function columnOf({ name, type, format, description, jsonPath, priority }: JsonO
   };
 }
 
-/** Null for a value that is not of the column's type. */
+/** Returns null if the value does not match the column's type. */
 function cellFor(type: unknown, value: unknown, now: number): unknown {
   if (value === undefined || value === null) return null;
   switch (type) {
@@ -65,7 +65,7 @@ function dateText(value: string, now: number): string {
   return value === '' || RFC3339.test(value) ? formatTimestampAge(value, now) : '<invalid>';
 }
 
-/** As Go prints it. */
+/** Formats a value the way the API server's Go code prints it. */
 function formatGoValue(value: unknown): string {
   if (typeof value === 'string') return value;
   if (typeof value === 'number') return formatGoNumber(value);

@@ -112,7 +112,7 @@ function addressOf(node: KubeObject, type: string): string {
   );
 }
 
-/** Three of them, and how many there are besides. */
+/** Formats the first three items, followed by the number of remaining items. */
 function formatTruncatedList(list: readonly string[], emptyText: string): string {
   if (list.length === 0) return emptyText;
   const rest = list.length > 3 ? ` + ${list.length - 3} more...` : '';

@@ -3,8 +3,8 @@ import { isRecord } from '../../json.ts';
 type Step = (value: unknown) => unknown[];
 
 /**
- * Reads the first value at a path of a printer column: `.a.b`, `['a']`, `[0]`, `[-1]`, `[*]` and
- * `[?(@.type=="Ready")]`. A path that asks for more than that finds nothing.
+ * Compiles the JSONPath of a printer column into a function that returns the first match. Supports `.a.b`, `['a']`,
+ * `[0]`, `[-1]`, `[*]` and `[?(@.type=="Ready")]`. A path with any other syntax never matches.
  */
 export function compileJsonPath(path: string): (object: object) => unknown {
   const steps = parseSteps(path);

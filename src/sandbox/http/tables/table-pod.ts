@@ -53,13 +53,16 @@ interface PodSummary {
   readonly reason: string;
   readonly ready: number;
   readonly restarts: number;
-  /** When the container that restarted last had ended; empty when unknown. */
+  /** The termination time of the most recently restarted container, or empty if unknown. */
   readonly lastRestart: string;
 }
 
 const EMPTY_SUMMARY: PodSummary = { reason: '', ready: 0, restarts: 0, lastRestart: '' };
 
-/** One word for how the Pod does: of the init container that is not through, else of the first container in trouble. */
+/**
+ * Computes the READY, STATUS and RESTARTS values. The status comes from the first unfinished init container, or else
+ * from the first waiting or terminated container.
+ */
 function summarizePod(pod: KubeObject): PodSummary {
   const status = recordAt(pod, 'status');
   const isGated = conditionsOf(pod).some(({ type, reason }) => type === 'PodScheduled' && reason === 'SchedulingGated');
@@ -76,7 +79,7 @@ function summarizePod(pod: KubeObject): PodSummary {
 }
 
 interface InitContainerSummary extends PodSummary {
-  /** Of the sidecars alone: what the others did no longer counts once they are through. */
+  /** Restarts of sidecars only. Restarts of other init containers no longer count after initialization. */
   readonly sidecars: Pick<PodSummary, 'restarts' | 'lastRestart'>;
 }
 
@@ -108,7 +111,7 @@ function initReason(terminated: unknown, waiting: unknown): string | undefined {
 function summarizeContainers(pod: KubeObject, init: InitContainerSummary): PodSummary {
   let summary: PodSummary = { ...init.sidecars, reason: init.reason, ready: init.ready };
   let isRunning = false;
-  // From the last: the word of the first container stays.
+  // Iterate in reverse, so that the first container's reason takes precedence.
   for (const container of [...recordsAt(pod, 'status', 'containerStatuses')].reverse()) {
     summary = addRestarts(summary, container);
     const { terminated, waiting, running } = recordAt(container, 'state');
@@ -159,7 +162,7 @@ function isTerminalPhase(pod: KubeObject): boolean {
   return podConditions(pod).length > 0;
 }
 
-/** Lets a client leave out the Pods that have ended. */
+/** Returns the row condition that lets clients filter out completed Pods. */
 function podConditions(pod: KubeObject): object[] {
   const phase = recordAt(pod, 'status')['phase'];
   if (phase !== 'Succeeded' && phase !== 'Failed') return [];

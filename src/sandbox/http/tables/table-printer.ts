@@ -2,11 +2,11 @@ import type { KubeObject } from '../../../kube/object.ts';
 import { isRecord } from '../../json.ts';
 import { formatTimestampAge } from './duration.ts';
 
-/** How the objects of one type become rows. */
+/** Converts objects of one type to Table rows. */
 export interface TablePrinter {
   readonly columns: readonly TableColumn[];
   readonly cells: (object: KubeObject, now: number) => unknown[];
-  /** What a client may want to know of a whole row, such as that a Pod has ended. */
+  /** Returns conditions for the whole row, for example that a Pod has completed. */
   readonly conditions?: (object: KubeObject) => object[];
 }
 
@@ -17,7 +17,7 @@ export interface TableColumn {
   readonly type: string;
   readonly format: string;
   readonly description: string;
-  /** 0 is shown always, more only in the wide form. */
+  /** Columns with priority 0 are always shown. Higher values appear only with `-o wide`. */
   readonly priority: number;
 }
 
@@ -25,6 +25,7 @@ export function tableColumn(name: string, type = 'string'): TableColumn {
   return { name, type, format: '', description: '', priority: 0 };
 }
 
+/** Returns a column that kubectl shows only with `-o wide`. */
 export function wideTableColumn(name: string): TableColumn {
   return { ...tableColumn(name), priority: 1 };
 }
@@ -49,6 +50,7 @@ export function stringArrayOrEmpty(value: unknown): string[] {
   return Array.isArray(value) ? value.map(stringOrEmpty) : [];
 }
 
+/** Formats labels as sorted, comma-separated `key=value` pairs, or `<none>` if there are no labels. */
 export function formatLabelsCell(labels: unknown): string {
   const keys = isRecord(labels) ? Object.keys(labels).sort() : [];
   if (!isRecord(labels) || keys.length === 0) return NONE_CELL;

@@ -147,7 +147,7 @@ function desiredReplicas(object: KubeObject): number {
   return numberOrZero(recordAt(object, 'spec')['replicas']);
 }
 
-/** The names and the images of the containers. */
+/** Returns the Containers and Images cells: the comma-separated names and images of the containers. */
 function containerCells(object: KubeObject): [string, string] {
   const all = recordsAt(object, 'spec', 'template', 'spec', 'containers');
   return [all.map(({ name }) => stringOrEmpty(name)).join(), all.map(({ image }) => stringOrEmpty(image)).join()];
@@ -181,7 +181,7 @@ function termText({ key, operator, values }: JsonObject): string {
   }
 }
 
-/** What is said first of a Job where several hold. */
+/** Job states in order of precedence. The Status column shows the first one that applies. */
 const JOB_STATES = ['Complete', 'Failed', 'Terminating', 'Suspended', 'FailureTarget', 'SuccessCriteriaMet'];
 
 function jobStatus(job: KubeObject): string {

@@ -11,17 +11,17 @@ import { WORKLOAD_PRINTERS } from './table-workload.ts';
 export type IncludeObject = 'Metadata' | 'Object' | 'None';
 
 export interface TableOptions {
-  /** What each row carries of its object. */
+  /** How much of its object each row includes. */
   readonly includeObject: IncludeObject;
-  /** Ages are counted to this moment. */
+  /** The current time in epoch milliseconds, used to compute ages. */
   readonly now: number;
-  /** Of the list; of one object only its version. */
+  /** The list's metadata, or only the `resourceVersion` for a single object. */
   readonly metadata: object;
-  /** A watch tells the columns with its first event only. */
+  /** Omits the column definitions. A watch sends them only in its first event. */
   readonly withoutColumns?: boolean;
 }
 
-/** The `Table` of meta.k8s.io/v1 that kubectl prints: the same columns and cells as a real server's. */
+/** Builds the meta.k8s.io/v1 `Table` that kubectl prints, with the same columns and cells as the real API server. */
 export function buildKubectlTable(
   served: ServedResourceType,
   objects: readonly KubeObject[],
@@ -52,7 +52,7 @@ const BUILT_IN_PRINTERS: TablePrintersByKind = {
   Pod: POD_PRINTER,
 };
 
-/** For what has no columns of its own. */
+/** Used for kinds that have no printer of their own. */
 const DEFAULT_PRINTER: TablePrinter = {
   columns: [NAME_COLUMN, tableColumn('Created At', 'date')],
   cells: ({ metadata }) => [metadata.name, metadata.creationTimestamp ?? null],
