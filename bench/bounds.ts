@@ -6,7 +6,7 @@
  * in another namespace. It asserts nothing, and each profile takes one or two minutes.
  *
  * `--only NAME` selects one profile. `--before COMMIT` also measures the operator of that commit. See
- * bench/neighbours.ts for the effect on other tenants.
+ * bench/noisy-neighbor.ts for the effect on other tenants.
  */
 import { execFileSync } from 'node:child_process';
 import { connect, type Socket } from 'node:net';
@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { systemClock as clock } from '../src/runtime/system.ts';
 import { checkOutOperatorVersion } from '../test/operator-upgrade/version.ts';
-import { loadProfiles } from './inputs.ts';
+import { loadProfiles } from './load-profiles.ts';
 import {
   createSimulatedNamespace,
   withBenchCluster,
@@ -22,7 +22,7 @@ import {
   sleep,
   MonitoredOperator,
   startLoadWriter,
-} from './place.ts';
+} from './harness.ts';
 
 const { values } = parseArgs({ options: { before: { type: 'string' }, only: { type: 'string' } } });
 

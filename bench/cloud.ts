@@ -6,11 +6,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { openStackControlPlane } from '../src/machines/openstackcontrolplane.ts';
+import { openStackControlPlane } from '../src/machines/kinds/control-plane/index.ts';
 import { systemClock as clock } from '../src/runtime/system.ts';
 import { isWriteRequest, OperatorProcess, readOperatorRequests } from '../test/api-server/operator.ts';
 import { readCpuSeconds } from './cpu.ts';
-import { measureOperatorLatency, formatOperatorLatency } from './share.ts';
+import { measureOperatorLatency, formatOperatorLatency } from './operator-latency.ts';
 import {
   productionNodeArgs,
   createAndWaitForReady,
@@ -21,7 +21,7 @@ import {
   waitForCacheSync,
   sleep,
   type BenchHarness,
-} from './place.ts';
+} from './harness.ts';
 
 const { values } = parseArgs({
   options: {

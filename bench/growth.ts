@@ -9,7 +9,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { memcached } from '../src/machines/memcached.ts';
+import { memcached } from '../src/machines/kinds/memcached.ts';
 import { OperatorProcess } from '../test/api-server/operator.ts';
 import { readCpuSeconds } from './cpu.ts';
 import { checkOutOperatorVersion } from '../test/operator-upgrade/version.ts';
@@ -23,7 +23,7 @@ import {
   waitForCacheSync,
   sleep,
   type BenchHarness,
-} from './place.ts';
+} from './harness.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,

@@ -5,17 +5,17 @@
  * `--of` is the checkout of the operator version to measure. `--release` is the OpenStack release.
  */
 import { parseArgs } from 'node:util';
-import { waitForCondition, installOperator, createRestrictedNamespace } from '../test/e2e/support/cloud.ts';
+import { waitForCondition, installOperator, createRestrictedNamespace } from '../test/e2e/support/cluster.ts';
 import { readClusterInfo, kubectl } from '../test/e2e/support/kubectl.ts';
-import { getContainerMemoryUsage } from '../test/e2e/support/losses.ts';
+import { getContainerMemoryUsage } from '../test/e2e/support/containers.ts';
 import { buildOperatorImage, startNode, stopNode } from '../test/e2e/support/node.ts';
 import {
   controlPlaneNamespace,
   controlPlaneRef,
   controlPlaneName,
   formatStateTimeline,
-} from '../test/e2e/support/whole-cloud.ts';
-import { measureOperatorLatency, formatOperatorLatency } from './share.ts';
+} from '../test/e2e/support/minimal-control-plane.ts';
+import { measureOperatorLatency, formatOperatorLatency } from './operator-latency.ts';
 
 const { values } = parseArgs({
   options: { of: { type: 'string', default: '.' }, release: { type: 'string', default: '2025.1' } },

@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
 import type { KubeObject } from '../src/kube/object.ts';
-import { isReady, namespace, createTestCluster } from '../test/support/cloud.ts';
+import { isReady, namespace, createTestCluster } from '../test/support/test-cluster.ts';
 
 const samples = ['controlplane-larger', 'mariadb', 'memcached', 'keystone', 'barbican'];
 const cloud = await createTestCluster();

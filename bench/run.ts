@@ -1,6 +1,6 @@
 /** `npm run bench` prints the CPU time of one state machine decision for each kind. It asserts nothing. */
-import { getCompiledMachine, nextState } from '../src/machines/engine/machine/decide.ts';
-import { deletionSteps, createStepStatus, type MachineInput } from '../src/machines/engine/machine/facts.ts';
+import { getCompiledMachine, nextState } from '../src/machines/engine/machine/next-state.ts';
+import { deletionSteps, createStepStatus, type MachineInput } from '../src/machines/engine/machine/machine-input.ts';
 import { kinds } from '../src/machines/index.ts';
 
 const pendingDeletionSteps = Object.fromEntries(

@@ -1,5 +1,5 @@
 /**
- * `node bench/writer.ts KUBECONFIG PROFILE NAMESPACE all|ours|others` writes a load profile from bench/inputs.ts into a
+ * `node bench/writer.ts KUBECONFIG PROFILE NAMESPACE all|ours|others` writes a load profile from bench/load-profiles.ts into a
  * namespace. It runs as a separate process, with a lower priority than the measured processes.
  *
  * - `all` creates all objects as fast as the API server accepts them, and exits.
@@ -8,9 +8,9 @@
  */
 import { setPriority } from 'node:os';
 import { HttpKubeClient } from '../src/runtime/client/client.ts';
-import { loadKubeConfig } from '../src/runtime/client/config.ts';
+import { loadKubeConfig } from '../src/runtime/client/kubeconfig.ts';
 import { systemClock as clock } from '../src/runtime/system.ts';
-import { loadProfiles, toUnwatchedObject } from './inputs.ts';
+import { loadProfiles, toUnwatchedObject } from './load-profiles.ts';
 
 const [kubeconfig = '', name = '', namespace = '', mode = ''] = process.argv.slice(2);
 const { count, objectsPerSecond, build } = loadProfiles[name]!;

@@ -4,7 +4,7 @@
  */
 import { cpSync, rmSync } from 'node:fs';
 import { build } from 'esbuild';
-import { buildKubectlPlugin } from './plugin.ts';
+import { buildKubectlPlugin } from './build-plugin.ts';
 
 rmSync('dist', { recursive: true, force: true });
 const { metafile } = await build({

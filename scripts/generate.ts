@@ -8,28 +8,23 @@ import { build } from 'esbuild';
 import { stringify } from 'yaml';
 import { renderCliReference } from '../src/cli/run.ts';
 import { renderFlagReference } from '../src/flags.ts';
-import { renderAnnotationReference } from '../src/machines/engine/documents/annotations.ts';
-import { buildCrd } from '../src/machines/engine/documents/crd.ts';
-import { buildImageAdmissionPolicy } from '../src/machines/engine/documents/image-policy.ts';
-import {
-  leaderElectionRules,
-  operatorNamespaceRules,
-  buildRbacRules,
-  type PolicyRule,
-} from '../src/machines/engine/documents/rbac.ts';
-import { renderPortReference } from '../src/machines/engine/documents/reach.ts';
-import { renderCrdReference } from '../src/machines/engine/documents/reference.ts';
-import { defaultOperatorConfig } from '../src/machines/engine/settings.ts';
-import { API_GROUP } from '../src/machines/engine/resource.ts';
-import { renderConditionReasonsPage } from '../src/machines/engine/documents/troubleshooting.ts';
+import { renderAnnotationReference } from '../src/codegen/annotation-reference.ts';
+import { buildCrd } from '../src/codegen/crd.ts';
+import { buildImageAdmissionPolicy } from '../src/codegen/image-policy.ts';
+import { leaderElectionRules, operatorNamespaceRules, buildRbacRules, type PolicyRule } from '../src/codegen/rbac.ts';
+import { renderPortReference } from '../src/codegen/port-reference.ts';
+import { renderCrdReference } from '../src/codegen/crd-reference.ts';
+import { defaultOperatorConfig } from '../src/machines/engine/operator-config.ts';
+import { API_GROUP } from '../src/machines/engine/custom-resource.ts';
+import { renderConditionReasonsPage } from '../src/codegen/condition-reasons.ts';
 import { kinds } from '../src/machines/index.ts';
-import { renderMetricsReference } from '../src/runtime/serving/metrics-reference.ts';
+import { renderMetricsReference } from '../src/runtime/server/metrics-reference.ts';
 import { systemClock } from '../src/runtime/system.ts';
 import { buildStateMachineGraph } from '../src/web/diagram/graph.ts';
 import { renderMermaid } from '../src/web/diagram/mermaid.ts';
 import { renderSvg } from '../src/web/diagram/svg.ts';
 import { renderHelmValues } from './helm-values.ts';
-import { layoutGraph } from './layout.ts';
+import { layoutGraph } from './diagram-layout.ts';
 
 const files = new Map<string, string>();
 const toYaml = (...documents: object[]): string =>

@@ -1,7 +1,7 @@
 /** The operator's command line. The parser, `--help` and the reference page all use this definition. */
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { defaultOperatorConfig } from './machines/engine/settings.ts';
-import { supportedReleases, defaultRelease } from './machines/parts/data/releases.ts';
+import { defaultOperatorConfig } from './machines/engine/operator-config.ts';
+import { supportedReleases, defaultRelease } from './machines/openstack/releases.ts';
 import { version } from './version.ts';
 
 /** The parsed command-line flags of the operator. `flagGroups` describes each flag. */

@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { CommanderError } from 'commander';
 import { parseOperatorFlags, type OperatorFlags } from './flags.ts';
 import { kinds } from './machines/index.ts';
-import { UsageError } from './misuse.ts';
+import { UsageError } from './usage-error.ts';
 
 try {
   process.exitCode = await run(parseOperatorFlags(process.argv.slice(2)));
@@ -34,7 +34,7 @@ async function run(flags: OperatorFlags): Promise<number> {
   // Each mode is imported on demand, so that it uses no memory in the other mode.
   if (flags.sandbox) {
     const { runInSandbox } = await import('./sandbox-main.ts');
-    const { faultDescriptions } = await import('./sandbox/faults/fault-order.ts');
+    const { faultDescriptions } = await import('./sandbox/faults/fault-spec.ts');
     const faults = flags.fault ?? [];
     if (faults.includes('help')) {
       for (const [name, description] of Object.entries(faultDescriptions))

@@ -1,7 +1,7 @@
 /** The building blocks of a command. Each file in `commands/` exports one definition, and `run.ts` registers them. */
 import { InvalidArgumentError, Option, type Argument } from 'commander';
 import type { KubeClient } from '../kube/client.ts';
-import type { CliEnvironment } from './cli.ts';
+import type { CliEnvironment } from './environment.ts';
 
 /** Exit codes of the kubectl plugin. */
 export const ExitCode = {

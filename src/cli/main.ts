@@ -3,7 +3,7 @@ import { execFile, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline/promises';
 import { kinds } from '../machines/index.ts';
 import { HttpKubeClient } from '../runtime/client/client.ts';
-import { loadKubeConfig } from '../runtime/client/config.ts';
+import { loadKubeConfig } from '../runtime/client/kubeconfig.ts';
 import { systemClock } from '../runtime/system.ts';
 import type { DiagramLayout } from '../web/diagram/geometry.ts';
 import { findDiagramDirectory, loadDiagrams } from '../web/diagrams.ts';

@@ -1,9 +1,9 @@
 /** Reads and selects the custom resources that a command works on. */
 import { Argument } from 'commander';
 import { refOf } from '../kube/object.ts';
-import { selectResourceByArgs, type ResourceEntry } from './cloud.ts';
+import { selectResourceByArgs, type ResourceEntry } from './resource-entries.ts';
 import { ExitCode, toJson, type CommandContext } from './command.ts';
-import { explainEmptyResult } from './empty.ts';
+import { explainEmptyResult } from './empty-result.ts';
 import { listWithStaleness } from './staleness.ts';
 
 const resourceHelp =

@@ -10,7 +10,7 @@ import {
   runCliCommand,
 } from '../../test/support/terminal.ts';
 import { ApiError } from '../kube/errors.ts';
-import type { CliEnvironment } from './cli.ts';
+import type { CliEnvironment } from './environment.ts';
 import { runCli } from './run.ts';
 
 beforeEach(() => resetCliFixture());

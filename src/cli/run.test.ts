@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { isReady } from '../../test/support/cloud.ts';
+import { isReady } from '../../test/support/test-cluster.ts';
 import { mentions, stableText } from '../../test/support/messages.ts';
 import {
   cliTestCluster,
@@ -15,9 +15,9 @@ import {
 } from '../../test/support/terminal.ts';
 import { ApiError } from '../kube/errors.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
-import type { NotReadyCause } from '../machines/engine/status/stored.ts';
+import type { NotReadyCause } from '../machines/engine/status/stored-status.ts';
 import { kinds } from '../machines/index.ts';
-import type { ResourceDiagnosis } from './answers.ts';
+import type { ResourceDiagnosis } from './diagnosis.ts';
 import { runCli } from './run.ts';
 
 beforeEach(() => resetCliFixture());

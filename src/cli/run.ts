@@ -1,10 +1,10 @@
 /** The `kubectl openstack` command line: registers the commands, parses the arguments and reports errors. */
 import { Command, CommanderError } from 'commander';
 import { isApiError } from '../kube/errors.ts';
-import { sanitizeForTerminal } from '../kube/plain.ts';
-import { UsageError } from '../misuse.ts';
+import { sanitizeForTerminal } from '../kube/sanitize.ts';
+import { UsageError } from '../usage-error.ts';
 import { version } from '../version.ts';
-import type { CliEnvironment } from './cli.ts';
+import type { CliEnvironment } from './environment.ts';
 import { CommandError, ExitCode, type CommandContext, type CommandDefinition } from './command.ts';
 import { adoptCommand } from './commands/adopt.ts';
 import { backupCommand } from './commands/backup.ts';

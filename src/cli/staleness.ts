@@ -1,9 +1,9 @@
 import type { KubeClient } from '../kube/client.ts';
-import { reconcileGracePeriodMs } from '../web/instances.ts';
-import type { CliEnvironment } from './cli.ts';
-import { listCustomResources, type ResourceEntry } from './cloud.ts';
-import { getOperatorNamespace, checkOperatorHealth, adviceForMissingLeader } from './operator.ts';
-import { formatOperatorDownWarning, formatLeaseForbiddenWarning } from './text.ts';
+import { reconcileGracePeriodMs } from '../web/summary.ts';
+import type { CliEnvironment } from './environment.ts';
+import { listCustomResources, type ResourceEntry } from './resource-entries.ts';
+import { getOperatorNamespace, checkOperatorHealth, adviceForMissingLeader } from './operator-health.ts';
+import { formatOperatorDownWarning, formatLeaseForbiddenWarning } from './format.ts';
 
 /**
  * Lists the custom resources and checks that their operators are running. A resource whose operator is down gets the

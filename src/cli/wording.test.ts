@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { conditionOf, namespace, withClientOverrides } from '../../test/support/cloud.ts';
+import { conditionOf, namespace, withClientOverrides } from '../../test/support/test-cluster.ts';
 import { stableText } from '../../test/support/messages.ts';
 import {
   startCliFixtureWithKeystone,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ownedObject, defaultNamespaceRef, createTestEffectContext } from '../../test/support/hands.ts';
+import { ownedObject, defaultNamespaceRef, createTestEffectContext } from '../../test/support/effect-context.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { applyObject } from './apply.ts';
 import { createObject } from './create.ts';

@@ -1,6 +1,6 @@
 import { ApiError, isApiError } from '../kube/errors.ts';
-import type { Action } from '../machines/engine/child.ts';
-import type { EffectContext } from './ports.ts';
+import type { Action } from '../machines/engine/managed-resource.ts';
+import type { EffectContext } from './context.ts';
 import { renderObjectFiles } from './render.ts';
 
 /**

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { TerminalError } from '../kube/errors.ts';
 import type { CertificateRequest, PrivateKeyType } from '../machines/engine/certificates.ts';
-import { seededRandom } from '../sandbox/test-world.ts';
+import { seededRandom } from '../sandbox/test-fixtures.ts';
 import { issueCertificate, generatePrivateKeyPem, type CertificateAuthority } from './certificate.ts';
 
 const random = seededRandom();

@@ -9,7 +9,7 @@ import {
   type KeyObject,
 } from 'node:crypto';
 import { TerminalError } from '../kube/errors.ts';
-import type { Random } from '../kube/ports.ts';
+import type { Random } from '../kube/clock.ts';
 import type { CertificateRequest, PrivateKeyType, CertificateSubject } from '../machines/engine/certificates.ts';
 
 type X509 = typeof import('./x509.ts');

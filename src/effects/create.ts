@@ -1,10 +1,10 @@
 import { isApiError, NameConflictError } from '../kube/errors.ts';
 import { refOf, type KubeObject } from '../kube/object.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
-import type { Action } from '../machines/engine/child.ts';
+import type { Action } from '../machines/engine/managed-resource.ts';
 import { getControllerRef, isOwned, unownedObjectMessage } from '../machines/engine/ownership.ts';
-import type { EffectResult, EffectContext } from './ports.ts';
-import { patchOwnershipMetadata } from './reclaim.ts';
+import type { EffectResult, EffectContext } from './context.ts';
+import { patchOwnershipMetadata } from './readopt.ts';
 import { renderObjectFiles } from './render.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { type KubeObject, refOf, type ResourceType } from '../kube/object.ts';
 import { Annotation, FINALIZER, OMITTED_FINALIZERS_MARKER } from '../machines/engine/annotations.ts';
-import type { EffectContext } from './ports.ts';
+import type { EffectContext } from './context.ts';
 
 /**
  * Adds the operator's finalizer to a custom resource, together with the annotation that makes other operator instances

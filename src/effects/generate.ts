@@ -1,9 +1,9 @@
 import { ApiError, isApiError } from '../kube/errors.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
-import type { Action, SecretGenerators } from '../machines/engine/child.ts';
-import { generateSecretData, listSourceSecrets, type SourceSecretData } from './material.ts';
-import type { EffectResult, EffectContext } from './ports.ts';
-import { readoptObject } from './reclaim.ts';
+import type { Action, SecretGenerators } from '../machines/engine/managed-resource.ts';
+import { generateSecretData, listSourceSecrets, type SourceSecretData } from './secret-generators.ts';
+import type { EffectResult, EffectContext } from './context.ts';
+import { readoptObject } from './readopt.ts';
 
 /**
  * Creates a Secret with newly generated data. An existing Secret is never replaced: it is re-adopted if the operator

@@ -1,11 +1,11 @@
 import { ApiError, isApiError, TerminalError } from '../kube/errors.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
-import type { FileTemplates, SecretValueDigests } from '../machines/engine/child.ts';
+import type { FileTemplates, SecretValueDigests } from '../machines/engine/managed-resource.ts';
 import { namespacedDigest } from '../machines/engine/digest.ts';
-import { renderTemplate, listSecretRefs, type SecretValueRef } from '../machines/engine/text.ts';
-import { secretContentDigest } from '../machines/parts/data/config.ts';
-import type { EffectContext } from './ports.ts';
+import { renderTemplate, listSecretRefs, type SecretValueRef } from '../machines/engine/secret-template.ts';
+import { secretContentDigest } from '../machines/resources/config.ts';
+import type { EffectContext } from './context.ts';
 
 /**
  * Returns the object with its file templates rendered into `data`. Passwords are read from their Secrets on every call

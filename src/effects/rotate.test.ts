@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ownedObject, defaultNamespaceRef, createTestEffectContext } from '../../test/support/hands.ts';
+import { ownedObject, defaultNamespaceRef, createTestEffectContext } from '../../test/support/effect-context.ts';
 import { Builtin } from '../kube/object.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
 import { createGeneratedSecret } from './generate.ts';

@@ -1,10 +1,10 @@
 import { ApiError } from '../kube/errors.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
-import type { Action } from '../machines/engine/child.ts';
+import type { Action } from '../machines/engine/managed-resource.ts';
 import { readSourceSecrets } from './generate.ts';
-import { buildSecretRotationPatch } from './material.ts';
-import type { EffectResult, EffectContext } from './ports.ts';
+import { buildSecretRotationPatch } from './secret-generators.ts';
+import type { EffectResult, EffectContext } from './context.ts';
 
 /**
  * Rotates the generated data of a Secret. The patch has a resourceVersion precondition, so one of two concurrent

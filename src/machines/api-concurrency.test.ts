@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { createReadyCluster, type TestCluster } from '../../test/support/cloud.ts';
+import { createReadyCluster, type TestCluster } from '../../test/support/test-cluster.ts';
 import { Builtin } from '../kube/object.ts';
 
 function configFiles(cloud: TestCluster, service: string): Record<string, string> {

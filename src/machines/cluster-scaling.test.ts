@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { conditionOf, isReady, namespace } from '../../test/support/cloud.ts';
-import { clusteredSpecByKind } from '../../test/support/clusters.ts';
-import { startClusteredResourceFixture, type ClusteredResourceFixture } from '../../test/support/members.ts';
+import { conditionOf, isReady, namespace } from '../../test/support/test-cluster.ts';
+import { clusteredSpecByKind } from '../../test/support/clustered-specs.ts';
+import { startClusteredResourceFixture, type ClusteredResourceFixture } from '../../test/support/clustered-resource.ts';
 import { Builtin } from '../kube/object.ts';
 import { Annotation } from './engine/annotations.ts';
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { ReplicationModel } from '../../test/support/cluster-model.ts';
-import { conditionOf, isReady, namespace, createTestCluster } from '../../test/support/cloud.ts';
-import { clusteredSpecByKind } from '../../test/support/clusters.ts';
+import { ReplicationModel } from '../../test/support/replication-model.ts';
+import { conditionOf, isReady, namespace, createTestCluster } from '../../test/support/test-cluster.ts';
+import { clusteredSpecByKind } from '../../test/support/clustered-specs.ts';
 import { byTier, firstSeed } from '../../test/support/tier.ts';
 import { Builtin } from '../kube/object.ts';
-import { seededRandom } from '../sandbox/test-world.ts';
+import { seededRandom } from '../sandbox/test-fixtures.ts';
 import { Annotation } from './engine/annotations.ts';
 
 const seeds = Array.from({ length: byTier({ gate: 8, nightly: 200 }) }, (_, index) => firstSeed + index);

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { conditionOf, isReady, keystoneStack, namespace, createReadyCluster } from '../../test/support/cloud.ts';
-import type { ResourceManifest, TestCluster } from '../../test/support/cloud.ts';
+import { conditionOf, isReady, keystoneStack, namespace, createReadyCluster } from '../../test/support/test-cluster.ts';
+import type { ResourceManifest, TestCluster } from '../../test/support/test-cluster.ts';
 import { Builtin, refOf } from '../kube/object.ts';
-import { readStoredStatus } from './engine/status/stored.ts';
+import { readStoredStatus } from './engine/status/stored-status.ts';
 import { kinds } from './index.ts';
 
 const galera: ResourceManifest = ['MariaDB', 'mariadb', { galeraEnabled: true, replicas: 3, spread: 'Preferred' }];

@@ -1,9 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { conditionOf, isReady, namespace, createReadyCluster, type TestCluster } from '../../test/support/cloud.ts';
-import { installStubCrd } from '../../test/support/install.ts';
+import {
+  conditionOf,
+  isReady,
+  namespace,
+  createReadyCluster,
+  type TestCluster,
+} from '../../test/support/test-cluster.ts';
+import { installStubCrd } from '../../test/support/install-crd.ts';
 import { BackendTLSPolicy, Builtin, HTTPRoute, refOf, type KubeObject, type ResourceType } from '../kube/object.ts';
-import { readStatusCheckpoint, readStoredStatus } from './engine/status/stored.ts';
-import { getTlsSpec } from './parts/tls/cloud-tls.ts';
+import { readStatusCheckpoint, readStoredStatus } from './engine/status/stored-status.ts';
+import { getTlsSpec } from './kinds/control-plane/tls-migration.ts';
 
 const controlPlane = 'OpenStackControlPlane';
 const base = { ovnNetwork: {}, nova: { virtType: 'fake' } };

@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { rabbitmqClusterFiles } from './parts/data/broker-cluster.ts';
-import { raftMemberContainer } from './parts/data/raft.ts';
+import { rabbitmqClusterFiles } from './kinds/rabbitmq/cluster.ts';
+import { raftMemberContainer } from './kinds/ovn/raft.ts';
 
 /**
  * Runs the real startup scripts of RabbitMQ and OVN database members against stubbed tools, for every combination of

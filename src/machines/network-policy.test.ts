@@ -1,9 +1,9 @@
 import type { V1NetworkPolicyPeer, V1PodSpec, V1ServiceSpec } from '@kubernetes/client-node';
 import { beforeAll, expect, it } from 'vitest';
-import { conditionOf, isReady, namespace, createTestCluster } from '../../test/support/cloud.ts';
+import { conditionOf, isReady, namespace, createTestCluster } from '../../test/support/test-cluster.ts';
 import { Builtin } from '../kube/object.ts';
 import { kinds } from './index.ts';
-import { defaultOperatorConfig } from './engine/settings.ts';
+import { defaultOperatorConfig } from './engine/operator-config.ts';
 
 /** The Pod template of a workload. */
 interface PodTemplate {

@@ -1,12 +1,12 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { conditionOf, isReady, namespace } from '../../test/support/cloud.ts';
+import { conditionOf, isReady, namespace } from '../../test/support/test-cluster.ts';
 import {
   computeNodeNames,
   startComputeCluster,
   nodeOf,
   templateGeneration,
   type ComputeCluster,
-} from '../../test/support/node-cloud.ts';
+} from '../../test/support/compute-cluster.ts';
 import { Builtin } from '../kube/object.ts';
 import { recordAt } from '../sandbox/json.ts';
 

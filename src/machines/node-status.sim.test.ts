@@ -1,11 +1,16 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { createTestCli } from '../../test/support/cli.ts';
-import { conditionOf, isReady, namespace } from '../../test/support/cloud.ts';
+import { conditionOf, isReady, namespace } from '../../test/support/test-cluster.ts';
 import { mentioning, mentions, numbersIn } from '../../test/support/messages.ts';
-import { networkNodeLabel, startComputeCluster, nodeOf, type ComputeCluster } from '../../test/support/node-cloud.ts';
+import {
+  networkNodeLabel,
+  startComputeCluster,
+  nodeOf,
+  type ComputeCluster,
+} from '../../test/support/compute-cluster.ts';
 import { runCli } from '../cli/run.ts';
 import { Builtin } from '../kube/object.ts';
-import { renderResourceMetrics } from '../runtime/serving/standing-metrics.ts';
+import { renderResourceMetrics } from '../runtime/server/resource-metrics.ts';
 import { recordAt } from '../sandbox/json.ts';
 import { Annotation } from './engine/annotations.ts';
 import { kinds } from './index.ts';

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { conditionOf, isReady, createTestCluster, type TestCluster } from '../../test/support/cloud.ts';
-import { installStubCrd } from '../../test/support/install.ts';
+import { conditionOf, isReady, createTestCluster, type TestCluster } from '../../test/support/test-cluster.ts';
+import { installStubCrd } from '../../test/support/install-crd.ts';
 import { mentioning } from '../../test/support/messages.ts';
 import { BackendTLSPolicy, Builtin, HTTPRoute, type KubeObject, type ResourceType } from '../kube/object.ts';
 

@@ -1,5 +1,11 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { conditionOf, isReady, namespace, createReadyCluster, type TestCluster } from '../../test/support/cloud.ts';
+import {
+  conditionOf,
+  isReady,
+  namespace,
+  createReadyCluster,
+  type TestCluster,
+} from '../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { recordAt } from '../sandbox/json.ts';
 import { Annotation } from './engine/annotations.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { conditionOf, createReadyCluster, createTestCluster } from '../../test/support/cloud.ts';
-import { testObjectRef, startKeystoneStack } from '../../test/support/keystone-cloud.ts';
+import { conditionOf, createReadyCluster, createTestCluster } from '../../test/support/test-cluster.ts';
+import { testObjectRef, startKeystoneStack } from '../../test/support/keystone-stack.ts';
 import { mentions } from '../../test/support/messages.ts';
 import { Builtin } from '../kube/object.ts';
 

@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { mentions } from '../../test/support/messages.ts';
 import { ApiError } from '../kube/errors.ts';
 import { Builtin } from '../kube/object.ts';
-import { isSameInputValue } from '../machines/engine/ledger.ts';
+import { isSameInputValue } from '../machines/engine/checkpoint.ts';
 import { createSandboxClient } from '../sandbox/api/client.ts';
-import { buildObject, seededRandom, createTestApi } from '../sandbox/test-world.ts';
+import { buildObject, seededRandom, createTestApi } from '../sandbox/test-fixtures.ts';
 import { createDigestFunction, watchAndRestoreDigestKey, loadDigestFunction } from './digest.ts';
 
 const key = (byte: number) => new Uint8Array(32).fill(byte);

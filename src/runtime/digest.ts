@@ -3,9 +3,9 @@ import { isDeepStrictEqual } from 'node:util';
 import type { KubeClient } from '../kube/client.ts';
 import { isApiError, isNamespaceTerminatingError } from '../kube/errors.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
-import { type Clock, type Random, sleep } from '../kube/ports.ts';
-import { Reflector } from './caches/reflector.ts';
-import { Store } from './caches/store.ts';
+import { type Clock, type Random, sleep } from '../kube/clock.ts';
+import { Reflector } from './cache/reflector.ts';
+import { Store } from './cache/store.ts';
 
 const digestKeySecretName = 'openstack-operator-digest-key';
 

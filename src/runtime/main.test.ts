@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
-import { createTestCluster } from '../../test/support/cloud.ts';
+import { createTestCluster } from '../../test/support/test-cluster.ts';
 import { mentioning } from '../../test/support/messages.ts';
 import { startSandboxHttpServer } from '../sandbox/http/server.ts';
 

@@ -1,13 +1,13 @@
 import type { Express } from 'express';
 import { Builtin } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
-import type { OperatorConfig } from '../machines/engine/scope.ts';
+import type { OperatorConfig } from '../machines/engine/render-context.ts';
 import { HttpKubeClient } from './client/client.ts';
-import { loadKubeConfig } from './client/config.ts';
+import { loadKubeConfig } from './client/kubeconfig.ts';
 import { withWriteFence } from './client/fence.ts';
-import { findUnavailableCrds, logUnavailableCrds } from './definitions.ts';
+import { findUnavailableCrds, logUnavailableCrds } from './crd-check.ts';
 import { watchAndRestoreDigestKey } from './digest.ts';
-import { LeaderElector } from './lease.ts';
+import { LeaderElector } from './leader-election.ts';
 import { createOperator, errorLogFields, type Operator, type OperatorHooks, type OperatorOptions } from './operator.ts';
 import {
   cacheSyncCheck,
@@ -16,12 +16,12 @@ import {
   etcdRestoreCheck,
   watchActivityCheck,
   startEventLoopMonitor,
-} from './serving/checks.ts';
-import { startHealthAndMetricsServer, startWebServer } from './serving/http.ts';
-import { createLogger } from './serving/log.ts';
-import { createMetrics, type Metrics } from './serving/metrics.ts';
-import { renderResourceMetrics } from './serving/standing-metrics.ts';
-import type { OperatorView } from './serving/view.ts';
+} from './server/health-checks.ts';
+import { startHealthAndMetricsServer, startWebServer } from './server/http.ts';
+import { createLogger } from './server/log.ts';
+import { createMetrics, type Metrics } from './server/metrics.ts';
+import { renderResourceMetrics } from './server/resource-metrics.ts';
+import type { OperatorView } from './server/operator-view.ts';
 import { warnIfSvcNamespaceExists } from './svc-namespace.ts';
 import { systemClock, systemRandom } from './system.ts';
 

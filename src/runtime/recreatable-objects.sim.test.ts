@@ -1,17 +1,17 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { valueAtPath } from '../../test/scenarios/bench.ts';
+import { valueAtPath } from '../../test/scenarios/harness.ts';
 import {
   isReady,
   namespace,
   createReadyCluster,
   withClientOverrides,
   type TestCluster,
-} from '../../test/support/cloud.ts';
+} from '../../test/support/test-cluster.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { Builtin, refOf, type KubeObject, type ResourceType } from '../kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from '../machines/engine/annotations.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
-import { API_GROUP } from '../machines/engine/resource.ts';
+import { API_GROUP } from '../machines/engine/custom-resource.ts';
 import { kinds } from '../machines/index.ts';
 
 const minimal = { ovnNetwork: {}, nova: { virtType: 'fake' } };

@@ -6,11 +6,11 @@ import {
   namespace,
   createReadyCluster,
   type TestCluster,
-} from '../../test/support/cloud.ts';
+} from '../../test/support/test-cluster.ts';
 import { mentioning } from '../../test/support/messages.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
-import { specRelease } from '../machines/parts/data/releases.ts';
+import { specRelease } from '../machines/openstack/releases.ts';
 
 const controlPlane = 'OpenStackControlPlane';
 const basic = { ovnNetwork: {}, nova: { virtType: 'fake' }, deletionPolicy: 'Delete' };

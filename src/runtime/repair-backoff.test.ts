@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { valueAtPath } from '../../test/scenarios/bench.ts';
-import { conditionOf, namespace, createReadyCluster, type TestCluster } from '../../test/support/cloud.ts';
+import { valueAtPath } from '../../test/scenarios/harness.ts';
+import { conditionOf, namespace, createReadyCluster, type TestCluster } from '../../test/support/test-cluster.ts';
 import { Builtin } from '../kube/object.ts';
 
 let cloud: TestCluster;

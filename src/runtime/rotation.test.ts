@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { isReady, namespace, withClientOverrides } from '../../test/support/cloud.ts';
-import { testObjectRef, startKeystoneStack } from '../../test/support/keystone-cloud.ts';
+import { isReady, namespace, withClientOverrides } from '../../test/support/test-cluster.ts';
+import { testObjectRef, startKeystoneStack } from '../../test/support/keystone-stack.ts';
 import { Builtin } from '../kube/object.ts';
 import { Annotation, Label } from '../machines/engine/annotations.ts';
 

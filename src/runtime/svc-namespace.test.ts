@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { createTestCluster } from '../../test/support/cloud.ts';
+import { createTestCluster } from '../../test/support/test-cluster.ts';
 import { Builtin } from '../kube/object.ts';
-import { createLogger } from './serving/log.ts';
+import { createLogger } from './server/log.ts';
 import { warnIfSvcNamespaceExists } from './svc-namespace.ts';
 
 it('logs a warning only if a namespace named svc exists', async () => {

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import type { Clock, Random } from '../kube/ports.ts';
+import type { Clock, Random } from '../kube/clock.ts';
 
 /** The real clock of the host. */
 export const systemClock: Clock = {

@@ -1,6 +1,6 @@
 /** Helpers for immutable JSON values: cloning, structural sharing, comparison and freezing. */
 
-import { badRequestError } from './refusal.ts';
+import { badRequestError } from './status-errors.ts';
 
 export type JsonObject = Record<string, unknown>;
 

@@ -13,7 +13,7 @@ import {
   buildPodTemplate,
   createTestApi,
   createTestCluster,
-} from './test-world.ts';
+} from './test-fixtures.ts';
 
 /** Features that the sandbox does not emulate, worded as in docs/reference/sandbox.md, with objects that use them. */
 const unsupportedObjects: readonly [description: string, type: ResourceType, ...objects: KubeObject[]][] = [

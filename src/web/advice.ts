@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { runbookByReason } from '../machines/engine/status/remedies.ts';
-import type { ResourceRef } from './cause.ts';
-import type { ResourceSummary } from './instances.ts';
+import { runbookByReason } from '../machines/engine/status/runbook.ts';
+import type { ResourceRef } from './root-cause.ts';
+import type { ResourceSummary } from './summary.ts';
 
 /** A runbook entry whose commands are filled in for one resource. */
 export const SuggestedAction = z.object({

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { KubeObject } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
-import { getStatusMessage, summarizeResource } from './instances.ts';
+import { getStatusMessage, summarizeResource } from './summary.ts';
 import { healthValues } from './health.ts';
 
 /** The health and status message of an object that a custom resource owns. */

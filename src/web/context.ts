@@ -1,9 +1,9 @@
 import type { Request } from 'express';
 import type { KubeObject } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
-import type { OperatorView } from '../runtime/serving/view.ts';
+import type { OperatorView } from '../runtime/server/operator-view.ts';
 import { findForbiddenKinds, type RequestAuthenticator, type DryRunPatch, type Authorizer } from './access/access.ts';
-import type { ConcurrencyLimiter } from './access/turns.ts';
+import type { ConcurrencyLimiter } from './access/concurrency-limiter.ts';
 import { HttpProblemError } from './api/problem.ts';
 import type { DiagramLayout } from './diagram/geometry.ts';
 import type { TransitionCoverage } from './diagrams.ts';
@@ -13,7 +13,7 @@ import {
   summarizeResource,
   type ResourceFilter,
   type ResourceSummary,
-} from './instances.ts';
+} from './summary.ts';
 import type { ResourceChangeStream } from './stream.ts';
 
 /** Dependencies shared by all page and API handlers. */

@@ -1,10 +1,10 @@
 import { z } from 'zod';
-import { parseCustomResource } from '../runtime/loop/world.ts';
+import { parseCustomResource } from '../runtime/controller/snapshot.ts';
 import type { Authorizer } from './access/access.ts';
 import type { WebContext } from './context.ts';
-import { ResourceSummary, summarizeResource, isBlockedBy } from './instances.ts';
+import { ResourceSummary, summarizeResource, isBlockedBy } from './summary.ts';
 import { formatResourceKey } from './keys.ts';
-import { isControlledBy, getOwnedCustomKinds } from './made.ts';
+import { isControlledBy, getOwnedCustomKinds } from './owned.ts';
 
 /** The graph of custom resources. An edge in `uses` is either a reference in the spec or an ownership relation. */
 export const DependencyGraph = z.object({

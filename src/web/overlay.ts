@@ -1,13 +1,13 @@
 import type { KubeObject } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
-import { readStoredStatus } from '../machines/engine/status/stored.ts';
-import type { OperatorView } from '../runtime/serving/view.ts';
+import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
+import type { OperatorView } from '../runtime/server/operator-view.ts';
 import type { DiagramLayout } from './diagram/geometry.ts';
 import type { DiagramOverlay, StateAnnotation } from './diagram/svg.ts';
 import type { TransitionCoverage } from './diagrams.ts';
-import { summarizeResource, type ResourceSummary } from './instances.ts';
+import { summarizeResource, type ResourceSummary } from './summary.ts';
 import { healthLabels } from './health.ts';
-import type { TransitionDiagnosis } from './why.ts';
+import type { TransitionDiagnosis } from './diagnosis.ts';
 
 /**
  * Builds the diagram overlay for one resource. It marks the current state, the completed states, the past transitions

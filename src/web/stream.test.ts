@@ -4,7 +4,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import type { KubeObject } from '../kube/object.ts';
 import { VirtualClock } from '../kube/virtual-clock.ts';
 import { kinds } from '../machines/index.ts';
-import type { OperatorView } from '../runtime/serving/view.ts';
+import type { OperatorView } from '../runtime/server/operator-view.ts';
 import { allowAllAuthorizer } from './access/access.ts';
 import { ResourceChangeStream } from './stream.ts';
 

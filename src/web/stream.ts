@@ -1,8 +1,8 @@
 import type { Response } from 'express';
-import type { Clock } from '../kube/ports.ts';
-import type { OperatorView } from '../runtime/serving/view.ts';
+import type { Clock } from '../kube/clock.ts';
+import type { OperatorView } from '../runtime/server/operator-view.ts';
 import type { Authorizer } from './access/access.ts';
-import { matchesFilter, summarizeResource, type ResourceFilter, type ResourceSummary } from './instances.ts';
+import { matchesFilter, summarizeResource, type ResourceFilter, type ResourceSummary } from './summary.ts';
 import { parseResourceKey } from './keys.ts';
 
 /** A change to a resource or to an object that it owns. `summary` is undefined if the resource was deleted. */

@@ -1,13 +1,18 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { keystoneStack, createReadyCluster, createTestCluster, type TestCluster } from '../../test/support/cloud.ts';
+import {
+  keystoneStack,
+  createReadyCluster,
+  createTestCluster,
+  type TestCluster,
+} from '../../test/support/test-cluster.ts';
 import { mentions } from '../../test/support/messages.ts';
 import {
   startTestWebServer,
   pageMessageText,
   conditionalGetStatus,
   type TestWebServer,
-} from '../../test/support/pages.ts';
+} from '../../test/support/web-server.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { kinds } from '../machines/index.ts';
 import { loopbackAuthenticator, allowAllAuthorizer, type RequestAuthenticator } from './access/access.ts';

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { isReady, createTestCluster } from '../../test/support/cloud.ts';
+import { isReady, createTestCluster } from '../../test/support/test-cluster.ts';
 import { stableText, visibleText } from '../../test/support/messages.ts';
-import { startTestWebServer, type TestWebServer } from '../../test/support/pages.ts';
+import { startTestWebServer, type TestWebServer } from '../../test/support/web-server.ts';
 import { allowAllAuthorizer, type Authorizer } from './access/access.ts';
 
 // These snapshots record the wording of the web UI and its API. After you change a message, run `vitest -u` and review

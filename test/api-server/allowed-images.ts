@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { isApiError } from '../../src/kube/errors.ts';
-import { buildImageAdmissionPolicy } from '../../src/machines/engine/documents/image-policy.ts';
+import { buildImageAdmissionPolicy } from '../../src/codegen/image-policy.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { resourceTypeOf } from '../scenarios/bench.ts';
+import { resourceTypeOf } from '../scenarios/harness.ts';
 import { applyAll } from './kubectl.ts';
-import { buildCustomResource } from './refusals.ts';
+import { buildCustomResource } from './validation-cases.ts';
 
 /** Sets the image allowlist of the admission policy and waits until the API server enforces it. */
 export async function allowImages(client: KubeClient, namespace: string, ...images: readonly string[]): Promise<void> {

@@ -1,8 +1,8 @@
 import { afterAll, expect, it } from 'vitest';
-import { NORMALIZATION_RULES } from '../sandbox-conformance/normalise.ts';
+import { NORMALIZATION_RULES } from '../sandbox-conformance/normalize.ts';
 import { conformanceSuites } from '../sandbox-conformance/scenarios/index.ts';
 import { checkConformance, withConformanceSetup } from '../sandbox-conformance/suite.ts';
-import { connectToRealApiServer } from '../sandbox-conformance/target.ts';
+import { connectToRealApiServer } from '../sandbox-conformance/real-target.ts';
 import { readTranscript } from '../sandbox-conformance/transcript.ts';
 import { testClusterEnv } from './operator.ts';
 

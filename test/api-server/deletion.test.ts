@@ -1,5 +1,5 @@
 import { registerDeletionScenarios } from '../scenarios/deletion-scenarios.ts';
-import { startApiServerHarness, scenarioSelection } from './api-bench.ts';
+import { startApiServerHarness, scenarioSelection } from './harness.ts';
 
 registerDeletionScenarios('deletion on a real kube-apiserver', startApiServerHarness, {
   isConcurrent: true,

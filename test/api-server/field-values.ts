@@ -1,7 +1,7 @@
 import { ApiError } from '../../src/kube/errors.ts';
-import { admitCustomResource } from '../../src/sandbox/schema/custom.ts';
-import { getCrdForKind, getKindDefinition, buildCustomResource } from './refusals.ts';
-import { type OpenApiSchema, getCrdSchema } from './refusals/places.ts';
+import { admitCustomResource } from '../../src/sandbox/schema/custom-resource.ts';
+import { getCrdForKind, getKindDefinition, buildCustomResource } from './validation-cases.ts';
+import { type OpenApiSchema, getCrdSchema } from './validation/schema-constraints.ts';
 
 type Spec = Readonly<Record<string, unknown>>;
 

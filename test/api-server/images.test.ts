@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { isApiError } from '../../src/kube/errors.ts';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { conditionOf, ScenarioContext, resourceTypeOf } from '../scenarios/bench.ts';
+import { conditionOf, ScenarioContext, resourceTypeOf } from '../scenarios/harness.ts';
 import { allowImages } from './allowed-images.ts';
-import { startApiServerHarness } from './api-bench.ts';
+import { startApiServerHarness } from './harness.ts';
 import { kubectl } from './kubectl.ts';
 import { OperatorProcess } from './operator.ts';
-import { createUserWithPermission } from './person.ts';
-import { buildCustomResource } from './refusals.ts';
+import { createUserWithPermission } from './rbac.ts';
+import { buildCustomResource } from './validation-cases.ts';
 
 const defaultPrefix = 'quay.io/openstack.kolla';
 const allowedPrefix = 'listed.example/kolla';

@@ -3,10 +3,10 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { Annotation } from '../../src/machines/engine/annotations.ts';
-import { valueAtPath, conditionOf, ScenarioContext } from '../scenarios/bench.ts';
+import { valueAtPath, conditionOf, ScenarioContext } from '../scenarios/harness.ts';
 import { mentioning } from '../support/messages.ts';
-import { nodeOf, pinToNode, computeNodeTaint, templateGeneration } from '../support/node-cloud.ts';
-import { startApiServerHarness } from './api-bench.ts';
+import { nodeOf, pinToNode, computeNodeTaint, templateGeneration } from '../support/compute-cluster.ts';
+import { startApiServerHarness } from './harness.ts';
 import { kubectl } from './kubectl.ts';
 import { OperatorProcess } from './operator.ts';
 

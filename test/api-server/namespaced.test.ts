@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Label, MANAGED_BY } from '../../src/machines/engine/annotations.ts';
-import { ScenarioContext } from '../scenarios/bench.ts';
+import { ScenarioContext } from '../scenarios/harness.ts';
 import { createOperatorKubeconfig } from '../support/real-cluster.ts';
-import { startApiServerHarness } from './api-bench.ts';
+import { startApiServerHarness } from './harness.ts';
 import { applyAll, kubectl } from './kubectl.ts';
 import { OperatorProcess, testClusterEnv, readOperatorRequests } from './operator.ts';
 

@@ -1,4 +1,4 @@
 import { registerCoreScenarios } from '../scenarios/scenarios.ts';
-import { startApiServerHarness, scenarioSelection } from './api-bench.ts';
+import { startApiServerHarness, scenarioSelection } from './harness.ts';
 
 registerCoreScenarios('on a real kube-apiserver', startApiServerHarness, scenarioSelection);

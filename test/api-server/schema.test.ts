@@ -2,13 +2,13 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ApiError } from '../../src/kube/errors.ts';
 import type { KubeObject, ResourceType } from '../../src/kube/object.ts';
-import { StatusError } from '../../src/sandbox/refusal.ts';
-import { admitCustomResource } from '../../src/sandbox/schema/custom.ts';
-import { getCompiledCrdSchema } from '../../src/sandbox/schema/definition.ts';
-import { seededRandom } from '../../src/sandbox/test-world.ts';
+import { StatusError } from '../../src/sandbox/status-errors.ts';
+import { admitCustomResource } from '../../src/sandbox/schema/custom-resource.ts';
+import { getCompiledCrdSchema } from '../../src/sandbox/schema/crd-schema.ts';
+import { seededRandom } from '../../src/sandbox/test-fixtures.ts';
 import { firstSeed } from '../support/tier.ts';
 import { testClusterEnv } from './operator.ts';
-import { permissiveSchema, type SchemaSample, generateSchemaSample } from './samples.ts';
+import { permissiveSchema, type SchemaSample, generateSchemaSample } from './random-schemas.ts';
 
 /** The resource type for random schemas. The sandbox must validate each object exactly as a real API server does. */
 const type: ResourceType = {

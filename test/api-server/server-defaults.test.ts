@@ -3,9 +3,9 @@ import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import { Annotation, KubernetesLabel } from '../../src/machines/engine/annotations.ts';
 import { defineKind, type KindDefinition } from '../../src/machines/engine/kind.ts';
-import { defaultOperatorConfig } from '../../src/machines/engine/settings.ts';
+import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { valueAtPath, ScenarioContext } from '../scenarios/bench.ts';
+import { valueAtPath, ScenarioContext } from '../scenarios/harness.ts';
 import { createTestCa } from '../support/certificates.ts';
 import {
   conditionOf,
@@ -14,10 +14,10 @@ import {
   namespace,
   createReadyCluster,
   withClientOverrides,
-} from '../support/cloud.ts';
-import { startApiServerHarness } from './api-bench.ts';
+} from '../support/test-cluster.ts';
+import { startApiServerHarness } from './harness.ts';
 import { specsCoveringAllFields } from './field-values.ts';
-import { getKindDefinition } from './refusals.ts';
+import { getKindDefinition } from './validation-cases.ts';
 
 let harness: Awaited<ReturnType<typeof startApiServerHarness>>;
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { conditionOf, keystoneJobNames, ScenarioContext } from '../scenarios/bench.ts';
+import { conditionOf, keystoneJobNames, ScenarioContext } from '../scenarios/harness.ts';
 import { byTier } from '../support/tier.ts';
-import { startApiServerHarness } from './api-bench.ts';
+import { startApiServerHarness } from './harness.ts';
 import { readOperatorRequests } from './operator.ts';
 
 /** The operator is killed as soon as Keystone has a condition with this type and status. */

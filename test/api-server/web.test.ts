@@ -1,17 +1,17 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { defaultOperatorConfig } from '../../src/machines/engine/settings.ts';
+import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
-import { loadKubeConfig } from '../../src/runtime/client/config.ts';
+import { loadKubeConfig } from '../../src/runtime/client/kubeconfig.ts';
 import { createOperator, type Operator } from '../../src/runtime/operator.ts';
-import { startWebServer, type HttpServer } from '../../src/runtime/serving/http.ts';
+import { startWebServer, type HttpServer } from '../../src/runtime/server/http.ts';
 import { systemClock, systemRandom } from '../../src/runtime/system.ts';
 import { createClusterAuthenticator } from '../../src/web/access/cluster-access.ts';
 import { dryRunAsRequestUser } from '../../src/web/access/in-cluster.ts';
 import { mountWebUiAndApi } from '../../src/web/web.ts';
-import { silentLogger } from '../support/cloud.ts';
+import { silentLogger } from '../support/test-cluster.ts';
 
 const testClusterEnv = (name: string): string => process.env[`TEST_${name}`] ?? '';
 const kubectl = (...args: string[]): string =>

@@ -2,12 +2,12 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { keystone as keystoneKind } from '../../src/machines/keystone.ts';
-import { placement } from '../../src/machines/placement.ts';
-import { FakeKeystoneServer } from './keystone.ts';
-import { runSubprocess } from './program.ts';
+import { keystone as keystoneKind } from '../../src/machines/kinds/keystone/index.ts';
+import { placement } from '../../src/machines/kinds/placement.ts';
+import { FakeKeystoneServer } from './fake-keystone.ts';
+import { runSubprocess } from './subprocess.ts';
 
-import { renderJobContainer, type ResourceFixture } from './written.ts';
+import { renderJobContainer, type ResourceFixture } from './render.ts';
 
 /** These tests run the Keystone catalog Jobs with the Pod's command and with OpenStack's real client libraries. */
 const python = process.env['TEST_PYTHON'] ?? '';

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { renderCloudsYaml } from '../../src/cli/commands/clouds-yaml.ts';
 import { adminUserIdentity } from '../../src/cli/commands/verify/admin-pod.ts';
-import { supportedReleases } from '../../src/machines/parts/data/releases.ts';
-import { hostileValues, randomUnicodeValues } from './hostile.ts';
-import { FakeKeystoneServer } from './keystone.ts';
-import { pythonPathForRelease } from './listed.ts';
-import { runSubprocess } from './program.ts';
+import { supportedReleases } from '../../src/machines/openstack/releases.ts';
+import { hostileValues, randomUnicodeValues } from './hostile-values.ts';
+import { FakeKeystoneServer } from './fake-keystone.ts';
+import { pythonPathForRelease } from './package-options.ts';
+import { runSubprocess } from './subprocess.ts';
 
 /** Prints the password that openstacksdk reads for each clouds.yaml entry, and a token for the last entry. */
 const program = `import json, sys

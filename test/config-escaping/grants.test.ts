@@ -1,17 +1,17 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { renderTemplate } from '../../src/machines/engine/text.ts';
-import { keystone } from '../../src/machines/keystone.ts';
+import { renderTemplate } from '../../src/machines/engine/secret-template.ts';
+import { keystone } from '../../src/machines/kinds/keystone/index.ts';
 import {
   getServiceDatabase,
   createDatabaseSql,
   dropDatabaseSql,
   type ServiceDatabase,
-} from '../../src/machines/parts/data/database.ts';
-import { createRenderContext } from '../support/scope.ts';
-import { runSubprocess } from './program.ts';
-import { MariaDBTestServer } from './server.ts';
-import { renderJobContainer } from './written.ts';
+} from '../../src/machines/openstack/database.ts';
+import { createRenderContext } from '../support/render-context.ts';
+import { runSubprocess } from './subprocess.ts';
+import { MariaDBTestServer } from './mariadb-server.ts';
+import { renderJobContainer } from './render.ts';
 
 /**
  * These tests check which databases each service user can access when services with very similar names share one

@@ -1,8 +1,8 @@
 import { beforeAll, expect, it } from 'vitest';
-import { supportedReleases } from '../../src/machines/parts/data/releases.ts';
-import { multiValuedOptions, optionNamesForFile } from '../../src/machines/parts/openstack/refused-options.ts';
+import { supportedReleases } from '../../src/machines/openstack/releases.ts';
+import { multiValuedOptions, optionNamesForFile } from '../../src/machines/openstack/forbidden-options.ts';
 import { kindByConfigFile, formatOptionVerdicts, sharedOptionsFile, type ServiceOption } from '../support/options.ts';
-import { type PackageOptionList, listPackageOptions, type OsloOptionName } from './listed.ts';
+import { type PackageOptionList, listPackageOptions, type OsloOptionName } from './package-options.ts';
 
 const packageOf = (kind: string): string => (kind === 'Placement' ? 'openstack-placement' : kind.toLowerCase());
 const optionsByFile = new Map<string, PackageOptionList>();

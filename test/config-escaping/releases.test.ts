@@ -1,8 +1,13 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { supportedReleases } from '../../src/machines/parts/data/releases.ts';
-import { listWsgiApplications, renderSamples, type RenderedSamples } from '../support/rendered.ts';
-import { type PackageOptionList, listPackageOptions, type OsloOptionName, pythonPathForRelease } from './listed.ts';
-import { runSubprocess } from './program.ts';
+import { supportedReleases } from '../../src/machines/openstack/releases.ts';
+import { listWsgiApplications, renderSamples, type RenderedSamples } from '../support/rendered-samples.ts';
+import {
+  type PackageOptionList,
+  listPackageOptions,
+  type OsloOptionName,
+  pythonPathForRelease,
+} from './package-options.ts';
+import { runSubprocess } from './subprocess.ts';
 
 /** Programs that Kolla installs in addition to the service packages. */
 const kollaPrograms = new Set(['python3', 'uwsgi']);

@@ -1,10 +1,10 @@
 import { userInfo } from 'node:os';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { TerminalError } from '../../src/kube/errors.ts';
-import { hostileValues, isRejectedByEncoding, randomAsciiPasswords } from './hostile.ts';
-import { runSubprocess } from './program.ts';
-import { mariadbFixture, MariaDBTestServer } from './server.ts';
-import { renderConfigFiles } from './written.ts';
+import { hostileValues, isRejectedByEncoding, randomAsciiPasswords } from './hostile-values.ts';
+import { runSubprocess } from './subprocess.ts';
+import { mariadbFixture, MariaDBTestServer } from './mariadb-server.ts';
+import { renderConfigFiles } from './render.ts';
 
 /**
  * The MariaDB root password is written to init.sql, which the server reads at startup, and to the client option files.

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { runSubprocess } from './program.ts';
-import { mariadbFixture, MariaDBTestServer } from './server.ts';
-import { renderConfigFiles } from './written.ts';
+import { runSubprocess } from './subprocess.ts';
+import { mariadbFixture, MariaDBTestServer } from './mariadb-server.ts';
+import { renderConfigFiles } from './render.ts';
 
 const [oldPassword, newPassword] = ['old-password', String.raw`new '"\ password`];
 let server: MariaDBTestServer;

@@ -2,11 +2,11 @@ import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect } from 'vitest';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import type { Checkpoint } from '../../src/machines/engine/ledger.ts';
-import { kollaVenvPath } from '../../src/machines/parts/pods/program.ts';
-import { runSubprocess } from './program.ts';
-import type { MariaDBTestServer } from './server.ts';
-import { renderConfigFiles, renderJobContainer, type ResourceFixture, type HostPathRewriter } from './written.ts';
+import type { Checkpoint } from '../../src/machines/engine/checkpoint.ts';
+import { kollaVenvPath } from '../../src/machines/openstack/service-container.ts';
+import { runSubprocess } from './subprocess.ts';
+import type { MariaDBTestServer } from './mariadb-server.ts';
+import { renderConfigFiles, renderJobContainer, type ResourceFixture, type HostPathRewriter } from './render.ts';
 
 interface Installation {
   readonly release: string;

@@ -1,10 +1,10 @@
 import { chmodSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { keystone } from '../../src/machines/keystone.ts';
-import { releaseBeforeRestoreKey } from '../../src/machines/parts/data/releases.ts';
+import { keystone } from '../../src/machines/kinds/keystone/index.ts';
+import { releaseBeforeRestoreKey } from '../../src/machines/openstack/releases.ts';
 import { prepareSchemaJob } from './schema-job.ts';
-import { MariaDBTestServer } from './server.ts';
+import { MariaDBTestServer } from './mariadb-server.ts';
 
 /* The `db-sync` Job of an upgrade, with a real MariaDB and substitutes for `keystone-status` and `keystone-manage`. */
 

@@ -1,17 +1,17 @@
 import { dirname } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { barbican } from '../../src/machines/barbican.ts';
-import { renderTemplate } from '../../src/machines/engine/text.ts';
-import { glance } from '../../src/machines/glance.ts';
-import { keystone } from '../../src/machines/keystone.ts';
-import { supportedReleases } from '../../src/machines/parts/data/releases.ts';
-import { createCellScript } from '../../src/machines/parts/openstack/cell-scripts.ts';
-import { computeVersionCheckScript } from '../../src/machines/parts/openstack/nova-upgrade.ts';
-import { placement } from '../../src/machines/placement.ts';
+import { barbican } from '../../src/machines/kinds/barbican.ts';
+import { renderTemplate } from '../../src/machines/engine/secret-template.ts';
+import { glance } from '../../src/machines/kinds/glance/index.ts';
+import { keystone } from '../../src/machines/kinds/keystone/index.ts';
+import { supportedReleases } from '../../src/machines/openstack/releases.ts';
+import { createCellScript } from '../../src/machines/kinds/nova/cell-scripts.ts';
+import { computeVersionCheckScript } from '../../src/machines/kinds/nova/upgrade.ts';
+import { placement } from '../../src/machines/kinds/placement.ts';
 import { acceptedBrokerUrls } from '../support/broker-urls.ts';
-import { pythonPathForRelease } from './listed.ts';
-import { runSubprocess } from './program.ts';
-import { MariaDBTestServer } from './server.ts';
+import { pythonPathForRelease } from './package-options.ts';
+import { runSubprocess } from './subprocess.ts';
+import { MariaDBTestServer } from './mariadb-server.ts';
 import { prepareSchemaJob } from './schema-job.ts';
 
 /** These tests run the operator's scripts that depend on OpenStack code against the packages of each release. */

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { conditionOf } from '../support/cloud.ts';
+import { conditionOf } from '../support/test-cluster.ts';
 import { operatorOnlyFaults, faultTestCases, type FaultTestCase } from './faults.ts';
 import {
   startDiagnosticsHarness,
@@ -9,7 +9,7 @@ import {
   type LogEntry,
   type DiagnosticsHarness,
   type DiagnosticOutput,
-} from './stage.ts';
+} from './harness.ts';
 
 let harness: DiagnosticsHarness;
 beforeAll(async () => {

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { renderTemplate } from '../../src/machines/engine/text.ts';
+import { renderTemplate } from '../../src/machines/engine/secret-template.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { getCrdForKind } from '../api-server/refusals.ts';
-import { listFieldConstraints } from '../api-server/refusals/places.ts';
-import { hostileValues } from '../config-escaping/hostile.ts';
+import { getCrdForKind } from '../api-server/validation-cases.ts';
+import { listFieldConstraints } from '../api-server/validation/schema-constraints.ts';
+import { hostileValues } from '../config-escaping/hostile-values.ts';
 
 // These snapshots record the wording. Other tests check which rule rejects which value.
 

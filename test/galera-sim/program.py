@@ -2,7 +2,7 @@
 import builtins, io, json, pathlib, re, sys
 from types import SimpleNamespace as Names
 
-source = pathlib.Path(__file__).parents[2] / 'src/machines/parts/data/galera-member.ts'
+source = pathlib.Path(__file__).parents[2] / 'src/machines/kinds/mariadb/galera-agent.ts'
 home = '/var/lib/mysql'
 
 

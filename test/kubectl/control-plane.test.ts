@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { buildKubectlPlugin } from '../../scripts/plugin.ts';
+import { buildKubectlPlugin } from '../../scripts/build-plugin.ts';
 import { version } from '../../src/version.ts';
 import { SandboxProcess, kubectlTimeoutFlag } from './sandbox.ts';
 

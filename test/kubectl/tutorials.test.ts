@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { delimiter, dirname, resolve } from 'node:path';
 import { expect, it } from 'vitest';
-import { readDocumentedCommands } from '../e2e/support/reader.ts';
+import { readDocumentedCommands } from '../e2e/support/docs-shell.ts';
 import { kubectlPath, SandboxProcess } from './sandbox.ts';
 
 const commands = ['sandbox', 'diagnose-a-failure'].flatMap((page) =>

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import type { KubeObject } from '../../src/kube/object.ts';
-import { conditionOf, createTestCluster } from '../support/cloud.ts';
+import { conditionOf, createTestCluster } from '../support/test-cluster.ts';
 
 function argoHealthOf(objects: readonly KubeObject[]): readonly { status: string; message: string }[] {
   const output = execFileSync('bash', ['cluster/python.sh', 'test/manifest-scans/requirements.txt'], {

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { KubeObject } from '../../src/kube/object.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { recordResourceLifecycles, type LifecycleStage, type LifecycleSnapshot } from './lives.ts';
+import { recordResourceLifecycles, type LifecycleStage, type LifecycleSnapshot } from './lifecycle.ts';
 import { toolPath } from '../support/tools.ts';
 
 /**

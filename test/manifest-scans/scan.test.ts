@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
-import { collectManagedResources } from './children.ts';
-import { acceptedScanFindings } from './explained.ts';
+import { collectManagedResources } from './managed-resources.ts';
+import { acceptedScanFindings } from './accepted-findings.ts';
 import { runCheckov, runKubeScore, type ScanFinding } from './scanners.ts';
 
 let findings: readonly ScanFinding[];

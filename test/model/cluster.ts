@@ -1,12 +1,12 @@
 import type { KubeClient } from '../../src/kube/client.ts';
 import type { KubeObject, ResourceType } from '../../src/kube/object.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import type { OperatorConfig } from '../../src/machines/engine/scope.ts';
-import { defaultOperatorConfig } from '../../src/machines/engine/settings.ts';
+import type { OperatorConfig } from '../../src/machines/engine/render-context.ts';
+import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
 import { loadDigestFunction } from '../../src/runtime/digest.ts';
 import type { Operator } from '../../src/runtime/operator.ts';
-import type { PodBehavior } from '../../src/sandbox/nodes/behaviour.ts';
-import { namespace, createTestCluster } from '../support/cloud.ts';
+import type { PodBehavior } from '../../src/sandbox/nodes/behavior.ts';
+import { namespace, createTestCluster } from '../support/test-cluster.ts';
 
 /** A failure mode that a test can inject into Pods. */
 export type PodFault = 'hang' | 'fail' | 'neverReady';

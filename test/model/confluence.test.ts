@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { transition } from 'xstate';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { getCompiledMachine, nextState } from '../../src/machines/engine/machine/decide.ts';
+import { getCompiledMachine, nextState } from '../../src/machines/engine/machine/next-state.ts';
 import {
   deletionSteps,
   createStepStatus,
@@ -10,8 +10,8 @@ import {
   stepProgressValues,
   type MachineInput,
   type StepProgress,
-} from '../../src/machines/engine/machine/facts.ts';
-import { formatGuardClause, evaluateGuardClause, type GuardClause } from '../../src/machines/engine/machine/terms.ts';
+} from '../../src/machines/engine/machine/machine-input.ts';
+import { formatGuardClause, evaluateGuardClause, type GuardClause } from '../../src/machines/engine/machine/guards.ts';
 import { kindsByStepSequence, formatKindNames } from '../support/machines.ts';
 
 /** Yields every assignment of `values` to `names`. */

@@ -1,6 +1,6 @@
 import { getShortestPaths } from 'xstate/graph';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { getCompiledMachine, nextStateFrom } from '../../src/machines/engine/machine/decide.ts';
+import { getCompiledMachine, nextStateFrom } from '../../src/machines/engine/machine/next-state.ts';
 import {
   type DeletionStep,
   deletionSteps,
@@ -11,9 +11,9 @@ import {
   lifecyclePhases,
   type StepProgress,
   stepProgressValues,
-} from '../../src/machines/engine/machine/facts.ts';
+} from '../../src/machines/engine/machine/machine-input.ts';
 import type { TakenTransition, KindMachine } from '../../src/machines/engine/machine/machine.ts';
-import { formatGuardClause, type GuardClause } from '../../src/machines/engine/machine/terms.ts';
+import { formatGuardClause, type GuardClause } from '../../src/machines/engine/machine/guards.ts';
 
 /**
  * A change to one field of the machine input. `stored` is the exception: it replaces the status with one that names the

@@ -1,21 +1,21 @@
 import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin, refOf, qualifiedResourceName, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
-import { buildCrd } from '../../src/machines/engine/documents/crd.ts';
-import { buildRbacRules } from '../../src/machines/engine/documents/rbac.ts';
+import { buildCrd } from '../../src/codegen/crd.ts';
+import { buildRbacRules } from '../../src/codegen/rbac.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { defaultOperatorConfig } from '../../src/machines/engine/settings.ts';
-import { Reflector } from '../../src/runtime/caches/reflector.ts';
-import { Store } from '../../src/runtime/caches/store.ts';
+import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
+import { Reflector } from '../../src/runtime/cache/reflector.ts';
+import { Store } from '../../src/runtime/cache/store.ts';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
-import { loadKubeConfig } from '../../src/runtime/client/config.ts';
+import { loadKubeConfig } from '../../src/runtime/client/kubeconfig.ts';
 import { loadDigestFunction } from '../../src/runtime/digest.ts';
 import { createOperator, type Operator } from '../../src/runtime/operator.ts';
 import { systemClock as clock, systemRandom as random } from '../../src/runtime/system.ts';
-import { silentLogger } from '../support/cloud.ts';
+import { silentLogger } from '../support/test-cluster.ts';
 import type { RealCluster } from '../support/real-cluster.ts';
 import { hasLabels, type ModelCluster, type ComponentSelector, type PodFault } from './cluster.ts';
-import { ignoreNotFound } from './harm.ts';
+import { ignoreNotFound } from './tampering.ts';
 
 const timeoutMs = 180_000;
 

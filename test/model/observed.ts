@@ -1,15 +1,15 @@
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from '../../src/machines/engine/annotations.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { emptyCheckpoint, readCheckpoint } from '../../src/machines/engine/ledger.ts';
+import { emptyCheckpoint, readCheckpoint } from '../../src/machines/engine/checkpoint.ts';
 import { observeCustomResource, createRenderContext, type ObservedState } from '../../src/machines/engine/observe.ts';
-import type { CustomResource } from '../../src/machines/engine/resource.ts';
-import { managedResourceName, type CacheReader, type RenderContext } from '../../src/machines/engine/scope.ts';
-import { defaultOperatorConfig } from '../../src/machines/engine/settings.ts';
-import { readStatusCheckpoint, readStoredStatus } from '../../src/machines/engine/status/stored.ts';
-import type { ClusterSnapshot } from '../../src/machines/engine/world.ts';
-import { cacheTransform } from '../../src/runtime/caches/slim.ts';
-import { parseCustomResource } from '../../src/runtime/loop/world.ts';
+import type { CustomResource } from '../../src/machines/engine/custom-resource.ts';
+import { managedResourceName, type CacheReader, type RenderContext } from '../../src/machines/engine/render-context.ts';
+import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
+import { readStatusCheckpoint, readStoredStatus } from '../../src/machines/engine/status/stored-status.ts';
+import type { ClusterSnapshot } from '../../src/machines/engine/cluster-snapshot.ts';
+import { cacheTransform } from '../../src/runtime/cache/transform.ts';
+import { parseCustomResource } from '../../src/runtime/controller/snapshot.ts';
 import type { ModelCluster } from './cluster.ts';
 
 /** Computes the observed state directly from the cluster. The operator's own cache may lag behind it. */

@@ -1,15 +1,19 @@
 import type { KubeObject } from '../../src/kube/object.ts';
 import { Annotation } from '../../src/machines/engine/annotations.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { nextState } from '../../src/machines/engine/machine/decide.ts';
-import { deletionSteps, firstUnhealthyStep, type StepProgress } from '../../src/machines/engine/machine/facts.ts';
+import { nextState } from '../../src/machines/engine/machine/next-state.ts';
+import {
+  deletionSteps,
+  firstUnhealthyStep,
+  type StepProgress,
+} from '../../src/machines/engine/machine/machine-input.ts';
 import type { TakenTransition } from '../../src/machines/engine/machine/machine.ts';
 import type { ObservedState } from '../../src/machines/engine/observe.ts';
 import { isOutageTransition } from '../../src/machines/engine/status/status.ts';
-import { readStoredStatus } from '../../src/machines/engine/status/stored.ts';
-import { isReady } from '../support/cloud.ts';
+import { readStoredStatus } from '../../src/machines/engine/status/stored-status.ts';
+import { isReady } from '../support/test-cluster.ts';
 import type { ModelCluster } from './cluster.ts';
-import { isSameStepChange, type FaultCatalog } from './disturbances.ts';
+import { isSameStepChange, type FaultCatalog } from './fault-catalog.ts';
 import {
   transitionName,
   alternativeTransition,
@@ -25,8 +29,8 @@ import {
   restoreStoredState,
   type FaultTarget,
   type UndoFault,
-} from './harm.ts';
-import { injectResourcePodFault, isCustomResource, isWorkload, type InjectableFault } from './means.ts';
+} from './tampering.ts';
+import { injectResourcePodFault, isCustomResource, isWorkload, type InjectableFault } from './faults.ts';
 import { observeLiveCluster } from './observed.ts';
 import {
   buildCustomResource,

@@ -1,9 +1,9 @@
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import type { TakenTransition } from '../../src/machines/engine/machine/machine.ts';
 import type { ModelCluster } from './cluster.ts';
-import { buildFaultCatalog } from './disturbances.ts';
+import { buildFaultCatalog } from './fault-catalog.ts';
 import { transitionName, describeModelTransition, buildPathModel, type ModelPath } from './graph.ts';
-import type { InjectableFault } from './means.ts';
+import type { InjectableFault } from './faults.ts';
 import { replayPath, type ReplayResult } from './replay.ts';
 import { kindOfManagedResource, defaultDependenciesOf, defineReferrerKind } from './specs.ts';
 import { reviewedUnreachableTransitions } from './unreachable.ts';

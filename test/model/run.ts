@@ -9,7 +9,7 @@ import { parseArgs } from 'node:util';
 import { kinds } from '../../src/machines/index.ts';
 import { buildStateMachineGraph } from '../../src/web/diagram/graph.ts';
 import { findDiagramDirectory, type TransitionCoverage } from '../../src/web/diagrams.ts';
-import { clusteredSpecByKind } from '../support/clusters.ts';
+import { clusteredSpecByKind } from '../support/clustered-specs.ts';
 import { startRealCluster } from '../support/real-cluster.ts';
 import { openSandboxCluster } from './cluster.ts';
 import { realClusterOpener } from './kwok.ts';

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { parse as parseYaml } from 'yaml';
 import { z } from 'zod';
 import type { KubeObject } from '../../src/kube/object.ts';
-import type { ManagedResource } from '../../src/machines/engine/child.ts';
+import type { ManagedResource } from '../../src/machines/engine/managed-resource.ts';
 import { defineKind, type KindDefinition } from '../../src/machines/engine/kind.ts';
-import { API_GROUP, API_VERSION } from '../../src/machines/engine/resource.ts';
-import { parseCustomResource } from '../../src/runtime/loop/world.ts';
-import { clusteredSpecByKind } from '../support/clusters.ts';
+import { API_GROUP, API_VERSION } from '../../src/machines/engine/custom-resource.ts';
+import { parseCustomResource } from '../../src/runtime/controller/snapshot.ts';
+import { clusteredSpecByKind } from '../support/clustered-specs.ts';
 import { emptyRenderContext } from './observed.ts';
 
 type Spec = Readonly<Record<string, unknown>>;

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { nextStateFrom } from '../../src/machines/engine/machine/decide.ts';
+import { nextStateFrom } from '../../src/machines/engine/machine/next-state.ts';
 import type { KindMachine } from '../../src/machines/engine/machine/machine.ts';
 import { kindsByStepSequence, formatKindNames, stepSequenceKey } from '../support/machines.ts';
 import { generateMachineMutants } from '../support/mutants.ts';
-import { machineInputForRow, type TransitionTableRow } from '../support/table.ts';
-import { transitionTables } from '../support/tables.ts';
+import { machineInputForRow, type TransitionTableRow } from '../support/transition-row.ts';
+import { transitionTables } from '../support/transition-tables.ts';
 
 function satisfiesRow(kind: KindDefinition, machine: KindMachine, row: TransitionTableRow): boolean {
   try {

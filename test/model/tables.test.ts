@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { getCompiledMachine, nextStateFrom } from '../../src/machines/engine/machine/decide.ts';
+import { getCompiledMachine, nextStateFrom } from '../../src/machines/engine/machine/next-state.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { stepSequenceKey } from '../support/machines.ts';
-import { machineInputForRow } from '../support/table.ts';
-import { transitionTables } from '../support/tables.ts';
+import { machineInputForRow } from '../support/transition-row.ts';
+import { transitionTables } from '../support/transition-tables.ts';
 
 describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('$name', ({ kind }) => {
   const rows = transitionTables[stepSequenceKey(kind)] ?? [];

@@ -9,7 +9,7 @@ import { kinds } from '../../src/machines/index.ts';
 import { systemClock, systemRandom } from '../../src/runtime/system.ts';
 import { type SandboxHttpServer, startSandboxHttpServer } from '../../src/sandbox/http/server.ts';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';
-import { startSimulatedCluster, type SimulatedCluster } from '../../src/sandbox/world.ts';
+import { startSimulatedCluster, type SimulatedCluster } from '../../src/sandbox/cluster.ts';
 import { isReadyAtCurrentGeneration, qualifiedNameOf, statusOf, resourceTypeOf } from './objects.ts';
 import { VersionedOperatorProcess } from './operator.ts';
 import type { OperatorVersion } from './version.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';
 import { byTier } from '../support/tier.ts';
-import { findRepeatedWork, withoutRolloutEvents } from './harm.ts';
+import { findRepeatedWork, withoutRolloutEvents } from './disruptions.ts';
 import { loadSampleManifest } from './samples.ts';
 import {
   deployControlPlane,
@@ -12,7 +12,7 @@ import {
   listCreatedObjects,
   withUpgradeTestCluster,
   findUpgradeDisruptions,
-} from './story.ts';
+} from './steps.ts';
 import { baselineOperatorVersion, currentOperatorVersion } from './version.ts';
 
 const disruptionsExceptReadiness = (events: readonly StoreEvent[]): string[] =>

@@ -6,11 +6,11 @@
 import { parseArgs } from 'node:util';
 import { startRealCluster } from '../support/real-cluster.ts';
 import type { ApiServerTarget } from './http.ts';
-import { NORMALIZATION_RULES } from './normalise.ts';
+import { NORMALIZATION_RULES } from './normalize.ts';
 import { conformanceSuites } from './scenarios/index.ts';
 import { checkConformance, withConformanceSetup, recordTranscript, type ConformanceResult } from './suite.ts';
-import { startSandboxTarget } from './sandbox.ts';
-import { connectToRealApiServer } from './target.ts';
+import { startSandboxTarget } from './sandbox-target.ts';
+import { connectToRealApiServer } from './real-target.ts';
 import { readTranscript, writeTranscript } from './transcript.ts';
 
 const { values, positionals } = parseArgs({

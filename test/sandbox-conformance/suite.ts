@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { withTestCrds } from './definitions.ts';
-import { diffResponses, type ResponseDifference } from './difference.ts';
+import { withTestCrds } from './crds.ts';
+import { diffResponses, type ResponseDifference } from './diff.ts';
 import type { ApiServerTarget } from './http.ts';
-import { runConformanceScenario, type HttpExchange } from './play.ts';
+import { runConformanceScenario, type HttpExchange } from './run-scenario.ts';
 import type { ConformanceScenario, ConformanceSuite } from './step.ts';
 import type { ConformanceTranscript } from './transcript.ts';
 

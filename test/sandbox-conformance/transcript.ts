@@ -1,5 +1,5 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import type { HttpExchange } from './play.ts';
+import type { HttpExchange } from './run-scenario.ts';
 
 /** The recorded exchanges of a suite, keyed by scenario name. */
 export type ConformanceTranscript = Readonly<Record<string, readonly HttpExchange[]>>;

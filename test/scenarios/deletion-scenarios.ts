@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Builtin } from '../../src/kube/object.ts';
-import { conditionOf, createReadyScenario, ScenarioContext, type ScenarioHarness } from './bench.ts';
+import { conditionOf, createReadyScenario, ScenarioContext, type ScenarioHarness } from './harness.ts';
 import {
   applyOperatorCrds,
   deleteOperatorCrds,
   forceReinstallCrds,
   undefinedIfNotFound,
   runTeardownCommand,
-} from './deletion-hands.ts';
+} from './deletion-helpers.ts';
 import type { ScenarioSelection } from './selection.ts';
 
 const policies = ['Retain', 'Delete'] as const;

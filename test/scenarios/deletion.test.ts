@@ -1,4 +1,4 @@
 import { registerDeletionScenarios } from './deletion-scenarios.ts';
-import { createSandboxHarness } from './sandbox-bench.ts';
+import { createSandboxHarness } from './sandbox-harness.ts';
 
 registerDeletionScenarios('deletion on the sandbox', createSandboxHarness);

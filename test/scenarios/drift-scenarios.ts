@@ -1,5 +1,5 @@
 import { describe, expect } from 'vitest';
-import { valueAtPath, keystoneJobNames, type ScenarioContext } from './bench.ts';
+import { valueAtPath, keystoneJobNames, type ScenarioContext } from './harness.ts';
 import { testRegistrarsFor, type ScenarioSelection } from './selection.ts';
 
 /** Registers the scenarios in which the operator repairs objects that a third party edited or deleted. */

@@ -4,7 +4,7 @@ import {
   pluginNameOptions,
   optionNamesForFile,
   forbiddenConfigOptions,
-} from '../../src/machines/parts/openstack/refused-options.ts';
+} from '../../src/machines/openstack/forbidden-options.ts';
 import { kindByConfigFile, formatOptionVerdicts, parseOptionList } from '../support/options.ts';
 
 /** All options of all services. `test/config-escaping/options.test.ts` compares this list with the packages. */

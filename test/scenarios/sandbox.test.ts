@@ -1,4 +1,4 @@
-import { createSandboxHarness } from './sandbox-bench.ts';
+import { createSandboxHarness } from './sandbox-harness.ts';
 import { registerCoreScenarios } from './scenarios.ts';
 
 registerCoreScenarios('on the sandbox', createSandboxHarness);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { parse } from 'yaml';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { keystoneStack } from '../support/cloud.ts';
+import { keystoneStack } from '../support/test-cluster.ts';
 import {
   valueAtPath,
   conditionOf,
@@ -11,10 +11,10 @@ import {
   createReadyScenario,
   ScenarioContext,
   type ScenarioHarness,
-} from './bench.ts';
-import { registerSpecChangeScenarios } from './change-scenarios.ts';
+} from './harness.ts';
+import { registerSpecChangeScenarios } from './spec-change-scenarios.ts';
 import { registerDriftScenarios } from './drift-scenarios.ts';
-import { findPodSpecProblems } from './pods.ts';
+import { findPodSpecProblems } from './pod-checks.ts';
 import { testRegistrarsFor, type ScenarioSelection } from './selection.ts';
 
 const folder = join(import.meta.dirname, '..', '..', 'samples');

@@ -1,10 +1,10 @@
-import { cloudWorkloads } from './clouds.ts';
-import { cloudDataSafetyWorkloads, dataSafetyWorkloads } from './data.ts';
-import { driftWorkloads } from './drift.ts';
-import { clusterWorkloads } from './members.ts';
-import { etcdRestoreWorkloads } from './rewind.ts';
+import { cloudWorkloads } from './control-plane-workloads.ts';
+import { cloudDataSafetyWorkloads, dataSafetyWorkloads } from './data-workloads.ts';
+import { driftWorkloads } from './drift-workloads.ts';
+import { clusterWorkloads } from './cluster-workloads.ts';
+import { etcdRestoreWorkloads } from './etcd-restore-workloads.ts';
 import type { SimulationWorkload } from './workload.ts';
-import { serviceWorkloads } from './workloads.ts';
+import { serviceWorkloads } from './service-workloads.ts';
 
 /** How much of a campaign one test tier runs, in addition to one fault-free run of each workload. */
 export interface CampaignSampleSize {

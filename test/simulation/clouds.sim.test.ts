@@ -1,5 +1,5 @@
 import { it } from 'vitest';
-import { cloudWorkloads } from './clouds.ts';
+import { cloudWorkloads } from './control-plane-workloads.ts';
 import { assertTrialsPass, describeCampaign } from './suite.ts';
 import { listSingleFaults, singleFaultTrial } from './trials.ts';
 

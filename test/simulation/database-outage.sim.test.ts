@@ -5,7 +5,7 @@ import { selectorLabels } from '../../src/machines/engine/ownership.ts';
 import type { Outage } from '../../src/machines/engine/status/outages.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { hasLabels } from '../model/cluster.ts';
-import { conditionOf, isReady, createTestCluster } from '../support/cloud.ts';
+import { conditionOf, isReady, createTestCluster } from '../support/test-cluster.ts';
 import { byTier } from '../support/tier.ts';
 
 const count = byTier({ gate: 30, nightly: 200 });

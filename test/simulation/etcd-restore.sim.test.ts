@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { etcdRestoreWorkloads, etcdRestoreBaselineWorkloads } from './rewind.ts';
+import { etcdRestoreWorkloads, etcdRestoreBaselineWorkloads } from './etcd-restore-workloads.ts';
 import { runSimulation } from './simulation.ts';
 import { describeCampaign } from './suite.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { runFaultSchedule, generateFaultSchedule } from './random.ts';
 import { runSimulation, type SimulationReport } from './simulation.ts';
-import { serviceWorkloads } from './workloads.ts';
+import { serviceWorkloads } from './service-workloads.ts';
 
 const requestsOf = ({ log }: SimulationReport): string[] =>
   log.map(({ number, verb, type, name, process }) => `${number} ${process.identity} ${verb} ${type.kind}/${name}`);

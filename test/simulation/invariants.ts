@@ -1,18 +1,18 @@
 import { createDataSafetyChecker } from './invariants/data.ts';
 import { createDeletionChecker } from './invariants/deletion.ts';
-import { createJobEffectChecker } from './invariants/effects.ts';
+import { createJobEffectChecker } from './invariants/job-effects.ts';
 import { createJobOrderChecker } from './invariants/jobs.ts';
 import { createLeadershipChecker } from './invariants/leadership.ts';
 import { createClusterMembershipChecker } from './invariants/members.ts';
-import { createUnownedObjectChecker } from './invariants/outsiders.ts';
+import { createUnownedObjectChecker } from './invariants/unowned-objects.ts';
 import { createOwnershipChecker } from './invariants/ownership.ts';
 import { createPhaseOrderChecker } from './invariants/phases.ts';
 import { createUpgradeOrderChecker } from './invariants/releases.ts';
 import { createRolloutChecker } from './invariants/rollouts.ts';
 import { createStatusChecker } from './invariants/status.ts';
-import { createSecretLeakChecker } from './invariants/taint.ts';
+import { createSecretLeakChecker } from './invariants/secret-leaks.ts';
 import { createWriteRateChecker } from './invariants/traffic.ts';
-import type { InvariantChecker, InvariantContext } from './truth.ts';
+import type { InvariantChecker, InvariantContext } from './invariant-context.ts';
 
 /**
  * Creates the checkers for the safety invariants. They run on every API request and every change of a stored object.

@@ -1,5 +1,5 @@
 import { ApiError } from '../../src/kube/errors.ts';
-import type { Clock } from '../../src/kube/ports.ts';
+import type { Clock } from '../../src/kube/clock.ts';
 import type { ObjectStore } from '../../src/sandbox/store/store.ts';
 import { apiErrorForFault, type WatchEventFault, type SimulatedRequest, type RequestFault } from './faults.ts';
 import type { DelayedRequests } from './workload.ts';

@@ -1,4 +1,4 @@
-import type { Clock } from '../../src/kube/ports.ts';
+import type { Clock } from '../../src/kube/clock.ts';
 
 /**
  * Simulates one operator process. All timers, responses and watch events pass through it. A paused process receives

@@ -1,6 +1,6 @@
-import { seededRandom } from '../../src/sandbox/test-world.ts';
+import { seededRandom } from '../../src/sandbox/test-fixtures.ts';
 import { watchEventFaults, processPauseFaults, requestFaultsFor } from './faults.ts';
-import type { BugInjection } from './fleet.ts';
+import type { BugInjection } from './operator-replicas.ts';
 import type { FaultProfile } from './network.ts';
 import { runSimulation, type SimulationReport, type SimulationOptions } from './simulation.ts';
 import type { UserAction, SimulationWorkload } from './workload.ts';

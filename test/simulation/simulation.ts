@@ -1,17 +1,22 @@
 import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import { VirtualClock } from '../../src/kube/virtual-clock.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
-import { buildCrd } from '../../src/machines/engine/documents/crd.ts';
-import { API_GROUP, API_VERSION } from '../../src/machines/engine/resource.ts';
+import { buildCrd } from '../../src/codegen/crd.ts';
+import { API_GROUP, API_VERSION } from '../../src/machines/engine/custom-resource.ts';
 import { kinds as allKinds } from '../../src/machines/index.ts';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';
-import { seededRandom } from '../../src/sandbox/test-world.ts';
-import { startSimulatedCluster, type SimulatedCluster } from '../../src/sandbox/world.ts';
-import { OperatorReplicas, operatorNamespace, secondOperatorNamespace, type BugInjection } from './fleet.ts';
+import { seededRandom } from '../../src/sandbox/test-fixtures.ts';
+import { startSimulatedCluster, type SimulatedCluster } from '../../src/sandbox/cluster.ts';
+import {
+  OperatorReplicas,
+  operatorNamespace,
+  secondOperatorNamespace,
+  type BugInjection,
+} from './operator-replicas.ts';
 import { createInvariantCheckers } from './invariants.ts';
 import { SimulatedNetwork, type FaultProfile } from './network.ts';
 import { captureNormalizedState, type RunOutcome } from './oracle.ts';
-import { getPath, isConditionTrue, parseOwnerAnnotation, type InvariantContext } from './truth.ts';
+import { getPath, isConditionTrue, parseOwnerAnnotation, type InvariantContext } from './invariant-context.ts';
 import type { ScenarioContext, SimulationWorkload } from './workload.ts';
 
 export interface SimulationOptions {

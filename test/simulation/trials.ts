@@ -1,8 +1,8 @@
 import { inspect } from 'node:util';
-import { seededRandom } from '../../src/sandbox/test-world.ts';
+import { seededRandom } from '../../src/sandbox/test-fixtures.ts';
 import { simulationCampaigns, type CampaignName, type CampaignSampleSize } from './campaigns.ts';
-import { enumerateSingleFaults, singleFaultProfile, type SingleFault } from './exhaustive.ts';
-import type { BugInjection } from './fleet.ts';
+import { enumerateSingleFaults, singleFaultProfile, type SingleFault } from './single-faults.ts';
+import type { BugInjection } from './operator-replicas.ts';
 import type { InjectedBug } from './injected-bugs/bug.ts';
 import { findRunDifferences } from './oracle.ts';
 import { runFaultSchedule, generateFaultSchedule } from './random.ts';

@@ -1,7 +1,7 @@
 import type { KubeClient, WatchEvent, WatchOptions } from '../../src/kube/client.ts';
 import { ApiError } from '../../src/kube/errors.ts';
 import { qualifiedResourceName, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
-import { sleep } from '../../src/kube/ports.ts';
+import { sleep } from '../../src/kube/clock.ts';
 import { apiErrorForFault } from './faults.ts';
 import type { SimulatedNetwork } from './network.ts';
 import type { SimulatedProcess } from './process.ts';

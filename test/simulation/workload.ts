@@ -1,7 +1,7 @@
 import type { KubeClient } from '../../src/kube/client.ts';
 import type { KubeObject, ResourceType } from '../../src/kube/object.ts';
-import type { PodBehavior } from '../../src/sandbox/nodes/behaviour.ts';
-import type { SimulatedClusterOptions } from '../../src/sandbox/world.ts';
+import type { PodBehavior } from '../../src/sandbox/nodes/behavior.ts';
+import type { SimulatedClusterOptions } from '../../src/sandbox/cluster.ts';
 import type { SimulatedRequest } from './faults.ts';
 
 /** The API through which a workload acts as a user, inspects the cluster and advances virtual time. */

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import type { CliEnvironment } from '../../src/cli/cli.ts';
+import type { CliEnvironment } from '../../src/cli/environment.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
-import type { Clock } from '../../src/kube/ports.ts';
+import type { Clock } from '../../src/kube/clock.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { loadDiagrams } from '../../src/web/diagrams.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Observation } from '../../src/machines/engine/child.ts';
+import type { Observation } from '../../src/machines/engine/managed-resource.ts';
 
 /**
  * An asymmetric matcher for a message that contains all of `data`, in any order. Pass object names, field paths, flags and

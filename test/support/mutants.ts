@@ -1,8 +1,8 @@
 import { createMachine } from 'xstate';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { getCompiledMachine } from '../../src/machines/engine/machine/decide.ts';
+import { getCompiledMachine } from '../../src/machines/engine/machine/next-state.ts';
 import type { TakenTransition, KindMachine } from '../../src/machines/engine/machine/machine.ts';
-import { formatGuardClause, type GuardClause } from '../../src/machines/engine/machine/terms.ts';
+import { formatGuardClause, type GuardClause } from '../../src/machines/engine/machine/guards.ts';
 
 /** A state machine with one injected bug, and a description of that bug. */
 export interface MachineMutant {

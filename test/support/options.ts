@@ -1,9 +1,14 @@
 import { ApiError } from '../../src/kube/errors.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { forbiddenConfigOptions } from '../../src/machines/parts/openstack/refused-options.ts';
-import { admitCustomResource } from '../../src/sandbox/schema/custom.ts';
-import { getCrdForKind, getKindDefinition, buildCustomResource, getCelRulesForField } from '../api-server/refusals.ts';
-import { getCrdSchema } from '../api-server/refusals/places.ts';
+import { forbiddenConfigOptions } from '../../src/machines/openstack/forbidden-options.ts';
+import { admitCustomResource } from '../../src/sandbox/schema/custom-resource.ts';
+import {
+  getCrdForKind,
+  getKindDefinition,
+  buildCustomResource,
+  getCelRulesForField,
+} from '../api-server/validation-cases.ts';
+import { getCrdSchema } from '../api-server/validation/schema-constraints.ts';
 import { celMessagePattern } from './cel-rules.ts';
 
 /** An OpenStack configuration option, identified by the generated config file, the section and the key. */

@@ -5,15 +5,15 @@ import { connect } from 'node:net';
 import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { kinds } from '../../src/machines/index.ts';
-import { startWebServer } from '../../src/runtime/serving/http.ts';
+import { startWebServer } from '../../src/runtime/server/http.ts';
 import { systemClock } from '../../src/runtime/system.ts';
-import type { OperatorView } from '../../src/runtime/serving/view.ts';
+import type { OperatorView } from '../../src/runtime/server/operator-view.ts';
 import { loopbackAuthenticator } from '../../src/web/access/access.ts';
 import { findDiagramDirectory, loadDiagrams } from '../../src/web/diagrams.ts';
 import { renderSvg } from '../../src/web/diagram/svg.ts';
 import { webUiCss } from '../../src/web/pages/style.ts';
 import { mountWebUiAndApi } from '../../src/web/web.ts';
-import { fakeViewWithMemcacheds, openBrowser, openMonitoredPage, unavailableDryRun, waitUntilLive } from './stage.ts';
+import { fakeViewWithMemcacheds, openBrowser, openMonitoredPage, unavailableDryRun, waitUntilLive } from './harness.ts';
 
 const folder = findDiagramDirectory();
 const print = (line: string): void => console.log(line);

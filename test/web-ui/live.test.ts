@@ -8,7 +8,7 @@ import {
   getMachineState,
   waitUntil,
   waitUntilLive,
-} from './stage.ts';
+} from './harness.ts';
 
 let browser: Browser;
 const keystone = '/resources/Keystone/openstack/keystone';

@@ -13,7 +13,7 @@ import {
   WebUiHarness,
   getMachineState,
   waitUntil,
-} from './stage.ts';
+} from './harness.ts';
 
 let browser: Browser;
 let harness: WebUiHarness;

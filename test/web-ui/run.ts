@@ -1,7 +1,7 @@
 /** Takes the screenshots for the documentation: `npx node test/web-ui/run.ts [FOLDER]`. Defaults to docs/pictures. */
 import { join } from 'node:path';
 import type { KubeObject } from '../../src/kube/object.ts';
-import { openBrowser, openMonitoredPage, WebUiHarness, getMachineState, waitUntil, waitUntilLive } from './stage.ts';
+import { openBrowser, openMonitoredPage, WebUiHarness, getMachineState, waitUntil, waitUntilLive } from './harness.ts';
 
 const folder = process.argv[2] ?? 'docs/pictures';
 const harness = await WebUiHarness.open();

@@ -9,7 +9,7 @@ import {
   openMonitoredPage,
   serveWebUi,
   unavailableDryRun,
-} from './stage.ts';
+} from './harness.ts';
 
 const access: RequestAuthenticator = (request) =>
   getBearerToken(request) === 'good'

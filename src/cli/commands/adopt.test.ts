@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { createTestCli } from '../../../test/support/cli.ts';
-import { namespace, createTestCluster, type TestCluster } from '../../../test/support/cloud.ts';
+import { namespace, createTestCluster, type TestCluster } from '../../../test/support/test-cluster.ts';
 import { mentions } from '../../../test/support/messages.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.ts';
-import type { CliEnvironment } from '../cli.ts';
+import type { CliEnvironment } from '../environment.ts';
 import { runCli } from '../run.ts';
 
 let cloud: TestCluster;

@@ -1,11 +1,11 @@
 import type { KubeClient } from '../../kube/client.ts';
 import { isApiError } from '../../kube/errors.ts';
 import { refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
-import { sanitizeForTerminal } from '../../kube/plain.ts';
+import { sanitizeForTerminal } from '../../kube/sanitize.ts';
 import { Annotation } from '../../machines/engine/annotations.ts';
-import { readStoredStatus } from '../../machines/engine/status/stored.ts';
-import type { CliEnvironment } from '../cli.ts';
-import type { ResourceEntry } from '../cloud.ts';
+import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
+import type { CliEnvironment } from '../environment.ts';
+import type { ResourceEntry } from '../resource-entries.ts';
 import {
   CommandError,
   requireConfirmation,
@@ -15,8 +15,8 @@ import {
   type CommandDefinition,
 } from '../command.ts';
 import { loadResource, resourceArgument } from '../resources.ts';
-import { managedObjectTypes, listManagedObjects, getAnnotatedOwner } from '../held.ts';
-import { formatDuration, formatTable } from '../text.ts';
+import { managedObjectTypes, listManagedObjects, getAnnotatedOwner } from '../retained.ts';
+import { formatDuration, formatTable } from '../format.ts';
 
 export const adoptCommand: CommandDefinition<{ yes: boolean }> = {
   name: 'adopt',

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { createTestCli } from '../../../test/support/cli.ts';
-import { conditionOf, isReady, createTestCluster, type TestCluster } from '../../../test/support/cloud.ts';
+import { conditionOf, isReady, createTestCluster, type TestCluster } from '../../../test/support/test-cluster.ts';
 import { mentions } from '../../../test/support/messages.ts';
 import { Annotation } from '../../machines/engine/annotations.ts';
-import type { CliEnvironment } from '../cli.ts';
+import type { CliEnvironment } from '../environment.ts';
 import { streamCommandOutput as runAndCopy } from '../download.ts';
 import { runCli } from '../run.ts';
 

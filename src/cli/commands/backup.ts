@@ -3,12 +3,12 @@ import { createWriteStream } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { Argument, Option } from 'commander';
 import { Builtin, refOf } from '../../kube/object.ts';
-import { sanitizeForTerminal } from '../../kube/plain.ts';
+import { sanitizeForTerminal } from '../../kube/sanitize.ts';
 import { Annotation, Label } from '../../machines/engine/annotations.ts';
-import { isPodReady } from '../../machines/parts/pods/pods.ts';
-import { UsageError } from '../../misuse.ts';
-import type { CliEnvironment } from '../cli.ts';
-import { selectResourceOfKind } from '../cloud.ts';
+import { isPodReady } from '../../machines/resources/pods.ts';
+import { UsageError } from '../../usage-error.ts';
+import type { CliEnvironment } from '../environment.ts';
+import { selectResourceOfKind } from '../resource-entries.ts';
 import { CommandError, ExitCode, type CommandContext, type CommandDefinition } from '../command.ts';
 import { loadResources } from '../resources.ts';
 

@@ -1,7 +1,13 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { createTestCli } from '../../../test/support/cli.ts';
-import { conditionOf, isReady, namespace, createTestCluster, type TestCluster } from '../../../test/support/cloud.ts';
+import {
+  conditionOf,
+  isReady,
+  namespace,
+  createTestCluster,
+  type TestCluster,
+} from '../../../test/support/test-cluster.ts';
 import { mentions } from '../../../test/support/messages.ts';
 import type { KubeClient } from '../../kube/client.ts';
 import { ApiError } from '../../kube/errors.ts';

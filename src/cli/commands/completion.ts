@@ -5,9 +5,9 @@
 import type { Command, Option } from 'commander';
 import { isApiError } from '../../kube/errors.ts';
 import { Builtin } from '../../kube/object.ts';
-import { listRotationTargets } from '../../machines/engine/asked.ts';
-import type { CliEnvironment } from '../cli.ts';
-import { listCustomResources } from '../cloud.ts';
+import { listRotationTargets } from '../../machines/engine/request-annotations.ts';
+import type { CliEnvironment } from '../environment.ts';
+import { listCustomResources } from '../resource-entries.ts';
 
 const completionScript = '#!/bin/sh\nexec kubectl openstack __complete -- "$@"\n';
 

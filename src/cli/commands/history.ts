@@ -1,10 +1,10 @@
 import { Option } from 'commander';
-import { buildActivityTimeline, type TimelineEntry } from '../../web/past/happenings.ts';
-import type { ResourceEntry } from '../cloud.ts';
+import { buildActivityTimeline, type TimelineEntry } from '../../web/history/activity.ts';
+import type { ResourceEntry } from '../resource-entries.ts';
 import { allNamespacesOption, ExitCode, outputOption, parseDurationMs, toJson } from '../command.ts';
 import type { CommandDefinition } from '../command.ts';
 import { loadResources, optionalResourceArgument, selectResources } from '../resources.ts';
-import { formatHistoryTable } from '../text.ts';
+import { formatHistoryTable } from '../format.ts';
 
 export const historyCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json'; since?: number }> = {
   name: 'history',

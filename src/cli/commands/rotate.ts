@@ -1,10 +1,10 @@
 import { Argument, Option } from 'commander';
 import { Annotation } from '../../machines/engine/annotations.ts';
-import { listRotationTargets } from '../../machines/engine/asked.ts';
+import { listRotationTargets } from '../../machines/engine/request-annotations.ts';
 import { FORCE_ROTATION_SUFFIX, ROTATION_PENDING } from '../../machines/engine/rotation-gate.ts';
-import { readStoredStatus } from '../../machines/engine/status/stored.ts';
-import { UsageError } from '../../misuse.ts';
-import { selectResourceByArgs, type ResourceEntry } from '../cloud.ts';
+import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
+import { UsageError } from '../../usage-error.ts';
+import { selectResourceByArgs, type ResourceEntry } from '../resource-entries.ts';
 import { CommandError, ExitCode, type CommandDefinition } from '../command.ts';
 import { annotateResource, resourceDisplayName, loadResources } from '../resources.ts';
 

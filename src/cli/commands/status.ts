@@ -1,13 +1,18 @@
 import { Option } from 'commander';
-import { sleep } from '../../kube/ports.ts';
-import { UsageError } from '../../misuse.ts';
-import { listMissingCapabilities } from '../answers.ts';
-import type { ResourceEntry } from '../cloud.ts';
+import { sleep } from '../../kube/clock.ts';
+import { UsageError } from '../../usage-error.ts';
+import { listMissingCapabilities } from '../diagnosis.ts';
+import type { ResourceEntry } from '../resource-entries.ts';
 import { allNamespacesOption, ExitCode, outputOption, toJson } from '../command.ts';
 import type { CommandContext, CommandDefinition } from '../command.ts';
 import { exitCodeForResources, loadResources, optionalResourceArgument, selectResources } from '../resources.ts';
 import { listWithStaleness } from '../staleness.ts';
-import { formatStatusChanges, formatOperatorHeartbeat, formatMissingCapabilities, formatStatusTable } from '../text.ts';
+import {
+  formatStatusChanges,
+  formatOperatorHeartbeat,
+  formatMissingCapabilities,
+  formatStatusTable,
+} from '../format.ts';
 
 export const statusCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json'; watch?: true }> = {
   name: 'status',

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { createTestCli } from '../../../test/support/cli.ts';
-import { isReady, createTestCluster } from '../../../test/support/cloud.ts';
+import { isReady, createTestCluster } from '../../../test/support/test-cluster.ts';
 import { ApiError } from '../../kube/errors.ts';
 import { Builtin } from '../../kube/object.ts';
 import { runCli } from '../run.ts';

@@ -1,11 +1,11 @@
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { Label, MANAGED_BY } from '../../machines/engine/annotations.ts';
-import { redactSecrets } from '../../runtime/loop/secret-text.ts';
+import { redactSecrets } from '../../runtime/controller/redact-secrets.ts';
 import { version } from '../../version.ts';
-import { listCustomResources } from '../cloud.ts';
+import { listCustomResources } from '../resource-entries.ts';
 import { ExitCode, type CommandContext, type CommandDefinition } from '../command.ts';
-import { listPaginated } from '../held.ts';
-import { defaultOperatorName, getOperatorNamespace } from '../operator.ts';
+import { listPaginated } from '../retained.ts';
+import { defaultOperatorName, getOperatorNamespace } from '../operator-health.ts';
 
 export const supportBundleCommand: CommandDefinition = {
   name: 'support-bundle',

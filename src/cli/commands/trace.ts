@@ -1,7 +1,7 @@
-import { buildDependencyTree } from '../answers.ts';
+import { buildDependencyTree } from '../diagnosis.ts';
 import { outputOption, toJson, type CommandDefinition } from '../command.ts';
 import { exitCodeForResources, loadResource, resourceArgument } from '../resources.ts';
-import { formatDependencyTree } from '../text.ts';
+import { formatDependencyTree } from '../format.ts';
 
 export const traceCommand: CommandDefinition<{ output: 'text' | 'json' }> = {
   name: 'trace',

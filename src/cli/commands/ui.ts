@@ -1,7 +1,7 @@
 import { InvalidArgumentError, Option } from 'commander';
-import { sleep } from '../../kube/ports.ts';
+import { sleep } from '../../kube/clock.ts';
 import { CommandError, ExitCode, type CommandDefinition } from '../command.ts';
-import { defaultOperatorName, diagnoseOperatorDeployment } from '../operator.ts';
+import { defaultOperatorName, diagnoseOperatorDeployment } from '../operator-health.ts';
 
 /** The web UI listens on the loopback interface of the operator's Pods, so only a port forward reaches it. */
 const uiPort = 8081;

@@ -3,7 +3,7 @@ import { isApiError } from '../../kube/errors.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { version } from '../../version.ts';
 import { ExitCode, type CommandDefinition } from '../command.ts';
-import { defaultOperatorName } from '../operator.ts';
+import { defaultOperatorName } from '../operator-health.ts';
 
 export const versionCommand: CommandDefinition = {
   name: 'version',

@@ -1,18 +1,18 @@
 import type { KubeClient } from '../../kube/client.ts';
-import { isUnreadyOrOutdated } from '../../web/instances.ts';
-import { compareByUrgency } from '../../web/stories.ts';
+import { isUnreadyOrOutdated } from '../../web/summary.ts';
+import { compareByUrgency } from '../../web/incidents.ts';
 import {
   listMissingCapabilities,
   mergeDiagnosesByCause,
   findRootCauseEntry,
   diagnoseResource,
   type ResourceDiagnosis,
-} from '../answers.ts';
-import { selectResourceByArgs, type ResourceEntry } from '../cloud.ts';
+} from '../diagnosis.ts';
+import { selectResourceByArgs, type ResourceEntry } from '../resource-entries.ts';
 import { allNamespacesOption, outputOption, toJson, type CommandDefinition } from '../command.ts';
-import { fetchPodReport } from '../pod.ts';
+import { fetchPodReport } from '../pod-report.ts';
 import { exitCodeForResources, loadResources, optionalResourceArgument } from '../resources.ts';
-import { formatMissingCapabilities, formatRootCauses, formatDiagnosis } from '../text.ts';
+import { formatMissingCapabilities, formatRootCauses, formatDiagnosis } from '../format.ts';
 
 export const whyCommand: CommandDefinition<{ output: 'text' | 'json' }> = {
   name: 'why',

@@ -1,4 +1,4 @@
-import { API_GROUP } from './resource.ts';
+import { API_GROUP } from './custom-resource.ts';
 
 /** The keys of all annotations that the operator reads or sets. */
 export const Annotation = {

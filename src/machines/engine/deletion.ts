@@ -1,22 +1,28 @@
 import { refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { Annotation } from './annotations.ts';
-import { expandInstances, type ManagedResource, type Action, type Observation, type EventSpec } from './child.ts';
+import {
+  expandInstances,
+  type ManagedResource,
+  type Action,
+  type Observation,
+  type EventSpec,
+} from './managed-resource.ts';
 import { observeWithImagePolicy } from './images.ts';
 import type { KindDefinition } from './kind.ts';
-import { invalidateForNewData, parseJobInputs, type JobInputs, type CheckpointPatch } from './ledger.ts';
+import { invalidateForNewData, parseJobInputs, type JobInputs, type CheckpointPatch } from './checkpoint.ts';
 import {
   createStepStatus,
   aggregateStep,
   type DeletionStep,
   type MachineInput,
   type StepStatus,
-} from './machine/facts.ts';
+} from './machine/machine-input.ts';
 import { getControllerRef, isOwnedOrAdoptable, buildManagedMetadata } from './ownership.ts';
 import { transferOwnershipToParent, willBeRecreated } from './recreation.ts';
-import { API_GROUP } from './resource.ts';
-import type { RenderContext } from './scope.ts';
-import { readStoredStatus } from './status/stored.ts';
-import type { ReferringResource, ClusterSnapshot } from './world.ts';
+import { API_GROUP } from './custom-resource.ts';
+import type { RenderContext } from './render-context.ts';
+import { readStoredStatus } from './status/stored-status.ts';
+import type { ReferringResource, ClusterSnapshot } from './cluster-snapshot.ts';
 
 /** The progress of a custom resource's deletion, and the pending actions of each deletion step. */
 export interface DeletionPlan {

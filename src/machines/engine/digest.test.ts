@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { digest } from '../../../test/support/scope.ts';
+import { digest } from '../../../test/support/render-context.ts';
 import { namespacedDigest } from './digest.ts';
-import { isSameInputValue } from './ledger.ts';
+import { isSameInputValue } from './checkpoint.ts';
 
 describe('namespacedDigest', () => {
   const [one, other] = [namespacedDigest(digest, 'one'), namespacedDigest(digest, 'other')];

@@ -1,8 +1,8 @@
 import { isSameImage } from '../../kube/difference.ts';
 import type { KubeObject } from '../../kube/object.ts';
-import { expandInstances, type ManagedResource, type Observation } from './child.ts';
+import { expandInstances, type ManagedResource, type Observation } from './managed-resource.ts';
 import type { KindDefinition } from './kind.ts';
-import type { RenderContext, OperatorConfig } from './scope.ts';
+import type { RenderContext, OperatorConfig } from './render-context.ts';
 
 /**
  * Observes a managed resource, and blocks a create or apply that uses an image outside the allow list.

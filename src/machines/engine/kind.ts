@@ -1,10 +1,10 @@
 import type { z } from 'zod';
 import type { ResourceType } from '../../kube/object.ts';
-import type { ManagedResource } from './child.ts';
-import { tlsPort, type IngressRules, type ResolvedIngressRules } from './reached.ts';
-import type { CheckpointPatch } from './ledger.ts';
-import { API_GROUP, API_VERSION } from './resource.ts';
-import type { RenderContext } from './scope.ts';
+import type { ManagedResource } from './managed-resource.ts';
+import { tlsPort, type IngressRules, type ResolvedIngressRules } from './ingress-rules.ts';
+import type { CheckpointPatch } from './checkpoint.ts';
+import { API_GROUP, API_VERSION } from './custom-resource.ts';
+import type { RenderContext } from './render-context.ts';
 
 /** The user-facing API of a kind: its names, fields and printer columns. The CRD is generated from it. */
 export interface CrdDefinition<S extends z.ZodObject> {

@@ -1,5 +1,5 @@
-import type { ManagedResource, Observation } from './child.ts';
-import type { RenderContext } from './scope.ts';
+import type { ManagedResource, Observation } from './managed-resource.ts';
+import type { RenderContext } from './render-context.ts';
 
 /**
  * Prevents Jobs that share a lock from running concurrently.

@@ -1,6 +1,6 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { Annotation } from './annotations.ts';
-import { invalidAnnotationEvents } from './asked.ts';
+import { invalidAnnotationEvents } from './request-annotations.ts';
 import {
   expandInstances,
   type ManagedResource,
@@ -9,7 +9,7 @@ import {
   type ExternalRef,
   type EventSpec,
   type PendingDiagnosis,
-} from './child.ts';
+} from './managed-resource.ts';
 import { planDeletion } from './deletion.ts';
 import { namespacedDigest } from './digest.ts';
 import { observeWithImagePolicy, describeToleratedImage } from './images.ts';
@@ -22,7 +22,7 @@ import {
   type JobInputs,
   type Checkpoint,
   type CheckpointPatch,
-} from './ledger.ts';
+} from './checkpoint.ts';
 import { JobLocks } from './locks.ts';
 import {
   createStepStatus,
@@ -30,15 +30,15 @@ import {
   type MachineInput,
   type LifecyclePhase,
   type StepStatus,
-} from './machine/facts.ts';
+} from './machine/machine-input.ts';
 import { selectorLabels } from './ownership.ts';
 import { completeOwnershipTransfer, trackMissingDependencies } from './recreation.ts';
-import type { CustomResource } from './resource.ts';
+import type { CustomResource } from './custom-resource.ts';
 import { isGatedRotation, rotationPendingCondition } from './rotation-gate.ts';
-import { type FailedJobAttempts, type RenderContext, type CachedSecret } from './scope.ts';
-import { dependencyNotReady, type ServiceAvailability } from './status/peers.ts';
-import { computeAvailability } from './status/serving.ts';
-import type { ClusterSnapshot } from './world.ts';
+import { type FailedJobAttempts, type RenderContext, type CachedSecret } from './render-context.ts';
+import { dependencyNotReady, type ServiceAvailability } from './status/dependencies.ts';
+import { computeAvailability } from './status/availability.ts';
+import type { ClusterSnapshot } from './cluster-snapshot.ts';
 
 /** The state of a custom resource and its managed resources at one instant, with the pending actions. */
 export interface ObservedState {

@@ -6,7 +6,7 @@ import {
   ownershipAnnotationsFor,
   digestWithOtherKey,
   createRenderContext,
-} from '../../../test/support/scope.ts';
+} from '../../../test/support/render-context.ts';
 import { Builtin } from '../../kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from './annotations.ts';
 import { findOwnershipConflict, isOwned, buildManagedMetadata, buildManagedObject } from './ownership.ts';

@@ -1,10 +1,10 @@
 import { apiVersionOf, type KubeObject, type ObjectMeta } from '../../kube/object.ts';
 import { Annotation, pruneProtectionAnnotations, Label, MANAGED_BY } from './annotations.ts';
-import type { ManagedResource, Observation } from './child.ts';
-import { isRecordedInStatus, isSignedForOtherObject, ownershipSignature } from './proof.ts';
-import { API_GROUP, API_VERSION } from './resource.ts';
-import type { RenderContext, OversizedObject } from './scope.ts';
-import { readStatusCheckpoint } from './status/stored.ts';
+import type { ManagedResource, Observation } from './managed-resource.ts';
+import { isRecordedInStatus, isSignedForOtherObject, ownershipSignature } from './signature.ts';
+import { API_GROUP, API_VERSION } from './custom-resource.ts';
+import type { RenderContext, OversizedObject } from './render-context.ts';
+import { readStatusCheckpoint } from './status/stored-status.ts';
 
 type ResourceIdentity<Spec> = Pick<ManagedResource<Spec>, 'id' | 'type' | 'holds' | 'name'>;
 

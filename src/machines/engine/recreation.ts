@@ -1,10 +1,10 @@
 import { refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
-import type { ManagedResource, Action, Observation } from './child.ts';
+import type { ManagedResource, Action, Observation } from './managed-resource.ts';
 import { parseSpec, type KindDefinition } from './kind.ts';
 import { getControllerRef } from './ownership.ts';
-import type { RenderContext } from './scope.ts';
-import { readStoredStatus } from './status/stored.ts';
-import type { ClusterSnapshot } from './world.ts';
+import type { RenderContext } from './render-context.ts';
+import { readStoredStatus } from './status/stored-status.ts';
+import type { ClusterSnapshot } from './cluster-snapshot.ts';
 
 /**
  * A resource that is deleted while its control plane still needs it is recreated. The control plane owns the resource's

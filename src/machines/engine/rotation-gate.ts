@@ -1,10 +1,10 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { Annotation } from './annotations.ts';
-import type { ManagedResource, Observation } from './child.ts';
+import type { ManagedResource, Observation } from './managed-resource.ts';
 import type { ConditionInput } from './kind.ts';
-import type { StepStatus } from './machine/facts.ts';
-import { dependencyNotReady } from './status/peers.ts';
-import type { ClusterSnapshot } from './world.ts';
+import type { StepStatus } from './machine/machine-input.ts';
+import { dependencyNotReady } from './status/dependencies.ts';
+import type { ClusterSnapshot } from './cluster-snapshot.ts';
 
 /** The condition type that reports a requested rotation that has not started. */
 export const ROTATION_PENDING = 'RotationPending';

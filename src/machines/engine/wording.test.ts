@@ -1,26 +1,31 @@
 import { describe } from 'vitest';
 import { z } from 'zod';
 import { messageThrownBy, snapshotMessages } from '../../../test/support/messages.ts';
-import { buildLiveObject, ownershipAnnotationsFor, now, createRenderContext } from '../../../test/support/scope.ts';
-import { deploymentFixture, workloadRenderContext, buildLiveWorkload } from '../../../test/support/some-workload.ts';
+import {
+  buildLiveObject,
+  ownershipAnnotationsFor,
+  now,
+  createRenderContext,
+} from '../../../test/support/render-context.ts';
+import { deploymentFixture, workloadRenderContext, buildLiveWorkload } from '../../../test/support/workload-fixture.ts';
 import { Builtin } from '../../kube/object.ts';
-import { keystone } from '../keystone.ts';
-import { mariadb } from '../mariadb.ts';
-import { jobResource } from '../parts/pods/job.ts';
+import { keystone } from '../kinds/keystone/index.ts';
+import { mariadb } from '../kinds/mariadb/index.ts';
+import { jobResource } from '../resources/job.ts';
 import { Annotation } from './annotations.ts';
-import { invalidAnnotationEvents } from './asked.ts';
-import type { ManagedResource } from './child.ts';
-import { buildCrd } from './documents/crd.ts';
+import { invalidAnnotationEvents } from './request-annotations.ts';
+import type { ManagedResource } from './managed-resource.ts';
+import { buildCrd } from '../../codegen/crd.ts';
 import { observeWithImagePolicy, describeToleratedImage } from './images.ts';
 import { defineKind, type KindDefinition } from './kind.ts';
-import { emptyCheckpoint } from './ledger.ts';
+import { emptyCheckpoint } from './checkpoint.ts';
 import { JobLocks } from './locks.ts';
-import { createStepStatus, type MachineInput } from './machine/facts.ts';
-import { evaluateGuardClause } from './machine/terms.ts';
+import { createStepStatus, type MachineInput } from './machine/machine-input.ts';
+import { evaluateGuardClause } from './machine/guards.ts';
 import type { ObservedState } from './observe.ts';
 import { findOwnershipConflict, buildManagedObject } from './ownership.ts';
 import { buildTransitionRecords, buildStatus } from './status/status.ts';
-import { renderTemplate, escapeIniValue, type SecretValueRef } from './text.ts';
+import { renderTemplate, escapeIniValue, type SecretValueRef } from './secret-template.ts';
 
 describe('invalid annotation', () => {
   const warning = (kind: KindDefinition, name: keyof typeof Annotation, value: string) =>

@@ -8,7 +8,7 @@ import {
   captureApiError,
   sendJson,
   stubObjectRef,
-} from '../../../test/support/answering.ts';
+} from '../../../test/support/stub-api-server.ts';
 import { ApiError, isNamespaceTerminatingError } from '../../kube/errors.ts';
 import { Builtin } from '../../kube/object.ts';
 import { HttpKubeClient } from './client.ts';

@@ -21,9 +21,9 @@ import {
   type ObjectRef,
   type ResourceType,
 } from '../../kube/object.ts';
-import { sleep, type Clock } from '../../kube/ports.ts';
+import { sleep, type Clock } from '../../kube/clock.ts';
 import { apiErrorFromStatus, isKubeStatus, type RequestSubject } from './api-status.ts';
-import type { KubeConnectionConfig } from './config.ts';
+import type { KubeConnectionConfig } from './kubeconfig.ts';
 import { createConnectionPools, drainConnectionPools, type ConnectionPools } from './connections.ts';
 import type { ClientTlsOptions } from './credentials.ts';
 import { parseJsonLines } from './json-lines.ts';

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import type { RequestOptions } from 'node:https';
-import type { Clock } from '../../kube/ports.ts';
+import type { Clock } from '../../kube/clock.ts';
 
 /**
  * Provides the client credentials and the server's CA from a kubeconfig. Files are reread every minute, because tokens

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { stubDeployment, sendJson, stubObjectRef } from '../../../test/support/answering.ts';
+import { stubDeployment, sendJson, stubObjectRef } from '../../../test/support/stub-api-server.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { systemClock } from '../system.ts';
 import { HttpKubeClient } from './client.ts';

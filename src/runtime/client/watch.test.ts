@@ -5,7 +5,7 @@ import {
   captureApiError,
   sendJson,
   stubObjectRef,
-} from '../../../test/support/answering.ts';
+} from '../../../test/support/stub-api-server.ts';
 import type { WatchEvent } from '../../kube/client.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';

@@ -1,9 +1,9 @@
 import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { isRecord, isJsonEqual, type JsonObject, recordAt, recordsAt } from '../json.ts';
-import { forbiddenError } from '../refusal.ts';
+import { forbiddenError } from '../status-errors.ts';
 import type { ObjectStore } from '../store/store.ts';
 import { TEMPLATE_GENERATION_ANNOTATION, withServerDefaults } from './defaults.ts';
-import { updateListItems, fillMissingFields, updateRecordField } from './fill.ts';
+import { updateListItems, fillMissingFields, updateRecordField } from './record-updates.ts';
 
 /**
  * Runs mutating admission for a new built-in object. Applies the static defaults and the values that depend on other

@@ -11,7 +11,7 @@ import {
   buildStatefulSet,
   createTestApi,
   createTestCluster,
-} from '../test-world.ts';
+} from '../test-fixtures.ts';
 
 const ref = { name: 'a', namespace: 'default' };
 const widgets = exampleResourceType('widgets', 'Widget');

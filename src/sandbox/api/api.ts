@@ -7,13 +7,13 @@ import {
   type ResourceType,
   qualifiedResourceName,
 } from '../../kube/object.ts';
-import type { Clock, Random } from '../../kube/ports.ts';
+import type { Clock, Random } from '../../kube/clock.ts';
 import {
   toApplyConfiguration,
   isEqualIgnoringManagedFieldsTimes,
   ManagedFieldsTracker,
   type FieldManager,
-} from '../apply/ownership.ts';
+} from '../apply/managed-fields.ts';
 import {
   cloneJson,
   deepFreeze,
@@ -36,9 +36,9 @@ import {
   resourceNotServedError,
   namespaceTerminatingError,
   DecodeError,
-} from '../refusal.ts';
-import { assertCrdSchemasSupported, getCompiledCrdSchema } from '../schema/definition.ts';
-import { listObjectsPage, type ListPageOptions } from '../store/pages.ts';
+} from '../status-errors.ts';
+import { assertCrdSchemasSupported, getCompiledCrdSchema } from '../schema/crd-schema.ts';
+import { listObjectsPage, type ListPageOptions } from '../store/pagination.ts';
 import { ResourceTypeRegistry, type ServedResourceType } from '../store/registry.ts';
 import { ObjectStore, type StoreSnapshot } from '../store/store.ts';
 import { admitCreate, admitUpdate } from './admission.ts';
@@ -58,8 +58,8 @@ import {
   uidConflictError,
   withStatus,
 } from './identity.ts';
-import { validateDecodedCustomResource, decodeRequestObject, type RequestDecodeOptions } from './reading.ts';
-import { validateApplyConfigTypes } from './typed.ts';
+import { validateDecodedCustomResource, decodeRequestObject, type RequestDecodeOptions } from './decode.ts';
+import { validateApplyConfigTypes } from './apply-type-check.ts';
 import { rejectUnsupportedFeatures } from './unsupported.ts';
 import { rejectFinalizersAddedDuringDeletion, validateBuiltInObject, validateBuiltInUpdate } from './validation.ts';
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { Builtin } from '../../kube/object.ts';
 import { recordAt } from '../json.ts';
-import { buildDeployment, buildJob, buildObject, buildStatefulSet, createTestApi } from '../test-world.ts';
+import { buildDeployment, buildJob, buildObject, buildStatefulSet, createTestApi } from '../test-fixtures.ts';
 import { withServerDefaults } from './defaults.ts';
 
 it('applies the same defaults as the real API server', () => {

@@ -1,6 +1,6 @@
 import type { KubeObject, ResourceType } from '../../kube/object.ts';
 import { isRecord, type JsonObject } from '../json.ts';
-import { updateListItems, fillMissingFields, updateRecordField } from './fill.ts';
+import { updateListItems, fillMissingFields, updateRecordField } from './record-updates.ts';
 import { withPodDefaults, withPodTemplateDefaults, withCanonicalResources } from './pod-defaults.ts';
 
 /**

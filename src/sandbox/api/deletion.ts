@@ -1,7 +1,7 @@
 import type { DeleteOptions } from '../../kube/client.ts';
 import type { KubeObject, ResourceType } from '../../kube/object.ts';
 import { isJsonEqual, recordAt, recordsAt } from '../json.ts';
-import { conflictError } from '../refusal.ts';
+import { conflictError } from '../status-errors.ts';
 
 export const FOREGROUND_DELETION_FINALIZER = 'foregroundDeletion';
 export const ORPHAN_FINALIZER = 'orphan';

@@ -13,7 +13,7 @@ import {
   invalidFieldsError,
   type StatusError,
   DecodeError,
-} from '../refusal.ts';
+} from '../status-errors.ts';
 import { fieldErrorsToApiError } from '../schema/field-error.ts';
 import type { ServedResourceType } from '../store/registry.ts';
 

@@ -1,6 +1,6 @@
 import { isRecord, type JsonObject } from '../json.ts';
 import { canonicalQuantity } from '../schema/quantity.ts';
-import { updateListItems, fillMissingFields, updateRecordField } from './fill.ts';
+import { updateListItems, fillMissingFields, updateRecordField } from './record-updates.ts';
 
 /** Applies the API server's defaults to a Pod template. */
 export function withPodTemplateDefaults(template: JsonObject): JsonObject {

@@ -1,6 +1,6 @@
 import type { KubeObject, ResourceType } from '../../kube/object.ts';
 import { isRecord, type JsonObject, recordAt, recordsAt } from '../json.ts';
-import { notEmulatedError } from '../refusal.ts';
+import { notEmulatedError } from '../status-errors.ts';
 
 /**
  * Rejects features that the simulated controllers and kubelet do not emulate, so the sandbox fails instead of behaving

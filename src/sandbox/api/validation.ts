@@ -2,7 +2,7 @@ import { isSemanticallyEqual as isSemanticallyEqual } from '../../kube/differenc
 import type { KubeObject, ResourceType } from '../../kube/object.ts';
 import { parseQuantity } from '../../kube/quantity.ts';
 import { isJsonEqual, type JsonObject, recordAt, recordsAt } from '../json.ts';
-import { forbiddenError, invalidFieldError } from '../refusal.ts';
+import { forbiddenError, invalidFieldError } from '../status-errors.ts';
 import { type FieldError, fieldErrorsToApiError } from '../schema/field-error.ts';
 import { validateBuiltInMetadata, validateDnsLabelName } from '../schema/metadata.ts';
 import { matchesLabelSelector } from '../store/selector.ts';

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { WatchEvent, WatchOptions } from '../../kube/client.ts';
 import { Builtin } from '../../kube/object.ts';
-import { buildDeployment, buildObject, buildSecret, createTestApi, createTestCluster } from '../test-world.ts';
+import { buildDeployment, buildObject, buildSecret, createTestApi, createTestCluster } from '../test-fixtures.ts';
 import type { SandboxApi } from './api.ts';
 import { createSandboxClient, type SandboxClientOptions } from './client.ts';
 

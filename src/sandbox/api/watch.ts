@@ -1,7 +1,7 @@
 import type { WatchEvent, WatchOptions } from '../../kube/client.ts';
 import { ApiError } from '../../kube/errors.ts';
 import type { KubeObject, ResourceType } from '../../kube/object.ts';
-import { badRequestError, resourceVersionExpiredError, notEmulatedError } from '../refusal.ts';
+import { badRequestError, resourceVersionExpiredError, notEmulatedError } from '../status-errors.ts';
 import { type ObjectPredicate, parseListSelectors } from '../store/selector.ts';
 import type { StoreEvent } from '../store/store.ts';
 import type { SandboxApi } from './api.ts';

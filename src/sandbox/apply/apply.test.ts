@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { recordAt, recordsAt } from '../json.ts';
-import { exampleResourceType, buildCrd, buildDeployment, buildObject, createTestApi } from '../test-world.ts';
+import { exampleResourceType, buildCrd, buildDeployment, buildObject, createTestApi } from '../test-fixtures.ts';
 
 const ref = { name: 'a', namespace: 'default' };
 const widgets = exampleResourceType('widgets', 'Widget');

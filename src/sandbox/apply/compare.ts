@@ -5,7 +5,7 @@ import {
   type FieldSet,
   indexListItemsByKey,
   emptyFieldSet,
-} from './fields.ts';
+} from './field-set.ts';
 import { mergeTopologyOfField, isAssociativeList, type MergeTopology } from './topology.ts';
 
 /**

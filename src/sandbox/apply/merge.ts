@@ -1,5 +1,5 @@
 import { isRecord, type JsonObject, shareUnchanged } from '../json.ts';
-import { indexListItemsByKey } from './fields.ts';
+import { indexListItemsByKey } from './field-set.ts';
 import { mergeTopologyOfField, isAssociativeList, listItemKey, type MergeTopology } from './topology.ts';
 
 /** Merges an applied configuration into the live value. Unchanged subtrees keep their object identity. */

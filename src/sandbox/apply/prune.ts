@@ -1,5 +1,5 @@
 import { isRecord, type JsonObject } from '../json.ts';
-import { type FieldSet, isEmptyFieldSet } from './fields.ts';
+import { type FieldSet, isEmptyFieldSet } from './field-set.ts';
 import { mergeTopologyOfField, isAssociativeList, listItemKey, type MergeTopology } from './topology.ts';
 
 /**

@@ -1,6 +1,6 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { recordAt } from '../json.ts';
-import { type DaemonSetPlacement, REVISION_HASH_LABEL, daemonSetRevisionHash } from './daemonset-place.ts';
+import { type DaemonSetPlacement, REVISION_HASH_LABEL, daemonSetRevisionHash } from './daemonset-placement.ts';
 import { isPodReady, isTerminating } from './pods.ts';
 
 /**

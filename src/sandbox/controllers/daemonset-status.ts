@@ -1,6 +1,6 @@
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
-import { type DaemonSetPlacement, REVISION_HASH_LABEL, daemonSetRevisionHash } from './daemonset-place.ts';
+import { type DaemonSetPlacement, REVISION_HASH_LABEL, daemonSetRevisionHash } from './daemonset-placement.ts';
 import { isPodReady, omitZeroValues } from './pods.ts';
 
 /** Writes the status of a DaemonSet. Each node is counted by the state of its oldest Pod. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { recordAt } from '../json.ts';
-import { buildObject, getStatus, buildPodTemplate, createTestCluster } from '../test-world.ts';
+import { buildObject, getStatus, buildPodTemplate, createTestCluster } from '../test-fixtures.ts';
 
 const ref = { name: 'a', namespace: 'default' };
 const nodes = [

@@ -11,7 +11,7 @@ import {
 import { matchesLabelSelector } from '../store/selector.ts';
 import { objectStoreKey } from '../store/store.ts';
 import { claimObjects, SimulatedController, enqueueOwner, enqueueObject, objectRefFromKey } from './controller.ts';
-import { type DaemonSetPlacement, REVISION_HASH_LABEL, daemonSetRevisionHash } from './daemonset-place.ts';
+import { type DaemonSetPlacement, REVISION_HASH_LABEL, daemonSetRevisionHash } from './daemonset-placement.ts';
 import { selectPodsForRollingUpdate } from './daemonset-rollout.ts';
 import { writeDaemonSetStatus } from './daemonset-status.ts';
 import { createPodFromTemplate, isPodFinished, isTerminating } from './pods.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { recordAt, recordsAt } from '../json.ts';
-import { getCondition, buildDeployment, getStatus, buildPodTemplate, createTestCluster } from '../test-world.ts';
+import { getCondition, buildDeployment, getStatus, buildPodTemplate, createTestCluster } from '../test-fixtures.ts';
 import { desiredReplicasOf, sumBy } from './replicas.ts';
 
 const ref = { name: 'web', namespace: 'default' };

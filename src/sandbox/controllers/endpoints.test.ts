@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Builtin } from '../../kube/object.ts';
-import { buildDeployment, buildObject, buildPodTemplate, createTestCluster } from '../test-world.ts';
+import { buildDeployment, buildObject, buildPodTemplate, createTestCluster } from '../test-fixtures.ts';
 
 const ports = [{ name: 'web', containerPort: 80 }];
 const pod = buildPodTemplate('a', { containers: [{ name: 'main', image: 'i:1', ports, readinessProbe: {} }] });

@@ -1,7 +1,7 @@
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
 import { type JsonObject, recordAt, recordsAt } from '../json.ts';
-import { unfinishedPodsOnNode } from '../nodes/node-trouble.ts';
+import { unfinishedPodsOnNode } from '../nodes/node-faults.ts';
 import { toleratesTaint } from '../nodes/nodes.ts';
 import { objectStoreKey } from '../store/store.ts';
 import { SimulatedController, type RequeueHandle, enqueueObject, objectRefFromKey } from './controller.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Builtin } from '../../kube/object.ts';
 import { recordAt } from '../json.ts';
-import { getCondition, buildJob, getStatus, createTestCluster } from '../test-world.ts';
+import { getCondition, buildJob, getStatus, createTestCluster } from '../test-fixtures.ts';
 
 const ref = { name: 'sync', namespace: 'default' };
 

@@ -11,7 +11,7 @@ import {
   enqueueObject,
   objectRefFromKey,
 } from './controller.ts';
-import { removeObjectFinalizer } from './garbage.ts';
+import { removeObjectFinalizer } from './garbage-collector.ts';
 import {
   createPodFromTemplate,
   isPodActive,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
-import { getCondition, buildObject, createTestCluster } from '../test-world.ts';
+import { getCondition, buildObject, createTestCluster } from '../test-fixtures.ts';
 
 function pod(name: string, requests: object = {}, spec: object = {}): KubeObject {
   const containers = [{ name: 'main', image: 'registry/main:1', resources: { requests } }];

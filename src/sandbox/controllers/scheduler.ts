@@ -12,7 +12,7 @@ import {
 import { SimulatedController, enqueueObject, objectRefFromKey } from './controller.ts';
 import { recordWarningEvent } from './events.ts';
 import { isPodFinished, isTerminating, getPodPhase, upsertCondition } from './pods.ts';
-import { requestedResourcesByNode, findInsufficientResources } from './room.ts';
+import { requestedResourcesByNode, findInsufficientResources } from './node-resources.ts';
 import { pvcNamesOf } from './volumes.ts';
 
 /** Starts the scheduler. It binds a Pod to a feasible node once all of the Pod's PVCs are bound. */

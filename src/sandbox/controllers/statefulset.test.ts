@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Builtin } from '../../kube/object.ts';
 import { recordAt, recordsAt } from '../json.ts';
-import { buildStatefulSet, getStatus, buildPodTemplate, createTestCluster } from '../test-world.ts';
+import { buildStatefulSet, getStatus, buildPodTemplate, createTestCluster } from '../test-fixtures.ts';
 
 const ref = { name: 'db', namespace: 'default' };
 

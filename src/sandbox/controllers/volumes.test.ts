@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Builtin } from '../../kube/object.ts';
-import { buildObject, getStatus, buildPodTemplate, createTestCluster } from '../test-world.ts';
+import { buildObject, getStatus, buildPodTemplate, createTestCluster } from '../test-fixtures.ts';
 
 const ref = { name: 'data', namespace: 'default' };
 

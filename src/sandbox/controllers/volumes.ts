@@ -5,7 +5,7 @@ import type { SandboxApi } from '../api/api.ts';
 import { type JsonObject, recordAt, recordsAt } from '../json.ts';
 import { SimulatedController, enqueueObject, objectRefFromKey } from './controller.ts';
 import { recordWarningEvent } from './events.ts';
-import { removeObjectFinalizer } from './garbage.ts';
+import { removeObjectFinalizer } from './garbage-collector.ts';
 
 /** Starts the controller that binds and expands PVCs, and blocks the deletion of a PVC while a Pod uses it. */
 export function startVolumeController(api: SandboxApi, delayMs: () => number): SimulatedController {

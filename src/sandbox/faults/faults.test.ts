@@ -3,7 +3,7 @@ import { mentioning, mentions } from '../../../test/support/messages.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { isPodReady, getPodPhase } from '../controllers/pods.ts';
 import { recordAt } from '../json.ts';
-import { getCondition, buildDeployment, buildObject, buildPodTemplate, createTestCluster } from '../test-world.ts';
+import { getCondition, buildDeployment, buildObject, buildPodTemplate, createTestCluster } from '../test-fixtures.ts';
 
 const labels = { app: 'a', 'app.kubernetes.io/instance': 'keystone', 'app.kubernetes.io/component': 'api' };
 

@@ -2,12 +2,12 @@ import { Builtin, qualifiedResourceName, type ResourceType } from '../../kube/ob
 import type { SandboxApi } from '../api/api.ts';
 import { isPodFinished } from '../controllers/pods.ts';
 import { recordAt } from '../json.ts';
-import { type PodBehavior, EVICTION_BEHAVIOR, OOM_KILL_BEHAVIOR } from '../nodes/behaviour.ts';
+import { type PodBehavior, EVICTION_BEHAVIOR, OOM_KILL_BEHAVIOR } from '../nodes/behavior.ts';
 import type { Kubelet } from '../nodes/kubelet.ts';
-import { markNodeUnreachable, applyMemoryPressure } from '../nodes/node-trouble.ts';
-import { badRequestError, internalServerError, forbiddenError } from '../refusal.ts';
+import { markNodeUnreachable, applyMemoryPressure } from '../nodes/node-faults.ts';
+import { badRequestError, internalServerError, forbiddenError } from '../status-errors.ts';
 import { listComponentNames, componentNamesFromLabels } from './components.ts';
-import { type FaultName, type SandboxFaultSpec, parseFaultSpec, requiredFaultTarget } from './fault-order.ts';
+import { type FaultName, type SandboxFaultSpec, parseFaultSpec, requiredFaultTarget } from './fault-spec.ts';
 
 /** Injects faults into a simulated cluster and clears them. */
 export class SandboxFaultInjector {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { ResourceType } from '../../kube/object.ts';
 import { isRecord, recordAt, recordsAt } from '../json.ts';
-import type { DiscoverableType } from './unserved.ts';
+import type { DiscoverableType } from './unsupported-kinds.ts';
 
 /** Returns the `APIResourceList` entries for a type and its subresources. */
 export function legacyDiscoveryResources(served: DiscoverableType): object[] {

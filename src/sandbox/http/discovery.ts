@@ -2,7 +2,7 @@ import { apiVersionOf } from '../../kube/object.ts';
 import type { ServedResourceType } from '../store/registry.ts';
 import { aggregatedDiscoveryResource, legacyDiscoveryResources } from './discovery-resource.ts';
 import { listApiGroups, filterByGroupVersion, listGroupVersions, withCoreEvents } from './groups.ts';
-import { type DiscoverableType, withUnsupportedKinds } from './unserved.ts';
+import { type DiscoverableType, withUnsupportedKinds } from './unsupported-kinds.ts';
 
 export interface DiscoveryResponse {
   readonly contentType: string;

@@ -1,6 +1,6 @@
 import type { KubeObject, ResourceType } from '../../kube/object.ts';
 import { recordAt } from '../json.ts';
-import { badRequestError } from '../refusal.ts';
+import { badRequestError } from '../status-errors.ts';
 
 /** The legacy core/v1 Event type. kubectl reads Events only through this API. */
 export const CoreV1EventType: ResourceType = {

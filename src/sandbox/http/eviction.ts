@@ -1,10 +1,10 @@
 import { Builtin, type KubeObject, type ObjectRef, type ResourceType } from '../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
 import { formatTimestamp } from '../api/deletion.ts';
-import { findPdbsForPod, updatePdbStatus } from '../controllers/budgets.ts';
+import { findPdbsForPod, updatePdbStatus } from '../controllers/pdb.ts';
 import { isPodReady, isTerminating, getPodPhase, upsertCondition } from '../controllers/pods.ts';
 import { recordAt, recordsAt } from '../json.ts';
-import { internalServerError, StatusError, type StatusDetails } from '../refusal.ts';
+import { internalServerError, StatusError, type StatusDetails } from '../status-errors.ts';
 import type { DeleteParameters } from './options.ts';
 
 /** The type of the request body for `pods/eviction`. */

@@ -1,6 +1,6 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { recordsAt, type JsonObject } from '../json.ts';
-import { badRequestError } from '../refusal.ts';
+import { badRequestError } from '../status-errors.ts';
 
 /**
  * Returns the response for `pods/log`. The sandbox runs no containers, so the log is the container's termination

@@ -1,4 +1,4 @@
-import { StatusError } from '../refusal.ts';
+import { StatusError } from '../status-errors.ts';
 
 /** The representation that a client requests: the full object, a Table, or PartialObjectMetadata. */
 export type ResponseFormat = 'whole' | 'table' | 'metadata';

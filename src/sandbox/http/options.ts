@@ -1,7 +1,7 @@
 import type { DeleteOptions } from '../../kube/client.ts';
 import type { JsonObject } from '../json.ts';
-import { badRequestError, type StatusCause, internalServerError, invalidOptionsError } from '../refusal.ts';
-import type { FieldValidation } from '../schema/custom.ts';
+import { badRequestError, type StatusCause, internalServerError, invalidOptionsError } from '../status-errors.ts';
+import type { FieldValidation } from '../schema/custom-resource.ts';
 
 /** The parsed query parameters of a create, update or patch request. */
 export interface WriteParameters {

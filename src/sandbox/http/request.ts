@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { StatusError } from '../refusal.ts';
+import { StatusError } from '../status-errors.ts';
 import { decodeProtobufObject, PROTOBUF_MEDIA_TYPE } from './body/protobuf.ts';
 
 /** The parts of a resource URL. The type and the object that it refers to may not exist. */

@@ -1,6 +1,6 @@
 import { request } from 'node:http';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { createTestCluster } from '../test-world.ts';
+import { createTestCluster } from '../test-fixtures.ts';
 import { startSandboxHttpServer, type SandboxHttpServer } from './server.ts';
 
 let world: ReturnType<typeof createTestCluster>;

@@ -1,17 +1,17 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { validateLoopbackHeaders } from '../../kube/loopback.ts';
-import { methodNotAllowedError, StatusError } from '../refusal.ts';
-import type { SimulatedCluster } from '../world.ts';
-import { handleFaultApiRequest } from './controls.ts';
+import { methodNotAllowedError, StatusError } from '../status-errors.ts';
+import type { SimulatedCluster } from '../cluster.ts';
+import { handleFaultApiRequest } from './fault-api.ts';
 import { buildDiscoveryResponse } from './discovery.ts';
-import { handleWithApiFaults } from './disturbance.ts';
+import { handleWithApiFaults } from './fault-injection.ts';
 import { loadBuiltInShapes } from './openapi/built-in-shapes.ts';
 import { readRequestBody, parseResourcePath } from './request.ts';
-import { type ResourceRequest, handleResourceRequest, type ResourceResponse } from './resources.ts';
+import { type ResourceRequest, handleResourceRequest, type ResourceResponse } from './resource-handlers.ts';
 import { handleSelfSubjectReview } from './reviews.ts';
 import { errorToStatusResponse } from './status.ts';
-import { unsupportedKindError } from './unserved.ts';
+import { unsupportedKindError } from './unsupported-kinds.ts';
 
 export interface SandboxHttpOptions {
   readonly world: SimulatedCluster;

@@ -1,6 +1,6 @@
 import { ApiError, type ApiErrorReason } from '../../kube/errors.ts';
 import type { JsonObject } from '../json.ts';
-import { StatusError } from '../refusal.ts';
+import { StatusError } from '../status-errors.ts';
 
 const STATUS_REASONS: Readonly<Partial<Record<ApiErrorReason, string>>> = {
   ServerError: 'InternalError',

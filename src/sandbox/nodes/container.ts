@@ -1,7 +1,7 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { formatTimestamp } from '../api/deletion.ts';
 import type { JsonObject } from '../json.ts';
-import type { PodBehavior } from './behaviour.ts';
+import type { PodBehavior } from './behavior.ts';
 
 /** The result of a container that has exited. */
 interface ContainerExit {

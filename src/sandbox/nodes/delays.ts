@@ -1,4 +1,4 @@
-import type { Random } from '../../kube/ports.ts';
+import type { Random } from '../../kube/clock.ts';
 
 /** The minimum and maximum duration of each simulated operation, in milliseconds. */
 export type SimulationDelays = Readonly<Record<DelayName, readonly [number, number]>>;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { recordsAt } from '../json.ts';
-import { getCondition, buildObject, buildSecret, getStatus, createTestCluster } from '../test-world.ts';
+import { getCondition, buildObject, buildSecret, getStatus, createTestCluster } from '../test-fixtures.ts';
 
 const ref = { name: 'pod', namespace: 'default' };
 

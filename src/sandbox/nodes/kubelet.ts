@@ -5,12 +5,7 @@ import { recordWarningEvent } from '../controllers/events.ts';
 import { isPodFinished, isTerminating } from '../controllers/pods.ts';
 import { isJsonEqual, recordAt, recordsAt } from '../json.ts';
 import { objectStoreKey } from '../store/store.ts';
-import {
-  behaviorFromAnnotations,
-  type PodBehavior,
-  hasReadinessOrStartupProbe,
-  runsToCompletion,
-} from './behaviour.ts';
+import { behaviorFromAnnotations, type PodBehavior, hasReadinessOrStartupProbe, runsToCompletion } from './behavior.ts';
 import {
   exitContainer,
   isContainerTransitionDue,
@@ -22,7 +17,7 @@ import {
 } from './container.ts';
 import type { DelaySampler } from './delays.ts';
 import { NODE_HOST_IP, buildPodStatus } from './pod-status.ts';
-import { isMemberCountSecret, emulateComponentBehavior } from './programs.ts';
+import { isMemberCountSecret, emulateComponentBehavior } from './component-behavior.ts';
 import { findContainerConfigError, findVolumeMountError } from './references.ts';
 
 /** The kubelet's state for one Pod. */

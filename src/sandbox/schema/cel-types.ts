@@ -1,7 +1,7 @@
 import { isRecord } from '../json.ts';
-import { notEmulatedError } from '../refusal.ts';
-import { isGoInt64 } from './go-text.ts';
-import type { SchemaNode } from './node.ts';
+import { notEmulatedError } from '../status-errors.ts';
+import { isGoInt64 } from './go-format.ts';
+import type { SchemaNode } from './schema-node.ts';
 
 /** The CEL type of a value, derived from its schema. */
 export type CelType =

@@ -1,6 +1,6 @@
 import { type ASTNode, parse } from '@marcbachmann/cel-js';
 import { isRecord, type JsonObject } from '../json.ts';
-import { notEmulatedError } from '../refusal.ts';
+import { notEmulatedError } from '../status-errors.ts';
 import {
   type CelType,
   celTypeOf,
@@ -9,8 +9,8 @@ import {
   isSameCelType,
   describeCelTypeMismatch,
 } from './cel-types.ts';
-import { countCodePoints } from './go-text.ts';
-import type { SchemaNode } from './node.ts';
+import { countCodePoints } from './go-format.ts';
+import type { SchemaNode } from './schema-node.ts';
 import { parseQuantity, type QuantityParseError } from './quantity.ts';
 import { compileGoRegExp } from './re2.ts';
 

@@ -1,7 +1,7 @@
 import { isRecord, type JsonObject } from '../json.ts';
 import { childSchemaNode } from './decoding.ts';
-import { formatGoNumber, quoteGoString } from './go-text.ts';
-import type { SchemaNode } from './node.ts';
+import { formatGoNumber, quoteGoString } from './go-format.ts';
+import type { SchemaNode } from './schema-node.ts';
 
 /** Marks a new object, field or list item, which has no previous value to compare with. */
 export const NO_OLD_VALUE = Symbol('no old value');

@@ -1,5 +1,5 @@
 import { isRecord, type JsonObject } from '../json.ts';
-import type { SchemaNode } from './node.ts';
+import type { SchemaNode } from './schema-node.ts';
 
 /**
  * Decodes a value like the API server: removes unknown fields and non-nullable nulls, then applies defaults. The paths

@@ -1,6 +1,6 @@
 import type { ResourceType } from '../../kube/object.ts';
-import { invalidFieldsError, type StatusCause, type StatusError } from '../refusal.ts';
-import { formatValueForError } from './go-text.ts';
+import { invalidFieldsError, type StatusCause, type StatusError } from '../status-errors.ts';
+import { formatValueForError } from './go-format.ts';
 
 /** One validation error, in the format of the API server's `field.Error`. */
 export interface FieldError extends StatusCause {

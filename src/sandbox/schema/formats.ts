@@ -1,4 +1,4 @@
-import { notEmulatedError } from '../refusal.ts';
+import { notEmulatedError } from '../status-errors.ts';
 
 export type SchemaType = 'object' | 'array' | 'string' | 'integer' | 'number' | 'boolean';
 

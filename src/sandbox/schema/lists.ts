@@ -1,8 +1,8 @@
 import { isRecord, type JsonObject } from '../json.ts';
 import { childSchemaNode } from './decoding.ts';
 import { duplicateValueError, type FieldError, invalidValueError } from './field-error.ts';
-import { stringifyGoJson } from './go-text.ts';
-import type { SchemaNode } from './node.ts';
+import { stringifyGoJson } from './go-format.ts';
+import type { SchemaNode } from './schema-node.ts';
 
 /** Returns an error for each duplicate item in a list of type set or map. */
 export function validateListUniqueness(value: unknown, node: SchemaNode, path: string): FieldError[] {

@@ -1,6 +1,6 @@
-import type { FieldErrorCollector } from './errors.ts';
-import { formatGoFloat, formatGoNumber, isGoInt64 } from './go-text.ts';
-import type { SchemaNode } from './node.ts';
+import type { FieldErrorCollector } from './error-collector.ts';
+import { formatGoFloat, formatGoNumber, isGoInt64 } from './go-format.ts';
+import type { SchemaNode } from './schema-node.ts';
 
 /**
  * Validates a number against its format and bounds. For an integer value, the bounds are truncated to integers first.

@@ -1,4 +1,4 @@
-import { notEmulatedError } from '../refusal.ts';
+import { notEmulatedError } from '../status-errors.ts';
 
 /**
  * Parses a Kubernetes quantity into units of 1e-9, exactly like the API server. Smaller fractions round up, and

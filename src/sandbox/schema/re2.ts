@@ -1,4 +1,4 @@
-import { notEmulatedError } from '../refusal.ts';
+import { notEmulatedError } from '../status-errors.ts';
 
 /**
  * Translates a Go (RE2) regular expression into an equivalent JavaScript one. Throws `Unsupported` for syntax that the

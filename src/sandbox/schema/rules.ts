@@ -1,5 +1,5 @@
 import { isRecord } from '../json.ts';
-import { notEmulatedError } from '../refusal.ts';
+import { notEmulatedError } from '../status-errors.ts';
 import { CelError, compileCelMessageExpression, compileCelRule, type CelProgram } from './cel.ts';
 import { isUnchangedForRatcheting, NO_OLD_VALUE, correlateOldField, correlateOldListItem } from './correlation.ts';
 import {
@@ -11,7 +11,7 @@ import {
   requiredFieldError,
 } from './field-error.ts';
 import { childFieldPath } from './lists.ts';
-import type { SchemaNode, CelValidationRule } from './node.ts';
+import type { SchemaNode, CelValidationRule } from './schema-node.ts';
 
 /** The compiled CEL rules of a schema node and its descendants. */
 export interface CelRuleTree {

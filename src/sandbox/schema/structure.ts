@@ -1,7 +1,7 @@
 import { isRecord, type JsonObject } from '../json.ts';
 import { isUnchangedForRatcheting, NO_OLD_VALUE, correlateOldField, correlateOldListItem } from './correlation.ts';
 import { childSchemaNode } from './decoding.ts';
-import { FieldErrorCollector } from './errors.ts';
+import { FieldErrorCollector } from './error-collector.ts';
 import {
   type FieldError,
   unsupportedValueError,
@@ -11,8 +11,8 @@ import {
   invalidTypeError,
 } from './field-error.ts';
 import { matchesStringFormat } from './formats.ts';
-import { countCodePoints, stringifyGoJson, isGoInt64, quoteGoString } from './go-text.ts';
-import type { SchemaNode } from './node.ts';
+import { countCodePoints, stringifyGoJson, isGoInt64, quoteGoString } from './go-format.ts';
+import type { SchemaNode } from './schema-node.ts';
 import { validateSchemaNumber, isApproximatelyInteger } from './numbers.ts';
 
 /**

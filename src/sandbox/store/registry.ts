@@ -1,8 +1,8 @@
 import { Builtin, type KubeObject, type ResourceType, qualifiedResourceName } from '../../kube/object.ts';
 import { type MergeTopology, builtInMergeTopology, mergeTopologyFromSchema } from '../apply/topology.ts';
 import { isRecord, type JsonObject, recordAt, recordsAt } from '../json.ts';
-import { resourceNotServedError } from '../refusal.ts';
-import type { BuiltInTypeShape } from './built-in.ts';
+import { resourceNotServedError } from '../status-errors.ts';
+import type { BuiltInTypeShape } from './built-in-decoder.ts';
 import { type ResourceTypeNames, crdTypeNames, builtInTypeNames } from './names.ts';
 
 /** A resource type that the simulated API server serves, and how it handles objects of that type. */

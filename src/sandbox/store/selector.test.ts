@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { Builtin } from '../../kube/object.ts';
-import { buildObject } from '../test-world.ts';
+import { buildObject } from '../test-fixtures.ts';
 import { parseListSelectors } from './selector.ts';
 
 const apiPod = buildObject(Builtin.Pod, 'api', { metadata: { labels: { app: 'nova', tier: 'api' } } });

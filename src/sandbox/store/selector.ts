@@ -1,5 +1,5 @@
 import type { KubeObject } from '../../kube/object.ts';
-import { badRequestError } from '../refusal.ts';
+import { badRequestError } from '../status-errors.ts';
 import { getSelectableFieldValue, isSelectableField } from './field-labels.ts';
 
 export type ObjectPredicate = (object: KubeObject) => boolean;

@@ -1,6 +1,6 @@
 import { type KubeObject, type ResourceType, qualifiedResourceName } from '../../kube/object.ts';
 import { deepFreeze } from '../json.ts';
-import { resourceVersionExpiredError } from '../refusal.ts';
+import { resourceVersionExpiredError } from '../status-errors.ts';
 
 /**
  * One change to the store. `previous` is absent for ADDED. For DELETED, `object` is the final state with the

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import type { KubeClient } from '../../kube/client.ts';
 import type { KubeObject, ResourceType } from '../../kube/object.ts';
-import type { Clock } from '../../kube/ports.ts';
-import type { OperatorView } from '../../runtime/serving/view.ts';
+import type { Clock } from '../../kube/clock.ts';
+import type { OperatorView } from '../../runtime/server/operator-view.ts';
 import { HttpProblemError } from '../api/problem.ts';
 import { getBearerToken, type RequestAuthenticator, type Authorizer } from './access.ts';
 

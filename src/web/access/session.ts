@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import type { Clock } from '../../kube/ports.ts';
+import type { Clock } from '../../kube/clock.ts';
 
 const sessionHours = 8;
 export const sessionLifetimeMs = sessionHours * 3_600_000;

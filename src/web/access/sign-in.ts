@@ -1,5 +1,5 @@
 import { urlencoded, type Express, type NextFunction, type Request, type Response } from 'express';
-import type { Clock } from '../../kube/ports.ts';
+import type { Clock } from '../../kube/clock.ts';
 import { HttpProblemError } from '../api/problem.ts';
 import { html } from '../html.ts';
 import type { WebPage } from '../pages/page.ts';

@@ -14,7 +14,7 @@ import { DependencyGraph, buildDependencyGraph } from '../dependencies.ts';
 import { renderMermaid } from '../diagram/mermaid.ts';
 import { renderSvg, type DiagramOverlay } from '../diagram/svg.ts';
 import { EventSummary, summarizeEvents } from '../events.ts';
-import { ResourceFilter, paginateSummaries } from '../instances.ts';
+import { ResourceFilter, paginateSummaries } from '../summary.ts';
 import {
   countResourcesByState,
   buildStateCountOverlay,
@@ -23,8 +23,8 @@ import {
   buildResourceOverlay,
 } from '../overlay.ts';
 import { sendTextResponse } from '../send.ts';
-import { InvalidPreviewError, previewChange, ChangePreview, PreviewRequest } from '../whatif.ts';
-import { ResourceDiagnosis, diagnoseTransitions, diagnoseResource } from '../why.ts';
+import { InvalidPreviewError, previewChange, ChangePreview, PreviewRequest } from '../preview.ts';
+import { ResourceDiagnosis, diagnoseTransitions, diagnoseResource } from '../diagnosis.ts';
 import { buildOpenApiDocument } from './openapi.ts';
 import { HttpProblemError, sendProblemDetails } from './problem.ts';
 import type { ApiRequest, ApiRoute } from './route.ts';

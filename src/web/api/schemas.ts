@@ -1,6 +1,6 @@
 /** Response schemas of the HTTP API. */
 import { z } from 'zod';
-import { ResourceSummary } from '../instances.ts';
+import { ResourceSummary } from '../summary.ts';
 
 export const StateMachineResponse = z.object({
   kind: z.string(),

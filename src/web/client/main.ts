@@ -1,6 +1,6 @@
-import type { ResourceSummary } from '../instances.ts';
-import { formatDuration } from '../lasting.ts';
-import { renderResourceRow } from '../pages/row.ts';
+import type { ResourceSummary } from '../summary.ts';
+import { formatDuration } from '../duration.ts';
+import { renderResourceRow } from '../pages/components.ts';
 import { morphElement, getSelectedBlocks } from './morph.ts';
 
 /** The browser script that adds live updates. All pages are readable without it. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { getCompiledMachine } from '../../machines/engine/machine/decide.ts';
+import { getCompiledMachine } from '../../machines/engine/machine/next-state.ts';
 import { kinds } from '../../machines/index.ts';
 import { findDiagramDirectory, loadTransitionCoverage, loadDiagrams } from '../diagrams.ts';
 import {

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
-import { getCompiledMachine } from '../../machines/engine/machine/decide.ts';
+import { getCompiledMachine } from '../../machines/engine/machine/next-state.ts';
 import type { TakenTransition, MachineEffect } from '../../machines/engine/machine/machine.ts';
-import { formatGuardClause } from '../../machines/engine/machine/terms.ts';
+import { formatGuardClause } from '../../machines/engine/machine/guards.ts';
 
 /**
  * The states and transitions of a state machine, prepared for drawing. Transitions with the same target and guard are

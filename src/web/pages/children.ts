@@ -1,7 +1,7 @@
 import type { ChildSummary } from '../children.ts';
 import { html, type Html } from '../html.ts';
 import { healthLabels, type ResourceHealth } from '../health.ts';
-import { resourcePagePath, renderHealthBadge, renderHtmlTable } from './row.ts';
+import { resourcePagePath, renderHealthBadge, renderHtmlTable } from './components.ts';
 
 const builtinHealthLabels: Partial<Record<ResourceHealth, string>> = { done: 'OK' };
 const healthRank = { actionRequired: 0, failed: 0, unknown: 1, paused: 1, active: 2, waiting: 3, done: 4 };

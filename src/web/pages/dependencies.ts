@@ -2,13 +2,13 @@ import type { Authorizer } from '../access/access.ts';
 import { listVisibleSummaries, type WebContext } from '../context.ts';
 import { buildDependencyGraph, type DependencyGraph } from '../dependencies.ts';
 import { healthIconPaths } from '../diagram/icons.ts';
-import { layoutDependencyGraph, removeTransitiveEdges, type RoutedDependencyEdge } from '../diagram/levels.ts';
+import { layoutDependencyGraph, removeTransitiveEdges, type RoutedDependencyEdge } from '../diagram/layered-layout.ts';
 import { html, type Html } from '../html.ts';
-import type { ResourceSummary } from '../instances.ts';
+import type { ResourceSummary } from '../summary.ts';
 import { formatResourceKey, parseResourceKey } from '../keys.ts';
 import { healthLabels } from '../health.ts';
 import type { WebPage } from './page.ts';
-import { resourcePagePath } from './row.ts';
+import { resourcePagePath } from './components.ts';
 
 /** A graph with more nodes is unreadable. */
 const maxGraphNodes = 150;

@@ -3,9 +3,9 @@ import { findForbiddenKinds, type Authorizer } from '../access/access.ts';
 import { requireVisibleResource, type WebContext } from '../context.ts';
 import { summarizeEvents, type EventSummary } from '../events.ts';
 import { html } from '../html.ts';
-import type { ResourcePathParams } from './instance.ts';
+import type { ResourcePathParams } from './resource.ts';
 import type { WebPage } from './page.ts';
-import { renderTimestamp, resourcePagePath, renderHealthBadge, renderHtmlTable } from './row.ts';
+import { renderTimestamp, resourcePagePath, renderHealthBadge, renderHtmlTable } from './components.ts';
 
 /**
  * Renders the Events of a resource and its owned objects. This is a separate page because every load queries the API

@@ -1,7 +1,7 @@
 import { html } from '../html.ts';
 import { healthValues } from '../health.ts';
 import type { WebPage } from './page.ts';
-import { renderHealthBadge } from './row.ts';
+import { renderHealthBadge } from './components.ts';
 
 const healthDescriptions = {
   active: 'The operator is creating, updating or deleting objects. The status message shows the current step.',

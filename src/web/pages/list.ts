@@ -1,10 +1,10 @@
 import type { Authorizer } from '../access/access.ts';
 import { listVisibleSummaries, type WebContext } from '../context.ts';
 import { html } from '../html.ts';
-import { paginateSummaries, type ResourceFilter } from '../instances.ts';
+import { paginateSummaries, type ResourceFilter } from '../summary.ts';
 import { healthValues, healthLabels } from '../health.ts';
 import type { WebPage } from './page.ts';
-import { renderResourceTable } from './row.ts';
+import { renderResourceTable } from './components.ts';
 
 const pageSize = 100;
 

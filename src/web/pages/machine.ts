@@ -2,10 +2,10 @@ import type { Authorizer } from '../access/access.ts';
 import { requireStateMachine, listVisibleSummaries, type WebContext } from '../context.ts';
 import { renderSvg } from '../diagram/svg.ts';
 import { html, unescapedHtml } from '../html.ts';
-import { paginateSummaries } from '../instances.ts';
+import { paginateSummaries } from '../summary.ts';
 import { countResourcesByState, buildStateCountOverlay, buildCoverageOverlay } from '../overlay.ts';
 import type { WebPage } from './page.ts';
-import { renderHtmlTable, renderResourceTable, renderDownloadLinks } from './row.ts';
+import { renderHtmlTable, renderResourceTable, renderDownloadLinks } from './components.ts';
 
 export function renderStateMachineListPage({ view, diagrams }: WebContext): WebPage {
   const body = html`<h1>State machines</h1>

@@ -2,20 +2,20 @@ import type { KubeObject } from '../../kube/object.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { Authorizer } from '../access/access.ts';
 import { listVisibleSummaries, type WebContext } from '../context.ts';
-import { buildActivityTimeline, type TimelineEntry } from '../past/happenings.ts';
+import { buildActivityTimeline, type TimelineEntry } from '../history/activity.ts';
 import { html, type Html } from '../html.ts';
-import { countReadyResources, summarizeResource, type ResourceSummary } from '../instances.ts';
+import { countReadyResources, summarizeResource, type ResourceSummary } from '../summary.ts';
 import { formatResourceKey, getResourceIdentity } from '../keys.ts';
-import { collectUniqueWarnings } from '../lacks.ts';
-import { isControlledBy, getOwnedCustomKinds } from '../made.ts';
+import { collectUniqueWarnings } from '../warnings.ts';
+import { isControlledBy, getOwnedCustomKinds } from '../owned.ts';
 import { healthValues, healthLabels } from '../health.ts';
-import { groupIntoIncidents, type Incident } from '../stories.ts';
-import { getRecordedOutages } from '../past/down-time.ts';
-import { buildAvailabilitySpans } from '../past/timeline.ts';
-import { suggestActionForResource } from '../why.ts';
+import { groupIntoIncidents, type Incident } from '../incidents.ts';
+import { getRecordedOutages } from '../history/outages.ts';
+import { buildAvailabilitySpans } from '../history/availability.ts';
+import { suggestActionForResource } from '../diagnosis.ts';
 import type { WebPage } from './page.ts';
-import { renderTimestamp, resourcePagePath, renderHealthBadge, renderElapsedSince } from './row.ts';
-import { renderIncidentCard } from './story.ts';
+import { renderTimestamp, resourcePagePath, renderHealthBadge, renderElapsedSince } from './components.ts';
+import { renderIncidentCard } from './incident.ts';
 import {
   describeDowntime,
   renderOutagePeriod,

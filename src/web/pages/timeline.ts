@@ -2,9 +2,9 @@ import type { KubeObject } from '../../kube/object.ts';
 import type { Outage } from '../../machines/engine/status/outages.ts';
 import { html, type Html } from '../html.ts';
 import { getResourceIdentity } from '../keys.ts';
-import { formatDuration } from '../lasting.ts';
-import { getTimelineStartMs, buildAvailabilitySpans, type AvailabilitySpan } from '../past/timeline.ts';
-import { renderTimestamp, resourcePagePath } from './row.ts';
+import { formatDuration } from '../duration.ts';
+import { getTimelineStartMs, buildAvailabilitySpans, type AvailabilitySpan } from '../history/availability.ts';
+import { renderTimestamp, resourcePagePath } from './components.ts';
 
 /**
  * Renders the availability of a resource over time as a bar. Each resource in `others` that had an outage gets its own

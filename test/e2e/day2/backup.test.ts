@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { spawnKubectlPlugin } from '../../support/plugin.ts';
-import { runSqlAsRoot } from '../support/cloud.ts';
+import { runSqlAsRoot } from '../support/cluster.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { deploySingleMariaDB, scaleToGaleraCluster, galeraMemberPods, galeraNamespace } from '../support/galera.ts';
 import { readClusterInfo, kubectl } from '../support/kubectl.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { waitForCondition } from '../support/cloud.ts';
+import { waitForCondition } from '../support/cluster.ts';
 import { createInstance, deployControlPlane, getInstance, patchControlPlaneSpec } from '../support/control-plane.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { listObjects, waitFor } from '../support/kubectl.ts';
@@ -10,8 +10,8 @@ import {
   runAdminScript,
   runNovaManage,
   controlPlaneName,
-} from '../support/whole-cloud.ts';
-import { setOperatorAnnotation } from './cloud.ts';
+} from '../support/minimal-control-plane.ts';
+import { setOperatorAnnotation } from './harness.ts';
 
 const fixture = useDeploymentFixture([controlPlaneNamespace], deployControlPlane);
 

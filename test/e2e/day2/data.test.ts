@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { listStartedJobNames, listManagedResources, waitForCondition, readSecretData } from '../support/cloud.ts';
+import { listStartedJobNames, listManagedResources, waitForCondition, readSecretData } from '../support/cluster.ts';
 import { runKubectlPlugin } from '../../support/plugin.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { readClusterInfo, getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
-import { findChangedJobs, waitForStableReady, runControlPlaneSql, readPersistentState } from '../support/life.ts';
+import { findChangedJobs, waitForStableReady, runControlPlaneSql, readPersistentState } from '../support/disruption.ts';
 import { waitForApisResponding, stopTrafficGenerator } from '../support/requests.ts';
 import {
   applyControlPlane,
@@ -12,9 +12,9 @@ import {
   controlPlaneRef,
   runAdminScript,
   controlPlaneName,
-} from '../support/whole-cloud.ts';
+} from '../support/minimal-control-plane.ts';
 import { patchControlPlaneSpec } from '../support/control-plane.ts';
-import { setOperatorAnnotation, deployControlPlaneWithTraffic } from './cloud.ts';
+import { setOperatorAnnotation, deployControlPlaneWithTraffic } from './harness.ts';
 
 const servicesWithDatabase = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
 

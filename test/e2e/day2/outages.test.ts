@@ -1,14 +1,24 @@
 import { expect, it } from 'vitest';
 import { runKubectlPlugin } from '../../support/plugin.ts';
-import { waitForCondition, getRunningContainerId } from '../support/cloud.ts';
+import { waitForCondition, getRunningContainerId } from '../support/cluster.ts';
 import { createNetwork, showOvnNorthbound } from '../support/control-plane.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { readClusterInfo, getObject, kubectl, waitFor } from '../support/kubectl.ts';
-import { expectRecoveryFrom, killComponentPods, listComponentPods, checksAffectedByWorkload } from '../support/life.ts';
-import { blockPodTraffic, countReadyEndpoints, freezeContainer, thawContainer } from '../support/losses.ts';
+import {
+  expectRecoveryFrom,
+  killComponentPods,
+  listComponentPods,
+  checksAffectedByWorkload,
+} from '../support/disruption.ts';
+import { blockPodTraffic, countReadyEndpoints, freezeContainer, thawContainer } from '../support/containers.ts';
 import { readOnlyApiChecks } from '../support/requests.ts';
-import { controlPlaneNamespace, controlPlaneRef, controlPlaneName, listRestartedPods } from '../support/whole-cloud.ts';
-import { deployControlPlaneWithTraffic } from './cloud.ts';
+import {
+  controlPlaneNamespace,
+  controlPlaneRef,
+  controlPlaneName,
+  listRestartedPods,
+} from '../support/minimal-control-plane.ts';
+import { deployControlPlaneWithTraffic } from './harness.ts';
 
 useDeploymentFixture([controlPlaneNamespace], deployControlPlaneWithTraffic);
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
-import { tlsPort } from '../../../src/machines/engine/reached.ts';
+import { tlsPort } from '../../../src/machines/engine/ingress-rules.ts';
 import { getObject, kubectl } from '../support/kubectl.ts';
-import { controlPlaneNamespace, controlPlaneName } from '../support/whole-cloud.ts';
+import { controlPlaneNamespace, controlPlaneName } from '../support/minimal-control-plane.ts';
 
 const apiPorts = {
   'keystone-api': 5000,

@@ -8,7 +8,7 @@ import {
   runSqlAsRoot,
   tagImage,
   untagImage,
-} from '../support/cloud.ts';
+} from '../support/cluster.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { applyObject, getObject, kubectl, listObjects, waitFor } from '../support/kubectl.ts';
 import { runOpenStackScript, keystoneImage, issueAdminToken } from '../support/openstack.ts';

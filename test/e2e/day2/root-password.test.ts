@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { runSqlAsRoot, readSecretData } from '../support/cloud.ts';
+import { runSqlAsRoot, readSecretData } from '../support/cluster.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import {
   expectEqualChecksums,
@@ -10,7 +10,7 @@ import {
   runWithWriteLoad,
 } from '../support/galera.ts';
 import { getObject, kubectl, waitFor } from '../support/kubectl.ts';
-import { waitForReadyMembers } from '../support/members.ts';
+import { waitForReadyMembers } from '../support/cluster-members.ts';
 
 useDeploymentFixture([galeraNamespace], async () => {
   await deploySingleMariaDB();

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { getRunningContainerId } from '../support/cloud.ts';
+import { getRunningContainerId } from '../support/cluster.ts';
 import { deployControlPlane } from '../support/control-plane.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { kubectl, waitFor } from '../support/kubectl.ts';
-import { ensureTestImage, listComponentPods } from '../support/life.ts';
-import { freezeContainer, thawContainer } from '../support/losses.ts';
-import { allTestedReleases } from '../support/tried.ts';
-import { controlPlaneNamespace, runAdminScript, controlPlaneName } from '../support/whole-cloud.ts';
+import { ensureTestImage, listComponentPods } from '../support/disruption.ts';
+import { freezeContainer, thawContainer } from '../support/containers.ts';
+import { allTestedReleases } from '../support/releases.ts';
+import { controlPlaneNamespace, runAdminScript, controlPlaneName } from '../support/minimal-control-plane.ts';
 
 // The oldest release under test is the most likely to run Nova under eventlet.
 useDeploymentFixture([controlPlaneNamespace], () =>

@@ -5,19 +5,24 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import type { TlsSpec } from '../../../src/machines/parts/spec.ts';
+import type { TlsSpec } from '../../../src/machines/openstack/spec-fields.ts';
 import { dumpClusterState } from '../support/dump.ts';
 import { applyObject, getObject, kubectl, listObjects, waitFor } from '../support/kubectl.ts';
-import { expectRecoveryFrom, waitForStableReady, formatDisruptionReport, type Disruption } from '../support/life.ts';
+import {
+  expectRecoveryFrom,
+  waitForStableReady,
+  formatDisruptionReport,
+  type Disruption,
+} from '../support/disruption.ts';
 import {
   controlPlaneNamespace,
   controlPlaneName,
   expectedVerifyResults,
   runVerifyCommand,
-} from '../support/whole-cloud.ts';
-import { capturePodTraffic } from './capture.ts';
+} from '../support/minimal-control-plane.ts';
+import { capturePodTraffic } from './packet-capture.ts';
 import { patchControlPlaneSpec } from '../support/control-plane.ts';
-import { deployControlPlaneWithTraffic } from './cloud.ts';
+import { deployControlPlaneWithTraffic } from './harness.ts';
 import { expectedTlsResults, probeTlsPorts } from './ports.ts';
 
 const apis = ['keystone', 'glance', 'placement', 'neutron', 'nova'];

@@ -8,7 +8,7 @@ import {
   installOperator,
   createRestrictedNamespace,
   waitForDaemonSetReady,
-} from '../support/cloud.ts';
+} from '../support/cluster.ts';
 import { dumpClusterState } from '../support/dump.ts';
 import { applyObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
 import { runOpenStackScript } from '../support/openstack.ts';

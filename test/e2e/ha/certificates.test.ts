@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { installOperator } from '../support/cloud.ts';
+import { installOperator } from '../support/cluster.ts';
 import { getObject, listObjects, waitFor } from '../support/kubectl.ts';
 import {
   findChangedJobs,
@@ -9,14 +9,14 @@ import {
   rotateSecretAndWait,
   runControlPlaneSql,
   readPersistentState,
-} from '../support/life.ts';
+} from '../support/disruption.ts';
 import {
   findApiOutages,
   readApiCheckResults,
   startTrafficGenerator,
   stopTrafficGenerator,
 } from '../support/requests.ts';
-import { applyControlPlane, controlPlaneNamespace, controlPlaneName } from '../support/whole-cloud.ts';
+import { applyControlPlane, controlPlaneNamespace, controlPlaneName } from '../support/minimal-control-plane.ts';
 import {
   formatOutages,
   failoverWindowSeconds,
@@ -27,7 +27,7 @@ import {
   haTestBaseSpec,
   tearDownHaControlPlane,
   addReportRow,
-} from './cloud.ts';
+} from './harness.ts';
 
 /** Certificate renewal in a highly available cloud with TLS, under continuous requests. */
 

@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Annotation } from '../../../src/machines/engine/annotations.ts';
-import { clusteredSpecByKind } from '../../support/clusters.ts';
-import { installOperator, createRestrictedNamespace, runSqlAsRoot } from '../support/cloud.ts';
+import { clusteredSpecByKind } from '../../support/clustered-specs.ts';
+import { installOperator, createRestrictedNamespace, runSqlAsRoot } from '../support/cluster.ts';
 import { applyObject, getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
 
 /** Galera, RabbitMQ and OVN clusters on one node renew the certificates with which their members authenticate each other. */

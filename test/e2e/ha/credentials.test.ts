@@ -1,8 +1,13 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { kubectl, waitFor } from '../support/kubectl.ts';
-import { expectRecoveryFrom, waitForStableReady, rotateSecretAndWait, runControlPlaneSql } from '../support/life.ts';
-import { controlPlaneNamespace, controlPlaneName } from '../support/whole-cloud.ts';
-import { deployHaControlPlane, singleReplicaChecks, tearDownHaControlPlane } from './cloud.ts';
+import {
+  expectRecoveryFrom,
+  waitForStableReady,
+  rotateSecretAndWait,
+  runControlPlaneSql,
+} from '../support/disruption.ts';
+import { controlPlaneNamespace, controlPlaneName } from '../support/minimal-control-plane.ts';
+import { deployHaControlPlane, singleReplicaChecks, tearDownHaControlPlane } from './harness.ts';
 
 /** Tests the least-privilege credentials of the services, on an HA control plane under continuous requests. */
 

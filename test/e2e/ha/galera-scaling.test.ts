@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { runSqlAsRoot } from '../support/cloud.ts';
+import { runSqlAsRoot } from '../support/cluster.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import {
   expectEqualChecksums,
@@ -12,7 +12,7 @@ import {
   applyMariaDB,
 } from '../support/galera.ts';
 import { getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
-import { waitForReadyMembers } from '../support/members.ts';
+import { waitForReadyMembers } from '../support/cluster-members.ts';
 
 useDeploymentFixture([galeraNamespace], async () => {
   await deploySingleMariaDB();

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { waitForCondition, runSqlAsRoot } from '../support/cloud.ts';
+import { waitForCondition, runSqlAsRoot } from '../support/cluster.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { applyObject, kubectl, waitFor } from '../support/kubectl.ts';
 import {
@@ -15,7 +15,7 @@ import {
   waitForGaleraAgentStatus,
   runWithWriteLoad,
 } from '../support/galera.ts';
-import { waitForReadyMembers } from '../support/members.ts';
+import { waitForReadyMembers } from '../support/cluster-members.ts';
 
 useDeploymentFixture([galeraNamespace], async () => {
   await deploySingleMariaDB();

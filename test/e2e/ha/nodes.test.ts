@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import type { KubeObject } from '../../../src/kube/object.ts';
-import { waitForLeaderPod, operatorNamespace, getResourceVersions } from '../support/cloud.ts';
+import { waitForLeaderPod, operatorNamespace, getResourceVersions } from '../support/cluster.ts';
 import { dumpClusterState } from '../support/dump.ts';
 import { getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
 import {
@@ -12,9 +12,9 @@ import {
   waitForStableReady,
   runControlPlaneSql,
   readPersistentState,
-} from '../support/life.ts';
+} from '../support/disruption.ts';
 import { stopTrafficGenerator } from '../support/requests.ts';
-import { applyControlPlane, controlPlaneNamespace, controlPlaneName } from '../support/whole-cloud.ts';
+import { applyControlPlane, controlPlaneNamespace, controlPlaneName } from '../support/minimal-control-plane.ts';
 import {
   restartTraffic,
   deployHaControlPlane,
@@ -28,7 +28,7 @@ import {
   haTestBaseSpec,
   tearDownHaControlPlane,
   addReportRow,
-} from './cloud.ts';
+} from './harness.ts';
 
 /**
  * How long requests may fail after a node is lost. Kubernetes takes up to 50 s to detect the loss, and routes requests

@@ -6,7 +6,7 @@ import {
   getRunningContainerId,
   installOperator,
   createRestrictedNamespace,
-} from '../support/cloud.ts';
+} from '../support/cluster.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { applyObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
 import { runOpenStackScript } from '../support/openstack.ts';

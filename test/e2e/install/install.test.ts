@@ -1,9 +1,14 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { KubeObject } from '../../../src/kube/object.ts';
-import { waitForCondition, createRestrictedNamespace, operatorNamespace, uninstallOperator } from '../support/cloud.ts';
+import {
+  waitForCondition,
+  createRestrictedNamespace,
+  operatorNamespace,
+  uninstallOperator,
+} from '../support/cluster.ts';
 import { dumpClusterState } from '../support/dump.ts';
 import { getObject, kubectl, listObjects, kubectlTimeoutFlag } from '../support/kubectl.ts';
-import { commandsUnderHeadings, helmInstallCommands, createDocsShell, type DocsShell } from '../support/reader.ts';
+import { commandsUnderHeadings, helmInstallCommands, createDocsShell, type DocsShell } from '../support/docs-shell.ts';
 
 const namespace = 'installed';
 const installCommands = helmInstallCommands();

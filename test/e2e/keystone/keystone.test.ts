@@ -19,7 +19,7 @@ import {
   listJobRuns,
   readSecretData,
   getResourceVersions,
-} from '../support/cloud.ts';
+} from '../support/cluster.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { withPortForward, getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
 import { runOpenStackScript, issueAdminToken } from '../support/openstack.ts';

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { supportedReleases } from '../../../src/machines/parts/data/releases.ts';
-import { novaUpgradeCheckScript } from '../../../src/machines/parts/openstack/cell-scripts.ts';
-import { ImageChroot, buildImageLayers, type ChrootProcess } from './root.ts';
+import { supportedReleases } from '../../../src/machines/openstack/releases.ts';
+import { novaUpgradeCheckScript } from '../../../src/machines/kinds/nova/cell-scripts.ts';
+import { ImageChroot, buildImageLayers, type ChrootProcess } from './chroot.ts';
 import { schemaTestServices, type SendApiRequest, type SchemaTestService } from './services.ts';
 
 const [databasePort, apiPort] = [23306, 28080];

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/parts/data/releases.ts';
-import { listJobRuns } from '../support/cloud.ts';
+import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/openstack/releases.ts';
+import { listJobRuns } from '../support/cluster.ts';
 import {
   createNetwork,
   createInstance,
@@ -11,7 +11,7 @@ import {
 } from '../support/control-plane.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
-import { expectRecoveryFrom } from '../support/life.ts';
+import { expectRecoveryFrom } from '../support/disruption.ts';
 import { startTrafficGenerator } from '../support/requests.ts';
 import {
   rerunJobPod,
@@ -23,7 +23,7 @@ import {
   listRestartedPods,
   expectedVerifyResults,
   runVerifyCommand,
-} from '../support/whole-cloud.ts';
+} from '../support/minimal-control-plane.ts';
 
 const fixture = useDeploymentFixture([controlPlaneNamespace], deployControlPlane);
 

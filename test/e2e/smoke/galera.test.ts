@@ -10,7 +10,7 @@ import {
   galeraNamespace,
   runWithWriteLoad,
 } from '../support/galera.ts';
-import { runSqlAsRoot } from '../support/cloud.ts';
+import { runSqlAsRoot } from '../support/cluster.ts';
 
 let rowsBeforeScaling: number;
 

@@ -1,13 +1,13 @@
-import { waitForCondition, ensureOperator, createRestrictedNamespace } from './cloud.ts';
+import { waitForCondition, ensureOperator, createRestrictedNamespace } from './cluster.ts';
 import { kubectl } from './kubectl.ts';
-import { ensureTestImage } from './life.ts';
+import { ensureTestImage } from './disruption.ts';
 import {
   applyControlPlane,
   controlPlaneNamespace,
   controlPlaneRef,
   runAdminScript,
   controlPlaneName,
-} from './whole-cloud.ts';
+} from './minimal-control-plane.ts';
 
 /** Installs the operator, applies the minimal control plane or the given spec, and waits until it is Ready. */
 export async function deployControlPlane(spec?: object): Promise<void> {

@@ -1,7 +1,7 @@
 import { beforeEach } from 'vitest';
 import { dumpClusterState } from './dump.ts';
 import { startNode } from './node.ts';
-import { allTestedReleases } from './tried.ts';
+import { allTestedReleases } from './releases.ts';
 
 export interface DeploymentFixture {
   /** Marks the cluster as changed. The next test, if there is one, starts with a new cluster. */

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
-import { galeraAgentScript } from '../../../src/machines/parts/data/galera-member.ts';
+import { galeraAgentScript } from '../../../src/machines/kinds/mariadb/galera-agent.ts';
 import { spawnKubectlPlugin } from '../../support/plugin.ts';
-import { installOperator, createRestrictedNamespace, runSqlAsRoot } from './cloud.ts';
+import { installOperator, createRestrictedNamespace, runSqlAsRoot } from './cluster.ts';
 import { applyObject, readClusterInfo, kubectl, waitFor } from './kubectl.ts';
-import { startClientPod, runPythonInClientPod, waitForReadyMembers } from './members.ts';
+import { startClientPod, runPythonInClientPod, waitForReadyMembers } from './cluster-members.ts';
 
 /** Helpers for a MariaDB resource named `m`, which runs as a single server or as a Galera cluster on one node. */
 

@@ -1,8 +1,8 @@
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
-import { listComponentPods } from '../support/life.ts';
-import { controlPlaneNamespace, runAdminScript, controlPlaneName } from '../support/whole-cloud.ts';
+import { listComponentPods } from '../support/disruption.ts';
+import { controlPlaneNamespace, runAdminScript, controlPlaneName } from '../support/minimal-control-plane.ts';
 
 /** A fault that `kubectl openstack verify` must detect. */
 export interface VerifyFault {

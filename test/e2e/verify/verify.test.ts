@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { waitForCondition, ensureOperator, createRestrictedNamespace } from '../support/cloud.ts';
+import { waitForCondition, ensureOperator, createRestrictedNamespace } from '../support/cluster.ts';
 import { readClusterInfo, getObject, kubectl, listObjects, waitFor } from '../support/kubectl.ts';
 import {
   applyControlPlane,
@@ -9,7 +9,7 @@ import {
   runAdminScript,
   parseVerifySteps,
   controlPlaneServices,
-} from '../support/whole-cloud.ts';
+} from '../support/minimal-control-plane.ts';
 import { spawnKubectlPlugin } from '../../support/plugin.ts';
 import { verifyFaults } from './faults.ts';
 

@@ -11,7 +11,7 @@ import {
   operatorGroupPath,
   secretObject,
   widgetObject,
-} from './paths.ts';
+} from './fixtures.ts';
 
 /** Covers server-side apply: creation, conflicts, forced applies and no-op applies. */
 export const serverSideApplySuite: ConformanceSuite = {

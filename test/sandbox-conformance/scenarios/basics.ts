@@ -19,7 +19,7 @@ import {
   secretObject,
   serviceObject,
   widgetObject,
-} from './paths.ts';
+} from './fixtures.ts';
 
 /** Covers reading and writing a single object, including malformed requests. */
 export const basicCrudSuite: ConformanceSuite = {

@@ -1,5 +1,5 @@
 import { get, MERGE_PATCH, patch, post, remove, type ConformanceSuite, type ResponseProjection } from '../step.ts';
-import { appsApiPath, coreApiPath, buildKubeObject, serviceObject } from './paths.ts';
+import { appsApiPath, coreApiPath, buildKubeObject, serviceObject } from './fixtures.ts';
 
 /** Omits managedFields and resourceVersion, because the sandbox controllers have no individual field manager names. */
 const withoutWriteMetadata: ResponseProjection = {

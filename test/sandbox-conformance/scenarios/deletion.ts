@@ -8,7 +8,7 @@ import {
   secretObject,
   serviceObject,
   widgetObject,
-} from './paths.ts';
+} from './fixtures.ts';
 
 const NAMESPACE_PATH = '/api/v1/namespaces/{ns}';
 const waitUntilDeleted = (path: string): ScenarioStep => get(path, { until: { status: 404 } });

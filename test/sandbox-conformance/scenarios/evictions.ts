@@ -7,7 +7,7 @@ import {
   type ConformanceSuite,
   type ResponseProjection,
 } from '../step.ts';
-import { appsApiPath, configMapObject, coreApiPath, deploymentObject, buildKubeObject } from './paths.ts';
+import { appsApiPath, configMapObject, coreApiPath, deploymentObject, buildKubeObject } from './fixtures.ts';
 
 const pdbPath = (rest = ''): string => `/apis/policy/v1/namespaces/{ns}/poddisruptionbudgets${rest}`;
 /** Builds a PodDisruptionBudget that selects Pods by the `app` label, unless `spec` sets another selector. */

@@ -11,7 +11,7 @@ interface RecordedRequest {
 
 const recorded = JSON.parse(readFileSync(new URL('kubectl.json', import.meta.url), 'utf8')) as RecordedRequest[];
 
-/** Replays the requests of one kubectl session, as recorded by `test/sandbox-conformance/kubectl.ts`. */
+/** Replays the requests of one kubectl session, as recorded by `test/sandbox-conformance/record-kubectl.ts`. */
 export const kubectlSuite: ConformanceSuite = {
   name: 'kubectl',
   scenarios: [

@@ -7,7 +7,7 @@ import {
   leasesPath,
   secretObject,
   widgetObject,
-} from './paths.ts';
+} from './fixtures.ts';
 
 const createThreeLeases: ScenarioStep[] = ['a', 'b', 'c'].map((name, index) =>
   post(leasesPath(), leaseObject(name, { metadata: { labels: { app: 'x', n: String(index) } } }), { as: name }),

@@ -1,5 +1,5 @@
 import { apply, get, MERGE_PATCH, patch, post, put, remove, type ConformanceSuite } from '../step.ts';
-import { coreApiPath, buildKubeObject, serviceObject } from './paths.ts';
+import { coreApiPath, buildKubeObject, serviceObject } from './fixtures.ts';
 
 const TABLE = { headers: { Accept: 'application/json;as=Table;v=v1;g=meta.k8s.io' } };
 const networkingPath = (rest: string): string => `/apis/networking.k8s.io/v1/namespaces/{ns}/${rest}`;

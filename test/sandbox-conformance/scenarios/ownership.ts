@@ -17,7 +17,7 @@ import {
   deploymentObject,
   serviceObject,
   widgetObject,
-} from './paths.ts';
+} from './fixtures.ts';
 
 const template = (spec: object): object => ({ template: { metadata: { labels: { app: 'x' } }, spec } });
 const mainContainer = { name: 'main', image: 'i:1' };

@@ -7,7 +7,7 @@ import {
   ruleObject,
   thingObject,
   widgetObject,
-} from './paths.ts';
+} from './fixtures.ts';
 
 const createWidget = (spec: unknown, rest: object = {}): ScenarioStep =>
   post(testGroupPath('widgets?dryRun=All'), widgetObject('x', { spec, ...rest }));

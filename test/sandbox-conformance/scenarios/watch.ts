@@ -17,7 +17,7 @@ import {
   leasesPath,
   secretObject,
   widgetObject,
-} from './paths.ts';
+} from './fixtures.ts';
 
 /** Covers watches: initial events, event delivery and termination. */
 export const watchRequestsSuite: ConformanceSuite = {

@@ -1,4 +1,4 @@
-import type { BugInjection } from '../fleet.ts';
+import type { BugInjection } from '../operator-replicas.ts';
 
 /** A known bug that the simulation must detect when it is injected into the operator. */
 export interface InjectedBug {

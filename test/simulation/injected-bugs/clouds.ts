@@ -2,7 +2,7 @@ import type { KubeClient } from '../../../src/kube/client.ts';
 import type { ResourceType } from '../../../src/kube/object.ts';
 import { FINALIZER } from '../../../src/machines/engine/annotations.ts';
 import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
-import { API_GROUP } from '../../../src/machines/engine/resource.ts';
+import { API_GROUP } from '../../../src/machines/engine/custom-resource.ts';
 import { kinds } from '../../../src/machines/index.ts';
 import type { InjectedBug } from './bug.ts';
 import {

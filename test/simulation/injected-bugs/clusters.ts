@@ -1,9 +1,9 @@
 import type { KubeClient } from '../../../src/kube/client.ts';
 import { Builtin, type KubeObject } from '../../../src/kube/object.ts';
 import type { InjectedBug } from './bug.ts';
-import type { BugInjection } from '../fleet.ts';
+import type { BugInjection } from '../operator-replicas.ts';
 import { injectIntoManagedResources, injectIntoRenderContext, injectIntoClient } from './services.ts';
-import { getPath } from '../truth.ts';
+import { getPath } from '../invariant-context.ts';
 
 const statefulSetIds = ['server', 'nb-db', 'sb-db'];
 

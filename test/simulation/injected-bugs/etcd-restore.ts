@@ -1,8 +1,8 @@
 import type { KubeClient, WatchEvent } from '../../../src/kube/client.ts';
 import { isApiError } from '../../../src/kube/errors.ts';
 import type { KubeObject, ObjectRef, ResourceType } from '../../../src/kube/object.ts';
-import { sleep, type Clock } from '../../../src/kube/ports.ts';
-import { isNewerResourceVersion } from '../../../src/runtime/caches/store.ts';
+import { sleep, type Clock } from '../../../src/kube/clock.ts';
+import { isNewerResourceVersion } from '../../../src/runtime/cache/store.ts';
 import type { InjectedBug } from './bug.ts';
 
 /** Bugs that have an effect only after an etcd restore. */

@@ -12,7 +12,7 @@ import {
   parseOwnerAnnotation,
   type InvariantChecker,
   type InvariantContext,
-} from '../truth.ts';
+} from '../invariant-context.ts';
 
 /** Checks I4 and I5: generated Secrets keep their data, and data is deleted only with the `Delete` policy. */
 export function createDataSafetyChecker(ctx: InvariantContext): InvariantChecker {

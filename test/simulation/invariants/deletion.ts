@@ -17,7 +17,7 @@ import {
   dependencyNamesOf,
   type InvariantChecker,
   type InvariantContext,
-} from '../truth.ts';
+} from '../invariant-context.ts';
 
 const workloadTypes: readonly ResourceType[] = [
   Builtin.Deployment,

@@ -18,7 +18,7 @@ import {
   isImageCompatibleWithSchema,
   type InvariantChecker,
   type InvariantContext,
-} from '../truth.ts';
+} from '../invariant-context.ts';
 
 /**
  * Maps a Job ID to the input that identifies a run. The Job must succeed only once for each such input and data volume.

@@ -1,7 +1,7 @@
 import { Builtin, qualifiedResourceName, type KubeObject } from '../../../src/kube/object.ts';
 import type { SimulatedRequest } from '../faults.ts';
-import { operatorNamespace, secondOperatorNamespace } from '../fleet.ts';
-import { getPath, writeVerbs, type InvariantChecker, type InvariantContext } from '../truth.ts';
+import { operatorNamespace, secondOperatorNamespace } from '../operator-replicas.ts';
+import { getPath, writeVerbs, type InvariantChecker, type InvariantContext } from '../invariant-context.ts';
 
 /** The maximum time for which a leader may write after its last Lease renewal. */
 const renewDeadlineMs = 10_000;

@@ -12,7 +12,7 @@ import {
   decodeSecretValue,
   type InvariantChecker,
   type InvariantContext,
-} from '../truth.ts';
+} from '../invariant-context.ts';
 
 /** Kinds whose members leave the cluster on their own before their Pod is deleted. */
 const selfLeavingKinds: readonly string[] = ['RabbitMQ', 'OVNNetwork'];

@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { KubeObject } from '../../../src/kube/object.ts';
 import { Label, MANAGED_BY } from '../../../src/machines/engine/annotations.ts';
-import { operatorNamespace, secondOperatorNamespace } from '../fleet.ts';
+import { operatorNamespace, secondOperatorNamespace } from '../operator-replicas.ts';
 import {
   isAdoptionRequested,
   formatKindAndName,
   parseOwnerAnnotation,
   type InvariantChecker,
   type InvariantContext,
-} from '../truth.ts';
+} from '../invariant-context.ts';
 
 const exemptKinds: readonly string[] = ['Event', 'Lease'];
 const operatorNamespaces: readonly string[] = [operatorNamespace, secondOperatorNamespace];

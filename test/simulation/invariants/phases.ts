@@ -9,7 +9,7 @@ import {
   controlPlanePhases,
   type InvariantChecker,
   type InvariantContext,
-} from '../truth.ts';
+} from '../invariant-context.ts';
 
 /**
  * Checks I14 and I7 for control planes: a phase is created after earlier phases were Ready, and phases are deleted in

@@ -15,7 +15,7 @@ import {
   normalizeServiceImage,
   getJobEnvValue,
   type InvariantContext,
-} from '../truth.ts';
+} from '../invariant-context.ts';
 
 type RequiredObjects = readonly (readonly [ResourceType, ...suffixes: string[]])[];
 

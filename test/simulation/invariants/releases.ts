@@ -7,7 +7,7 @@ import {
   controlPlanePhases,
   type InvariantChecker,
   type InvariantContext,
-} from '../truth.ts';
+} from '../invariant-context.ts';
 
 const upgradeOrder = controlPlanePhases.slice(1).flat();
 

@@ -8,7 +8,7 @@ import {
   formatKindAndName,
   type InvariantChecker,
   type InvariantContext,
-} from '../truth.ts';
+} from '../invariant-context.ts';
 
 const workloadKinds: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSet'];
 

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { KubeObject } from '../../../src/kube/object.ts';
 import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
-import { getCompiledMachine } from '../../../src/machines/engine/machine/decide.ts';
+import { getCompiledMachine } from '../../../src/machines/engine/machine/next-state.ts';
 import {
   getPath,
   isDataDeletedWithResource,
@@ -9,7 +9,7 @@ import {
   findSucceededJob,
   type InvariantChecker,
   type InvariantContext,
-} from '../truth.ts';
+} from '../invariant-context.ts';
 import { createReadinessVerifier } from './ready.ts';
 
 interface StatusCondition {

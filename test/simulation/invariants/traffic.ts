@@ -1,5 +1,5 @@
 import { qualifiedResourceName } from '../../../src/kube/object.ts';
-import { writeVerbs, type InvariantChecker, type InvariantContext } from '../truth.ts';
+import { writeVerbs, type InvariantChecker, type InvariantContext } from '../invariant-context.ts';
 
 /**
  * Returns the limit of writes per virtual minute. A fault-free bring-up needs about 60 writes in total, and a control

@@ -6,11 +6,11 @@ import {
   namespace,
   createReadyCluster,
   type TestCluster,
-} from '../../../../test/support/cloud.ts';
+} from '../../../../test/support/test-cluster.ts';
 import { mentioning, mentions } from '../../../../test/support/messages.ts';
 import { Builtin } from '../../../kube/object.ts';
 import type { Operator } from '../../../runtime/operator.ts';
-import type { CliEnvironment } from '../../cli.ts';
+import type { CliEnvironment } from '../../environment.ts';
 import { runCli } from '../../run.ts';
 
 let cloud: TestCluster;

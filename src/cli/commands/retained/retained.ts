@@ -2,10 +2,10 @@ import { Argument, Option } from 'commander';
 import type { KubeClient } from '../../../kube/client.ts';
 import { isApiError } from '../../../kube/errors.ts';
 import { Builtin, type KubeObject, refOf } from '../../../kube/object.ts';
-import { sanitizeForTerminal } from '../../../kube/plain.ts';
+import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import type { KindDefinition } from '../../../machines/engine/kind.ts';
-import { UsageError } from '../../../misuse.ts';
-import { resolveKindName, listCustomResources, type ResourceEntry } from '../../cloud.ts';
+import { UsageError } from '../../../usage-error.ts';
+import { resolveKindName, listCustomResources, type ResourceEntry } from '../../resource-entries.ts';
 import {
   allNamespacesOption,
   CommandError,
@@ -16,16 +16,16 @@ import {
   yesOption,
 } from '../../command.ts';
 import type { CommandContext, CommandDefinition } from '../../command.ts';
-import { pluralize } from '../../text.ts';
-import { listManagedObjects, getAnnotatedOwner } from '../../held.ts';
+import { pluralize } from '../../format.ts';
+import { listManagedObjects, getAnnotatedOwner } from '../../retained.ts';
 import {
   formatNothingToDeleteError,
   type RetainedObject,
   formatRetainedObjectsTable,
   formatDataLossWarning,
   retainedObjectsHint,
-} from './text.ts';
-import { listDataConsumers } from './users.ts';
+} from './format.ts';
+import { listDataConsumers } from './consumers.ts';
 
 interface Flags {
   readonly output: 'text' | 'json';

@@ -1,6 +1,6 @@
-import { isControlledBy } from '../../../web/made.ts';
-import { listDependencyRefs } from '../../answers.ts';
-import type { ResourceEntry } from '../../cloud.ts';
+import { isControlledBy } from '../../../web/owned.ts';
+import { listDependencyRefs } from '../../diagnosis.ts';
+import type { ResourceEntry } from '../../resource-entries.ts';
 
 /** A custom resource that no other custom resource owns. `members` contains it and all of its descendants. */
 export interface TeardownGroup {

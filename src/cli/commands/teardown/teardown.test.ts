@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { createTestCli } from '../../../../test/support/cli.ts';
-import { isReady, namespace, createTestCluster, type TestCluster } from '../../../../test/support/cloud.ts';
+import { isReady, namespace, createTestCluster, type TestCluster } from '../../../../test/support/test-cluster.ts';
 import { mentioning, mentions } from '../../../../test/support/messages.ts';
 import { ApiError } from '../../../kube/errors.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { kinds } from '../../../machines/index.ts';
-import type { CliEnvironment } from '../../cli.ts';
+import type { CliEnvironment } from '../../environment.ts';
 import { runCli } from '../../run.ts';
 
 const resources = ['MariaDB', 'Memcached', 'Keystone'] as const;

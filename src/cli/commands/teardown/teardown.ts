@@ -1,21 +1,21 @@
 import type { KubeClient } from '../../../kube/client.ts';
 import { isApiError } from '../../../kube/errors.ts';
 import { refOf } from '../../../kube/object.ts';
-import { sanitizeForTerminal } from '../../../kube/plain.ts';
-import { sleep } from '../../../kube/ports.ts';
+import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
+import { sleep } from '../../../kube/clock.ts';
 import { formatResourceKey } from '../../../web/keys.ts';
-import { listCustomResources, type ResourceEntry } from '../../cloud.ts';
-import { listOwnerlessManagedObjects } from '../../held.ts';
+import { listCustomResources, type ResourceEntry } from '../../resource-entries.ts';
+import { listOwnerlessManagedObjects } from '../../retained.ts';
 import { selectDeletableGroups, groupByRootResource, type TeardownGroup } from './order.ts';
 import { allNamespacesOption, requireConfirmation, ExitCode, timeoutOption, yesOption } from '../../command.ts';
 import type { CommandContext, CommandDefinition } from '../../command.ts';
-import { formatStatusChanges, pluralize } from '../../text.ts';
+import { formatStatusChanges, pluralize } from '../../format.ts';
 import {
   formatBlockedDeletion,
   formatRetainedAfterTeardown,
   formatTeardownPlan,
   formatUninstallInstructions,
-} from './text.ts';
+} from './format.ts';
 
 interface Flags {
   readonly yes: boolean;

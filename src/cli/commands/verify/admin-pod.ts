@@ -1,7 +1,7 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
-import { caFileName } from '../../../machines/parts/data/encryption.ts';
-import { keystoneApiUrl, keystoneUid } from '../../../machines/parts/openstack/identity.ts';
-import type { TlsSpec } from '../../../machines/parts/spec.ts';
+import { caFileName } from '../../../machines/tls/server-tls.ts';
+import { keystoneApiUrl, keystoneUid } from '../../../machines/openstack/identity.ts';
+import type { TlsSpec } from '../../../machines/openstack/spec-fields.ts';
 
 type Container = V1PodSpec['containers'][number];
 

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { createTestCli } from '../../../../test/support/cli.ts';
-import { isReady, createTestCluster } from '../../../../test/support/cloud.ts';
+import { isReady, createTestCluster } from '../../../../test/support/test-cluster.ts';
 import { mentions } from '../../../../test/support/messages.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { defaultOperatorConfig } from '../../../machines/engine/settings.ts';
+import { defaultOperatorConfig } from '../../../machines/engine/operator-config.ts';
 import { runCli } from '../../run.ts';
 
 const resultLine = (step: string, ok: boolean, message: string): string =>

@@ -3,14 +3,14 @@ import type { V1PodSpec } from '@kubernetes/client-node';
 import { Argument } from 'commander';
 import type { KubeClient } from '../../../kube/client.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import { sanitizeForTerminal } from '../../../kube/plain.ts';
-import { sleep } from '../../../kube/ports.ts';
-import { keystoneAdminPasswordRef } from '../../../machines/parts/openstack/identity.ts';
-import type { TlsSpec } from '../../../machines/parts/spec.ts';
-import { findPodFailure } from '../../../machines/parts/pods/pods.ts';
-import { kollaVenvBinary } from '../../../machines/parts/pods/program.ts';
-import { listEventsForObject } from '../../../runtime/loop/events.ts';
-import { selectResourceOfKind, type ResourceEntry } from '../../cloud.ts';
+import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
+import { sleep } from '../../../kube/clock.ts';
+import { keystoneAdminPasswordRef } from '../../../machines/openstack/identity.ts';
+import type { TlsSpec } from '../../../machines/openstack/spec-fields.ts';
+import { findPodFailure } from '../../../machines/resources/pods.ts';
+import { kollaVenvBinary } from '../../../machines/openstack/service-container.ts';
+import { listEventsForObject } from '../../../runtime/controller/list-events.ts';
+import { selectResourceOfKind, type ResourceEntry } from '../../resource-entries.ts';
 import {
   ExitCode,
   outputOption,

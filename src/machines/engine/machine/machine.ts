@@ -1,8 +1,8 @@
 import { assign, fromPromise, setup } from 'xstate';
-import type { ManagedResource, EffectVerb } from '../child.ts';
+import type { ManagedResource, EffectVerb } from '../managed-resource.ts';
 import type { KindDefinition, ReconcileStep } from '../kind.ts';
-import { deletionSteps, createStepStatus, type MachineInput } from './facts.ts';
-import { formatGuardClause, evaluateGuardClause, type GuardClause } from './terms.ts';
+import { deletionSteps, createStepStatus, type MachineInput } from './machine-input.ts';
+import { formatGuardClause, evaluateGuardClause, type GuardClause } from './guards.ts';
 
 /**
  * An operation that a state keeps invoking while it is active. It targets one managed resource or the custom resource

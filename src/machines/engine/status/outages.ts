@@ -1,6 +1,6 @@
-import type { StepStatus } from '../machine/facts.ts';
-import type { ServiceAvailability } from './peers.ts';
-import { truncateMessage } from './short.ts';
+import type { StepStatus } from '../machine/machine-input.ts';
+import type { ServiceAvailability } from './dependencies.ts';
+import { truncateMessage } from './truncate.ts';
 
 /** A period in which a previously Ready custom resource was not Ready. */
 export interface Outage {

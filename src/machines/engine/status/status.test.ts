@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { mentioning } from '../../../../test/support/messages.ts';
-import { now } from '../../../../test/support/scope.ts';
+import { now } from '../../../../test/support/render-context.ts';
 import type { Condition, KubeObject } from '../../../kube/object.ts';
 import { kinds } from '../../index.ts';
 import type { KindDefinition } from '../kind.ts';
-import { emptyCheckpoint } from '../ledger.ts';
-import type { MachineDecision } from '../machine/decide.ts';
-import { createStepStatus, type MachineInput, type StepProgress, type StepStatus } from '../machine/facts.ts';
+import { emptyCheckpoint } from '../checkpoint.ts';
+import type { MachineDecision } from '../machine/next-state.ts';
+import { createStepStatus, type MachineInput, type StepProgress, type StepStatus } from '../machine/machine-input.ts';
 import type { ObservedState } from '../observe.ts';
 import { findReadinessBlocker, buildTransitionRecords, buildStatus, type ActionFailure } from './status.ts';
-import { readStoredStatus, type TransitionRecord, type CustomResourceStatus } from './stored.ts';
+import { readStoredStatus, type TransitionRecord, type CustomResourceStatus } from './stored-status.ts';
 
 const keystone = kinds.find((kind) => kind.declaration.kind === 'Keystone') as KindDefinition;
 const steps = keystone.stepNames;

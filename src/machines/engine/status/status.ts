@@ -1,14 +1,19 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../annotations.ts';
 import type { KindDefinition, ConditionInput } from '../kind.ts';
-import { type Checkpoint } from '../ledger.ts';
-import type { MachineDecision } from '../machine/decide.ts';
-import type { StepStatus } from '../machine/facts.ts';
+import { type Checkpoint } from '../checkpoint.ts';
+import type { MachineDecision } from '../machine/next-state.ts';
+import type { StepStatus } from '../machine/machine-input.ts';
 import type { ObservedState } from '../observe.ts';
 import { outageRecordingTime, updateOutages, type OutageInput } from './outages.ts';
-import { classifyBlocker } from './needs.ts';
-import { truncateMessage } from './short.ts';
-import { type NotReadyCause, type TransitionRecord, type CustomResourceStatus, readStoredStatus } from './stored.ts';
+import { classifyBlocker } from './blocker-category.ts';
+import { truncateMessage } from './truncate.ts';
+import {
+  type NotReadyCause,
+  type TransitionRecord,
+  type CustomResourceStatus,
+  readStoredStatus,
+} from './stored-status.ts';
 
 /** An error from an action, in the form in which the status reports it. */
 export interface ActionFailure {

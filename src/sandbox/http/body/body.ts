@@ -1,7 +1,7 @@
 import { parse as parseYaml, YAMLParseError } from 'yaml';
 import { apiVersionOf, type KubeObject, type ResourceType } from '../../../kube/object.ts';
 import { isRecord, type JsonObject } from '../../json.ts';
-import { badRequestError, invalidFieldsError, StatusError, DecodeError } from '../../refusal.ts';
+import { badRequestError, invalidFieldsError, StatusError, DecodeError } from '../../status-errors.ts';
 import type { ServedResourceType } from '../../store/registry.ts';
 import { type RequestBody, mediaTypeOf } from '../request.ts';
 import { findDuplicateJsonKeys, parseJsonObjectWithGoErrors } from './go-json.ts';

@@ -1,10 +1,10 @@
 import { applyPatch, type Operation, Pointer } from 'rfc6902';
 import type { KubeObject } from '../../../kube/object.ts';
 import { cloneJson, isRecord, mergePatch } from '../../json.ts';
-import { badRequestError, StatusError } from '../../refusal.ts';
+import { badRequestError, StatusError } from '../../status-errors.ts';
 import type { ServedResourceType } from '../../store/registry.ts';
 import { parseJsonWithGoErrors, parseJsonObjectWithGoErrors } from './go-json.ts';
-import { applyStrategicMergePatch } from './strategic.ts';
+import { applyStrategicMergePatch } from './strategic-merge.ts';
 
 /**
  * Parses a JSON, merge or strategic merge patch and returns a function that applies it to an object. Server-side apply

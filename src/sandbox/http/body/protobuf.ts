@@ -1,6 +1,6 @@
 import { formatTimestamp } from '../../api/deletion.ts';
 import type { JsonObject } from '../../json.ts';
-import { badRequestError } from '../../refusal.ts';
+import { badRequestError } from '../../status-errors.ts';
 import { PROTOBUF_FIELDS } from './protobuf-fields.ts';
 
 export const PROTOBUF_MEDIA_TYPE = 'application/vnd.kubernetes.protobuf';

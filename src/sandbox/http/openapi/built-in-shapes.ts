@@ -1,5 +1,5 @@
 import type { ResourceType } from '../../../kube/object.ts';
-import type { BuiltInTypeShape } from '../../store/built-in.ts';
+import type { BuiltInTypeShape } from '../../store/built-in-decoder.ts';
 import {
   findClientModelName,
   type KubernetesClientModels,

@@ -1,7 +1,7 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { isRecord, type JsonObject, recordsAt } from '../../json.ts';
 import { formatTimestampAge } from './duration.ts';
-import { compileJsonPath } from './table-path.ts';
+import { compileJsonPath } from './json-path.ts';
 import { numberOrZero, type TableColumn, NAME_COLUMN, type TablePrinter, stringOrEmpty } from './table-printer.ts';
 
 /** Returns a printer for the CRD's `additionalPrinterColumns`, or for an Age column if it has none. */

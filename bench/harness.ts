@@ -1,0 +1,249 @@
+import { execFileSync, fork } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { isApiError } from '../src/kube/errors.ts';
+import { Builtin, type KubeObject, type ResourceType } from '../src/kube/object.ts';
+import { openStackControlPlane } from '../src/machines/kinds/control-plane/index.ts';
+import { HttpKubeClient } from '../src/runtime/client/client.ts';
+import { loadKubeConfig } from '../src/runtime/client/kubeconfig.ts';
+import { systemClock as clock } from '../src/runtime/system.ts';
+import { OperatorProcess } from '../test/api-server/operator.ts';
+import { readCpuSeconds } from './cpu.ts';
+import { startRealCluster, type RealCluster } from '../test/support/real-cluster.ts';
+
+const memoryLimitMiB = 384;
+const timeoutMs = 180_000;
+
+export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+
+/** A real API server with simulated nodes, and a client for it. Each benchmark starts its own operator. */
+export interface BenchHarness {
+  readonly cluster: RealCluster;
+  readonly client: HttpKubeClient;
+}
+
+/** Builds the operator bundle of the checkout in `folder`. */
+export function buildOperatorBundle(folder: string): void {
+  execFileSync(process.execPath, ['scripts/build.ts'], { cwd: folder, stdio: 'ignore' });
+}
+
+/** Returns the Node.js arguments that run the bundle as the image and the manifest do. `extraFlags` take precedence. */
+export function productionNodeArgs(folder: string, ...extraFlags: readonly string[]): string[] {
+  const entry = /^ENTRYPOINT (.*)$/m.exec(readFileSync(join(folder, 'Dockerfile'), 'utf8'))?.[1] ?? '';
+  const flags = (JSON.parse(entry) as string[]).slice(1, -1);
+  return ['--max-old-space-size=192', ...flags, ...extraFlags, join(folder, 'dist', 'operator.js')];
+}
+
+/** Waits until the operator has listed all watched resources. */
+export async function waitForCacheSync({ url }: OperatorProcess): Promise<void> {
+  while (!(await fetch(`${url}/readyz`)).ok) await sleep(50);
+}
+
+/** Waits until the operator has used almost no CPU time for half a second. */
+export async function waitForOperatorIdle({ pid }: OperatorProcess): Promise<void> {
+  for (let previousCpuSeconds = -1; readCpuSeconds(pid) - previousCpuSeconds > 0.035; await sleep(500))
+    previousCpuSeconds = readCpuSeconds(pid);
+}
+
+function isReady(cr: KubeObject): boolean {
+  const { conditions = [] } = (cr['status'] ?? {}) as { conditions?: { type: string; status: string }[] };
+  return conditions.some(({ type, status }) => type === 'Ready' && status === 'True');
+}
+
+/**
+ * Creates the resources and resolves when each has been Ready. At most `maxInFlight` resources are pending at a time.
+ * Uses a watch, because polling would cost the API server more than the measured work.
+ * @throws If the watch delivers no event for three minutes.
+ */
+export async function createAndWaitForReady(
+  { client }: BenchHarness,
+  type: ResourceType,
+  resources: readonly Pick<KubeObject, 'metadata' | 'spec'>[],
+  maxInFlight = Infinity,
+): Promise<void> {
+  const keyOf = ({ metadata }: Pick<KubeObject, 'metadata'>): string => `${metadata.namespace}/${metadata.name}`;
+  const [remaining, inFlight] = [resources.toReversed(), new Set<string>()];
+  const createNextBatch = async (): Promise<void> => {
+    for (let next; inFlight.size < maxInFlight && (next = remaining.pop()) !== undefined;) {
+      inFlight.add(keyOf(next));
+      await client.create(type, { apiVersion: `${type.group}/${type.version}`, kind: type.kind, ...next });
+    }
+  };
+  let { resourceVersion } = (await client.list(type, { limit: 1 })).metadata;
+  await createNextBatch();
+  while (inFlight.size > 0) {
+    let hasReceivedEvent = false;
+    for await (const event of client.watch(type, { resourceVersion, timeoutSeconds: timeoutMs / 1000 })) {
+      if (event.type === 'BOOKMARK') continue;
+      [hasReceivedEvent, resourceVersion] = [true, event.object.metadata.resourceVersion ?? resourceVersion];
+      if (isReady(event.object) && inFlight.delete(keyOf(event.object))) await createNextBatch();
+      if (inFlight.size === 0) return;
+    }
+    if (!hasReceivedEvent) throw new Error(`not Ready: ${[...inFlight].join(', ')}`);
+  }
+}
+
+/** Starts a cluster, calls `run`, and stops the cluster afterwards. */
+export async function withBenchCluster(
+  run: (harness: BenchHarness) => Promise<void>,
+  { name = 'bench-bounds', nodes = 2, of = '.' } = {},
+): Promise<void> {
+  const cluster = startRealCluster(name, { nodes, sourceTree: of });
+  process.env['TEST_OPERATOR_KUBECONFIG'] = cluster.operatorKubeconfig;
+  process.env['TEST_AUDIT_LOG'] = cluster.auditLog;
+  const access = await loadKubeConfig({ clock, kubeconfig: cluster.kubeconfig });
+  const client = new HttpKubeClient(access, { clock, connections: 8 });
+  try {
+    await run({ cluster, client });
+  } finally {
+    await client.close();
+    cluster.stop();
+  }
+}
+
+/** Starts bench/writer.ts in a separate process to write a load profile into the namespace. */
+export function startLoadWriter(
+  { cluster }: BenchHarness,
+  profile: string,
+  namespace: string,
+  mode: 'all' | 'ours' | 'others',
+): LoadWriter {
+  const writer = fork(join(import.meta.dirname, 'writer.ts'), [cluster.kubeconfig, profile, namespace, mode]);
+  const exited = once(writer, 'exit').then(([code]) => {
+    if (code !== 0) throw new Error(`the writer of ${profile} exited with code ${code}`);
+  });
+  exited.catch(() => {});
+  const load = { written: 0, exited, stop: () => (writer.disconnect(), exited) };
+  writer.on('message', (written: number) => (load.written = written));
+  return load;
+}
+
+/** A running process that writes the objects of a load profile. */
+export interface LoadWriter {
+  /** Number of objects that have been created so far. */
+  readonly written: number;
+  readonly exited: Promise<void>;
+  stop(): Promise<void>;
+}
+
+/**
+ * Creates a namespace whose simulated Pods and Jobs finish immediately, unless the `delays` annotations override that.
+ */
+export async function createSimulatedNamespace(
+  { client }: BenchHarness,
+  name: string,
+  delays: Readonly<Record<string, string>> = {},
+): Promise<void> {
+  const annotations = {
+    'sim/ready-delay': '0s',
+    'sim/run-time': '0s',
+    // The output of a successful cell-setup Job. Simulated Pods run no process that could print it.
+    'cell-setup.sim/message': '0c9d4f0e-6f0f-4a55-9d3c-5b2f3f6f1a77',
+    ...delays,
+  };
+  await client.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name, annotations } });
+  while ((await client.list(Builtin.ServiceAccount, { namespace: name })).items.length === 0) await sleep(50);
+}
+
+/** Deletes the namespace and waits until it and its contents no longer exist. */
+export async function deleteNamespaceAndWait({ client }: BenchHarness, name: string): Promise<void> {
+  await client.delete(Builtin.Namespace, { name });
+  for (;;) {
+    const isDeleted = await client.get(Builtin.Namespace, { name }).then(
+      () => false,
+      (error: unknown) => isApiError(error, 'NotFound'),
+    );
+    if (isDeleted) return;
+    await sleep(200);
+  }
+}
+
+/**
+ * Deploys a control plane in a new namespace and returns the seconds until it is Ready, or `Infinity` if it never is.
+ */
+export async function measureSecondsToReady(
+  harness: BenchHarness,
+  operator: MonitoredOperator,
+  name: string,
+): Promise<number> {
+  await createSimulatedNamespace(harness, name);
+  const { client } = harness;
+  const { type } = openStackControlPlane;
+  const apiVersion = `${type.group}/${type.version}`;
+  const startedAt = clock.monotonic();
+  const spec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
+  await client.create(type, { apiVersion, kind: type.kind, metadata: { namespace: name, name: 'cloud' }, spec });
+  while (operator.exitReason === undefined && clock.monotonic() - startedAt < timeoutMs) {
+    const cr = await client.get(type, { namespace: name, name: 'cloud' });
+    if (isReady(cr)) return (clock.monotonic() - startedAt) / 1000;
+    await sleep(100);
+  }
+  return Number.POSITIVE_INFINITY;
+}
+
+/** An operator process whose memory is sampled. It is killed when it exceeds the memory limit of its Pod. */
+export class MonitoredOperator {
+  readonly #process: OperatorProcess;
+  #samplesMiB: number[] = [];
+  #timer: NodeJS.Timeout | undefined;
+  exitReason: string | undefined;
+
+  constructor(folder: string) {
+    this.#process = new OperatorProcess(productionNodeArgs(folder));
+  }
+
+  get url(): string {
+    return this.#process.url;
+  }
+
+  get pid(): number {
+    return this.#process.pid;
+  }
+
+  /** Resolves when the operator is ready or has exited. */
+  async start(): Promise<void> {
+    [this.#samplesMiB, this.exitReason] = [[], undefined];
+    // This catches only a failure at startup. `#sampleMemory` detects a later exit.
+    await this.#process.start().catch((error: unknown) => (this.exitReason = String(error).split('\n')[0]));
+    this.#timer = setInterval(() => this.#sampleMemory(), 250);
+    const deadline = clock.monotonic() + timeoutMs;
+    while (this.exitReason === undefined && clock.monotonic() < deadline) {
+      if (
+        await fetch(`${this.url}/readyz`).then(
+          ({ ok }) => ok,
+          () => false,
+        )
+      )
+        return;
+      await sleep(100);
+    }
+    this.exitReason ??= `not ready after ${timeoutMs / 1000} s`;
+  }
+
+  async stop(): Promise<void> {
+    clearInterval(this.#timer);
+    await this.#process.kill();
+  }
+
+  /** Returns the peak memory usage, one sample for every two seconds, and the state of the process. */
+  formatMemoryReport(): string {
+    const series = this.#samplesMiB.filter((_, index) => index % 8 === 0).map((mib) => mib.toFixed(0));
+    const peak = Math.max(0, ...this.#samplesMiB).toFixed(0);
+    return `peak ${peak} MiB (${series.join(' ')}); ${this.exitReason ?? 'running'}`;
+  }
+
+  #sampleMemory(): void {
+    if (this.exitReason !== undefined) return;
+    try {
+      const mib = this.#process.residentMiB();
+      if (mib > 0) this.#samplesMiB.push(mib);
+      if (mib === 0) this.exitReason = 'exited: out of heap memory';
+      if (mib <= memoryLimitMiB) return;
+      this.exitReason = `killed at the memory limit of ${memoryLimitMiB} MiB`;
+      void this.#process.kill();
+    } catch {
+      this.exitReason = 'exited unexpectedly';
+    }
+  }
+}

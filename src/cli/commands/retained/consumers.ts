@@ -1,0 +1,63 @@
+import type { KubeClient } from '../../../kube/client.ts';
+import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import { Annotation } from '../../../machines/engine/annotations.ts';
+import { isJobFinished } from '../../../machines/resources/job.ts';
+import type { ResourceEntry } from '../../resource-entries.ts';
+import { listPaginated } from '../../retained.ts';
+
+/** A custom resource, workload or Pod that may reference Secrets and PVCs. */
+export interface DataConsumer {
+  /** The consumer as `Kind/name`, such as `Pod/backup`. */
+  readonly name: string;
+  readonly usesObject: (object: KubeObject) => boolean;
+}
+
+/**
+ * Lists the possible consumers of Secrets and PVCs in a namespace: its custom resources and all unfinished workloads
+ * and Pods, including those that the operator does not manage. To be safe, any string in a spec that equals the name of
+ * an object counts as a reference.
+ */
+export async function listDataConsumers(
+  client: KubeClient,
+  namespace: string,
+  entries: readonly ResourceEntry[],
+): Promise<DataConsumer[]> {
+  const consumers: DataConsumer[] = [];
+  const addConsumer = (object: KubeObject, kind: string): void => {
+    const { metadata } = object;
+    if (isFinished(object)) return;
+    const adopted = metadata.annotations?.[Annotation.adopt] ?? '';
+    const referencedStrings = new Set([...allStrings(object['spec']), ...adopted.split(/[=,]/)]);
+    const claimPatterns = claimNamePatterns(object);
+    consumers.push({
+      name: `${kind}/${metadata.name}`,
+      usesObject: ({ metadata: { name, uid = '' } }) =>
+        referencedStrings.has(name) ||
+        referencedStrings.has(uid) ||
+        claimPatterns.some((pattern) => pattern.test(name)),
+    });
+  };
+  for (const { cr, summary } of entries) if (summary.namespace === namespace) addConsumer(cr, summary.kind);
+  for (const type of [Builtin.StatefulSet, Builtin.Deployment, Builtin.DaemonSet, Builtin.Job, Builtin.Pod]) {
+    for await (const object of listPaginated(client, type, { namespace, limit: 500 })) addConsumer(object, type.kind);
+  }
+  return consumers;
+}
+
+/** Returns true for a Pod or Job that has succeeded or failed permanently. */
+function isFinished(object: KubeObject): boolean {
+  const { phase } = (object['status'] ?? {}) as { phase?: string };
+  return phase === 'Succeeded' || phase === 'Failed' || (object.kind === 'Job' && isJobFinished(object));
+}
+
+function* allStrings(value: unknown): Generator<string> {
+  if (typeof value === 'string') yield value;
+  else if (typeof value === 'object' && value !== null)
+    for (const item of Object.values(value)) yield* allStrings(item);
+}
+
+/** Returns patterns for the names of a StatefulSet's PVCs. These PVCs count as in use even if it has no Pods. */
+function claimNamePatterns({ metadata, spec }: KubeObject & { spec?: unknown }): RegExp[] {
+  const { volumeClaimTemplates = [] } = (spec ?? {}) as { volumeClaimTemplates?: readonly KubeObject[] };
+  return volumeClaimTemplates.map((template) => new RegExp(`^${template.metadata.name}-${metadata.name}-\\d+$`));
+}

@@ -1,0 +1,125 @@
+import type { KubeObject } from '../../../kube/object.ts';
+import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
+import { FINALIZER, Label, MANAGED_BY } from '../../../machines/engine/annotations.ts';
+import { getStatusMessage } from '../../../web/summary.ts';
+import { healthGlyphs } from '../../../web/health.ts';
+import { listDependencyRefs } from '../../diagnosis.ts';
+import type { ResourceEntry } from '../../resource-entries.ts';
+import { getAnnotatedOwner } from '../../retained.ts';
+import type { TeardownGroup } from './order.ts';
+import { formatTable } from '../../format.ts';
+
+/** Formats a table of the objects that are deleted and retained for each resource, according to its deletion policy. */
+export function formatTeardownPlan(
+  groups: readonly TeardownGroup[],
+  ownerless: readonly KubeObject[] | undefined,
+  namespace: string | undefined,
+): string {
+  const rows = groups.flatMap(({ members }) =>
+    members.map((entry, index) => {
+      const { kind, name, namespace: resourceNamespace } = entry.summary;
+      const dataObjects = ownerless?.filter((object) => belongsTo(object, entry)).map(kindAndName) ?? [];
+      return [
+        ...(namespace === undefined ? [resourceNamespace] : []),
+        `${index === 0 ? '' : '  '}${kind}/${name}`,
+        getDeletionPolicy(entry),
+        ...(getDeletionPolicy(entry) === 'Delete'
+          ? [['workloads, any databases and catalog entries', ...dataObjects].join(', '), 'none']
+          : ['workloads', dataObjects.length === 0 ? 'any databases and catalog entries' : dataObjects.join(', ')]),
+      ];
+    }),
+  );
+  const header = [...(namespace === undefined ? ['NAMESPACE'] : []), 'RESOURCE', 'POLICY', 'DELETED', 'RETAINED'];
+  const permissionNote =
+    ownerless === undefined
+      ? 'This table omits Secrets and PersistentVolumeClaims, because you do not have permission to list them.\n'
+      : '';
+  return `${formatTable([header, ...rows])}${formatDatabaseLossWarning(groups.flatMap(({ members }) => members))}${permissionNote}`;
+}
+
+/**
+ * Warns about services with the policy `Retain` whose databases are lost because their MariaDB has the policy `Delete`.
+ */
+function formatDatabaseLossWarning(entries: readonly ResourceEntry[]): string {
+  const lines = entries.flatMap((server) => {
+    if (server.summary.kind !== 'MariaDB' || getDeletionPolicy(server) !== 'Delete') return [];
+    const { namespace, name } = server.summary;
+    const dependents = entries.filter(
+      (entry) =>
+        getDeletionPolicy(entry) !== 'Delete' &&
+        entry.summary.namespace === namespace &&
+        listDependencyRefs(entry).some((dependency) => dependency.kind === 'MariaDB' && dependency.name === name),
+    );
+    const names = dependents.map(({ summary }) => `${summary.kind}/${summary.name}`).join(', ');
+    const warning = `Warning: MariaDB/${name} in namespace ${namespace} has deletionPolicy: Delete, so the databases of ${names} are also deleted.\n`;
+    return dependents.length === 0 ? [] : [sanitizeForTerminal(warning)];
+  });
+  return lines.join('');
+}
+
+/** Explains why a resource still exists after the timeout. */
+export function formatBlockedDeletion({ summary, cr }: ResourceEntry): string {
+  const { finalizers = [], deletionTimestamp } = cr.metadata;
+  const foreignFinalizers = finalizers.filter((name) => name !== FINALIZER);
+  const isDeletionObserved = summary.state.startsWith('Deleting');
+  const reason =
+    deletionTimestamp === undefined
+      ? 'Other custom resources depend on this one and must be deleted first.'
+      : foreignFinalizers.length > 0 && !finalizers.includes(FINALIZER)
+        ? `The finalizer ${foreignFinalizers.join(', ')} blocks the deletion. Another controller must remove this finalizer.`
+        : isDeletionObserved
+          ? getStatusMessage(summary)
+          : 'The operator has not observed the deletion. Check that the operator is running: kubectl get pods -n openstack-operator';
+  return sanitizeForTerminal(
+    `${healthGlyphs[summary.health]} ${summary.kind}/${summary.name} still exists. ${reason}\n`,
+  );
+}
+
+/** Lists the operator-managed objects that remain after a teardown, with the commands that delete them. */
+export function formatRetainedAfterTeardown(
+  retained: readonly KubeObject[] | undefined,
+  namespace: string | undefined,
+): string {
+  if (retained === undefined)
+    return 'Could not check for retained Secrets and PersistentVolumeClaims: permission denied.\n';
+  if (retained.length === 0) return 'No operator-managed objects remain.\n';
+  const rows = retained.map((object) => [
+    ...(namespace === undefined ? [object.metadata.namespace ?? ''] : []),
+    `  ${kindAndName(object)}`,
+    `from ${getAnnotatedOwner(object) ?? 'an unknown resource'}`,
+  ]);
+  const namespaceFlag = namespace === undefined ? '-n NAMESPACE' : `-n ${namespace}`;
+  const kinds = [...new Set(retained.map(({ kind }) => kind.toLowerCase()))].join(',');
+  return `The following objects were retained. If you recreate a deleted custom resource with the same kind and name, the operator reuses the objects that belonged to it.\n${formatTable(rows)}To permanently delete all retained objects and their data, run: kubectl delete ${namespaceFlag} ${kinds} -l ${Label.managedBy}=${MANAGED_BY}\nTo delete only the retained objects of one custom resource, run: kubectl openstack retained ${namespaceFlag} --delete KIND/NAME\n`;
+}
+
+/** Returns the commands that uninstall the operator and its CRDs, or a warning if custom resources may still exist. */
+export function formatUninstallInstructions(remainingResources: readonly string[] | undefined): string {
+  if (remainingResources === undefined)
+    return 'Before you uninstall the operator and its CRDs, make sure that no other namespace contains OpenStack custom resources. This command could not check, because you do not have permission to list them in all namespaces.\n';
+  if (remainingResources.length > 0) {
+    const listed = remainingResources.slice(0, 5).join(', ');
+    const more = remainingResources.length > 5 ? `, and ${remainingResources.length - 5} more` : '';
+    return `Do not uninstall the operator or its CRDs. These custom resources still need the operator: ${listed}${more}.\n`;
+  }
+  return (
+    'You can now uninstall the operator and its CRDs. In a checkout of the installed version, run:\n' +
+    '  helm uninstall openstack-operator -n openstack-operator    # without Helm: kubectl delete -k config/\n' +
+    '  kubectl delete -k crds/\n' +
+    'Keep Namespace/openstack-operator if you plan to reuse retained Secrets or volumes. That namespace contains the key that the operator needs to recognize them.\n'
+  );
+}
+
+function getDeletionPolicy({ cr }: ResourceEntry): string {
+  return (cr['spec'] as { deletionPolicy?: string } | undefined)?.deletionPolicy ?? 'Retain';
+}
+
+function belongsTo(object: KubeObject, { summary }: ResourceEntry): boolean {
+  return (
+    object.metadata.namespace === summary.namespace && getAnnotatedOwner(object) === `${summary.kind}/${summary.name}`
+  );
+}
+
+function kindAndName({ kind, metadata }: KubeObject): string {
+  return `${kind}/${metadata.name}`;
+}

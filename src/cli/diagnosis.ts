@@ -1,0 +1,305 @@
+import type { KubeObject } from '../kube/object.ts';
+import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
+import { buildSuggestedAction, type SuggestedAction } from '../web/advice.ts';
+import {
+  findRootCause,
+  getBlockingObject,
+  followBlockingChain,
+  type RootCause,
+  type ResourceRef,
+} from '../web/root-cause.ts';
+import { findLastSpecWrite, findLastRotationRequest, type FieldManagerWrite } from '../web/history/managed-fields.ts';
+import { getStatusMessage, type ResourceSummary } from '../web/summary.ts';
+import { formatResourceKey } from '../web/keys.ts';
+import { collectUniqueWarnings } from '../web/warnings.ts';
+import { isControlledBy, groupOwnedResourcesByStep } from '../web/owned.ts';
+import type { ResourceEntry } from './resource-entries.ts';
+import { getOperatorNamespace } from './operator-health.ts';
+import type { PodReport } from './pod-report.ts';
+
+/**
+ * Explains the current state of a custom resource. This is the JSON output of `kubectl openstack why`. It is derived
+ * from the stored status, so it is available while the operator is down.
+ */
+export interface ResourceDiagnosis {
+  readonly kind: string;
+  readonly namespace: string;
+  readonly name: string;
+  readonly health: ResourceSummary['health'];
+  readonly state: string;
+  readonly since?: string;
+  readonly available: ResourceSummary['available'];
+  readonly message: string;
+  readonly steps: readonly { readonly name: string; readonly done: boolean; readonly message: string }[];
+  readonly failures: number;
+  readonly retryAt?: string;
+  /** The object that directly blocks this resource, as `Kind/name`. `cause` holds the chain to the root cause. */
+  readonly blockedBy?: string;
+  readonly cause?: RootCause;
+  /** The root cause: the affected object, the reason, the start time and the required action. */
+  readonly root?: ResourceSummary['cause'];
+  /** The live state of the Pod at the root cause. */
+  readonly pod?: PodReport;
+  /** When the root-cause resource stopped being Ready. Absent if it has never been Ready. */
+  readonly wasReadyUntil?: string;
+  /** The most recent spec change or rotation request. Absent if the resource has been Ready since then. */
+  readonly changed?: FieldManagerWrite & { readonly what: 'spec' | 'rotation' };
+  /** The resources that this resource blocks, directly or transitively, as `Kind/name`. */
+  readonly blocks: readonly string[];
+  /** Other resources with the same root cause, as `Kind/name`. */
+  readonly similar: readonly string[];
+  readonly advice?: SuggestedAction;
+}
+
+/** Builds the diagnosis of `entry`. `entries` is used to follow blocked dependencies to the root cause. */
+export function diagnoseResource(
+  entry: ResourceEntry,
+  entries: readonly ResourceEntry[],
+  pod?: PodReport,
+): ResourceDiagnosis {
+  const { kind, cr, summary } = entry;
+  const conditions = readStoredStatus(cr)?.conditions ?? [];
+  const find = (ref: ResourceRef) => findEntry(entries, summary.namespace, ref)?.summary;
+  const cause = findRootCause(summary, find);
+  const rootEntry = findRootCauseEntry(entry, entries);
+  const blocker = summary.ready === 'True' ? undefined : summary.cause;
+  const advice = buildSuggestedAction(withPodCause(rootEntry.summary, pod), {
+    container: pod?.container,
+    operator: getOperatorNamespace(cr),
+  });
+  const { namespace, name, health, state, since, available, failures, retryAt } = summary;
+  const wasReadyUntil = summary.ready === 'True' ? undefined : findReadyEndTime(rootEntry);
+  const changed = findRecentChange(rootEntry, entries);
+  return {
+    kind: summary.kind,
+    namespace,
+    name,
+    health,
+    state,
+    ...(since === undefined ? {} : { since }),
+    available,
+    message: getStatusMessage(summary),
+    steps: kind.stepNames.flatMap((step) => {
+      const condition = conditions.find(({ type }) => type === step);
+      return condition === undefined
+        ? []
+        : [{ name: step, done: condition.status === 'True', message: condition.message }];
+    }),
+    failures,
+    ...(retryAt === undefined ? {} : { retryAt }),
+    ...(blocker === undefined ? {} : { blockedBy: `${blocker.kind}/${blocker.name}` }),
+    ...(cause === undefined ? {} : { cause }),
+    ...(rootEntry.summary.cause === undefined || summary.ready === 'True' ? {} : { root: rootEntry.summary.cause }),
+    ...(pod === undefined ? {} : { pod }),
+    ...(wasReadyUntil === undefined ? {} : { wasReadyUntil }),
+    ...(changed === undefined ? {} : { changed }),
+    blocks: entries.filter((other) => other !== entry && isBlockedBy(other, entry, entries)).map(kindAndName),
+    similar: [],
+    ...(advice === undefined || summary.ready === 'True' ? {} : { advice }),
+  };
+}
+
+/** Returns one message for each capability that the control plane lacks, even if all of its resources are Ready. */
+export function listMissingCapabilities(entries: readonly ResourceEntry[]): string[] {
+  return collectUniqueWarnings(entries).map(
+    ({ resource, message }) => `${resource.kind}/${resource.metadata.name}: ${message}`,
+  );
+}
+
+/**
+ * Replaces the workload in the cause with its Pod, which allows more specific advice. If the Pod's node is unreachable,
+ * the reason is replaced too, because the Pod's status is stale.
+ */
+function withPodCause(summary: ResourceSummary, pod: PodReport | undefined): ResourceSummary {
+  const { cause } = summary;
+  if (cause === undefined || pod === undefined) return summary;
+  const reason = pod.lostNode === undefined || cause.reason === 'MemberMissing' ? cause.reason : 'PodStuckTerminating';
+  return { ...summary, cause: { ...cause, kind: 'Pod', name: pod.name, reason } };
+}
+
+/** Follows the chain of blocking resources from `entry` and returns the last one. This is often `entry` itself. */
+export function findRootCauseEntry(entry: ResourceEntry, entries: readonly ResourceEntry[]): ResourceEntry {
+  const rootSummary = followBlockingChain(
+    entry.summary,
+    (ref) => findEntry(entries, entry.summary.namespace, ref)?.summary,
+  ).at(-1);
+  return entries.find(({ summary }) => summary === rootSummary) ?? entry;
+}
+
+/**
+ * Merges diagnoses that share a cause: the same blocking object, the same unreachable node, or unschedulable Pods. The
+ * first diagnosis of each group is kept and lists the others in `similar`.
+ */
+export function mergeDiagnosesByCause(roots: readonly ResourceDiagnosis[]): ResourceDiagnosis[] {
+  const groups = Map.groupBy(roots, ({ namespace, root, pod, kind, name }) => {
+    if (pod?.lostNode !== undefined) return `Node/${pod.lostNode.name}`;
+    if (root === undefined) return `${namespace}/${kind}/${name}`;
+    return root.reason === 'Unschedulable' ? root.reason : `${namespace}/${root.kind}/${root.name}/${root.reason}`;
+  });
+  return [...groups.values()].flatMap(([first, ...others]) => {
+    if (first === undefined) return [];
+    const blocks = new Set([first, ...others].flatMap((diagnosis) => diagnosis.blocks));
+    return [{ ...first, blocks: [...blocks], similar: others.map(({ kind, name }) => `${kind}/${name}`) }];
+  });
+}
+
+function isBlockedBy(other: ResourceEntry, entry: ResourceEntry, entries: readonly ResourceEntry[]): boolean {
+  if (other.summary.namespace !== entry.summary.namespace) return false;
+  return followBlockingChain(
+    other.summary,
+    (ref) => findEntry(entries, other.summary.namespace, ref)?.summary,
+  ).includes(entry.summary);
+}
+
+function kindAndName({ summary }: ResourceEntry): string {
+  return `${summary.kind}/${summary.name}`;
+}
+
+function findReadyEndTime({ cr, summary }: ResourceEntry): string | undefined {
+  const status = readStoredStatus(cr);
+  if (status === undefined || summary.ready === 'True') return undefined;
+  const lastOutage = status.outages?.at(-1);
+  if (lastOutage !== undefined && lastOutage.endTime === undefined && lastOutage.startTime !== undefined)
+    return lastOutage.startTime;
+  const since = status.conditions.find(({ type }) => type === 'Ready')?.lastTransitionTime;
+  // A resource that was recreated over retained data starts as Degraded, although it has never been Ready.
+  const isNew = Date.parse(since ?? '') - Date.parse(cr.metadata.creationTimestamp ?? '') < 5_000;
+  const hasBeenReady = status.state === 'Degraded' || status.machine.history.some(({ to }) => to === 'Ready');
+  return hasBeenReady && !isNew ? since : undefined;
+}
+
+/**
+ * Returns the last change since the resource was Ready. The spec of a component is written by its owner, so a spec
+ * change is attributed to the last writer of the owner.
+ */
+function findRecentChange(
+  { cr, summary }: ResourceEntry,
+  entries: readonly ResourceEntry[],
+): ResourceDiagnosis['changed'] {
+  const [spec, rotation] = [findLastSpecWrite(cr), findLastRotationRequest(cr)];
+  const isRotation = rotation !== undefined && (spec === undefined || spec.at < rotation.at);
+  const change = isRotation ? { ...rotation, what: 'rotation' as const } : spec && { ...spec, what: 'spec' as const };
+  // The API server records times with a resolution of one second.
+  if (change === undefined || Date.parse(change.at) <= lastReadyTimeMs(cr)) return undefined;
+  const { owner, namespace } = summary;
+  if (owner === undefined || isRotation) return change;
+  const ownerEntry = findEntry(entries, namespace, owner);
+  const by = ownerEntry && findLastSpecWrite(ownerEntry.cr)?.by;
+  return { ...change, by: `${by === undefined ? '' : `${by} in `}${owner.kind}/${owner.name}` };
+}
+
+/**
+ * Returns when the resource last became Ready, or NaN. Transitions after the Ready condition became False are ignored,
+ * because the state machine also passes through Ready on its way to Degraded.
+ */
+function lastReadyTimeMs(cr: KubeObject): number {
+  const { machine, conditions = [] } = readStoredStatus(cr) ?? {};
+  const ready = conditions.find(({ type }) => type === 'Ready');
+  const readyUntilMs = ready?.status === 'False' ? Date.parse(ready.lastTransitionTime) : Infinity;
+  return Date.parse(
+    machine?.history.findLast(({ to, at }) => to === 'Ready' && Date.parse(at) <= readyUntilMs)?.at ?? '',
+  );
+}
+
+/** Returns the entry with the given namespace, kind and name. */
+function findEntry(
+  entries: readonly ResourceEntry[],
+  namespace: string,
+  { kind, name }: ResourceRef,
+): ResourceEntry | undefined {
+  const entriesByKey =
+    entryIndexCache.get(entries) ?? new Map(entries.map((entry) => [formatResourceKey(entry.summary), entry]));
+  entryIndexCache.set(entries, entriesByKey);
+  return entriesByKey.get(formatResourceKey({ kind, namespace, name }));
+}
+
+/** Caches an index for each list of entries, because one command performs many lookups in the same list. */
+const entryIndexCache = new WeakMap<readonly ResourceEntry[], ReadonlyMap<string, ResourceEntry>>();
+
+/** A custom resource with its components and dependencies. This is the JSON output of `kubectl openstack trace`. */
+export interface DependencyTree {
+  readonly kind: string;
+  readonly name: string;
+  /** The step of the parent resource that creates this resource. */
+  readonly step?: string;
+  readonly health?: string;
+  readonly state?: string;
+  readonly waitingFor?: string;
+  /** False if the resource is referenced but does not exist. */
+  readonly exists: boolean;
+  /** True if the resource and its subtree already appear earlier in the tree. */
+  readonly again?: boolean;
+  readonly uses: readonly DependencyTree[];
+  /** The object that blocks this resource, as `Kind/name`. Absent if that object is listed in `uses`. */
+  readonly blockedBy?: string;
+}
+
+/**
+ * Builds the tree for `entry`. The first level lists all components and dependencies. Deeper levels list only resources
+ * that are not Ready, and each resource is expanded once.
+ */
+export function buildDependencyTree(entry: ResourceEntry, entries: readonly ResourceEntry[]): DependencyTree {
+  return buildSubtree(entry, entries, new Set());
+}
+
+function buildSubtree(
+  entry: ResourceEntry,
+  entries: readonly ResourceEntry[],
+  seen: Set<ResourceEntry>,
+): DependencyTree {
+  const isRoot = seen.size === 0;
+  const isCollapsed = !isRoot && (seen.has(entry) || entry.summary.ready === 'True');
+  const { kind, name, namespace, health, state, waitingFor, ready } = entry.summary;
+  const isRepeated = seen.has(entry);
+  seen.add(entry);
+  const uses = (isCollapsed ? [] : listComponentsAndDependencies(entry, entries)).flatMap(
+    ({ step, ...ref }): DependencyTree[] => {
+      const found = findEntry(entries, namespace, ref);
+      const stepField = step === undefined ? {} : { step };
+      if (found === undefined) return [{ ...ref, ...stepField, exists: false, uses: [] }];
+      return isRoot || found.summary.ready !== 'True' ? [{ ...buildSubtree(found, entries, seen), ...stepField }] : [];
+    },
+  );
+  const blocker = isRepeated || ready === 'True' ? undefined : getBlockingObject(entry.summary);
+  const isBlockerInTree =
+    blocker !== undefined &&
+    uses.some((dependency) => dependency.kind === blocker.kind && dependency.name === blocker.name);
+  return {
+    kind,
+    name,
+    health,
+    state,
+    ...(waitingFor === undefined ? {} : { waitingFor }),
+    exists: true,
+    ...(isRepeated ? { again: true } : {}),
+    uses,
+    ...(blocker === undefined || isBlockerInTree ? {} : { blockedBy: `${blocker.kind}/${blocker.name}` }),
+  };
+}
+
+/** Returns the components of a resource in step order, followed by its dependencies. */
+function listComponentsAndDependencies(
+  entry: ResourceEntry,
+  entries: readonly ResourceEntry[],
+): (ResourceRef & { readonly step?: string })[] {
+  const { kind, cr } = entry;
+  const components = entries.filter((other) => isControlledBy(other.cr, cr));
+  return [
+    ...groupOwnedResourcesByStep(kind, cr, components).flatMap(({ step, members }) =>
+      members.map(({ kind: memberKind, name }) => ({ kind: memberKind, name, step })),
+    ),
+    ...listDependencyRefs(entry),
+  ];
+}
+
+/**
+ * Returns references to the dependencies in the spec, whether or not they exist. They are in the resource's namespace.
+ */
+export function listDependencyRefs({ kind, cr }: ResourceEntry): ResourceRef[] {
+  const parsed = kind.declaration.spec.safeParse(cr['spec'] ?? {});
+  if (!parsed.success) return [];
+  return Object.values(kind.plan.dependencies ?? {}).flatMap((dependency) => {
+    const name = dependency.ref(parsed.data);
+    return name === undefined ? [] : [{ kind: dependency.kind, name }];
+  });
+}

@@ -1,0 +1,368 @@
+import { sanitizeForTerminal } from '../kube/sanitize.ts';
+import type { SuggestedAction } from '../web/advice.ts';
+import type { TimelineEntry } from '../web/history/activity.ts';
+import { isUnreadyOrOutdated, countReadyResources, getStatusMessage, type ResourceSummary } from '../web/summary.ts';
+import { formatResourceKey } from '../web/keys.ts';
+import { healthGlyphs, healthLabels, type ResourceHealth } from '../web/health.ts';
+import type { DependencyTree, ResourceDiagnosis } from './diagnosis.ts';
+import type { ResourceEntry } from './resource-entries.ts';
+import type { OperatorHealth } from './operator-health.ts';
+
+interface TableLayout {
+  readonly withNamespace: boolean;
+  /** Do not truncate messages. */
+  readonly isWide: boolean;
+}
+
+/** Characters of a message that a table shows without `-o wide`. */
+const maxMessageLength = 100;
+
+/** Formats a table whose last column holds messages, and truncates them unless `isWide` is set. */
+function formatMessageTable(rows: readonly (readonly string[])[], isWide: boolean): string {
+  const isTooLong = (row: readonly string[]): boolean => (row.at(-1) ?? '').length > maxMessageLength;
+  if (isWide || !rows.some(isTooLong)) return formatTable(rows);
+  const truncate = (row: readonly string[]): readonly string[] =>
+    isTooLong(row) ? [...row.slice(0, -1), `${row.at(-1)?.slice(0, maxMessageLength - 1)}…`] : row;
+  return `${formatTable(rows.map(truncate))}\nTo show the full messages, use -o wide.\n`;
+}
+
+/** Returns `1 object` or `2 objects`. */
+export function pluralize(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+/** Formats the output of `kubectl openstack status`: a summary line and one row for each resource. */
+export function formatStatusTable(
+  entries: readonly ResourceEntry[],
+  now: number,
+  { withNamespace, isWide }: TableLayout,
+): string {
+  const isAllReady = entries.every(({ summary }) => summary.ready === 'True' && summary.available !== 'False');
+  const rows = entries.map(({ summary }) => [
+    ...(withNamespace ? [summary.namespace] : []),
+    `${healthGlyphs[summary.health]} ${summary.kind}/${summary.name}`,
+    summary.state,
+    ...(isAllReady ? [] : [availabilityLabels[summary.available]]),
+    summary.since === undefined ? '' : `${formatDuration(now - Date.parse(summary.since))} ago`,
+    isUnreadyOrOutdated(summary) ? getStatusMessage(summary) : '',
+  ]);
+  const header = ['  RESOURCE', 'STATE', ...(isAllReady ? [] : ['AVAILABLE']), 'SINCE', 'MESSAGE'];
+  return `${formatHeadline(entries)}\n\n${formatMessageTable([[...(withNamespace ? ['NAMESPACE'] : []), ...header], ...rows], isWide)}`;
+}
+
+const availabilityLabels = { True: 'yes', False: 'no', Unknown: '?' } as const;
+
+/** Summarizes how many resources are Ready. Resources with unknown health are counted separately. */
+function formatHeadline(entries: readonly ResourceEntry[]): string {
+  const summaries = entries.map(({ summary }) => summary);
+  const known = summaries.filter(({ health }) => health !== 'unknown');
+  const [ready, total] = [countReadyResources(known), summaries.length];
+  if (total === 0) return 'No OpenStack resources exist yet.';
+  if (known.length === 0)
+    return `The current status is unknown. At the last update, ${countReadyResources(summaries)} of ${total} resources were Ready.`;
+  const serving = known.filter((summary) => summary.ready !== 'True' && summary.available === 'True').length;
+  const scaledDown = known.filter(({ available }) => available === 'False').length;
+  const verb = (count: number): string => (count === 1 ? 'is' : 'are');
+  return [
+    ready === total && total > 1
+      ? `All ${total} resources are Ready.`
+      : `${ready} of ${pluralize(total, 'resource')} ${verb(total)} Ready.`,
+    ...(serving > 0 ? [`${serving} ${verb(serving)} not Ready but can still serve requests.`] : []),
+    ...(known.length < total ? [`The status of ${pluralize(total - known.length, 'resource')} is unknown.`] : []),
+    ...(ready === total && scaledDown > 0
+      ? [`${scaledDown} ${verb(scaledDown)} unavailable because a component is scaled to zero.`]
+      : []),
+  ].join(' ');
+}
+
+/** Formats each missing capability as a note. The notes are printed even if all resources are Ready. */
+export function formatMissingCapabilities(messages: readonly string[]): string {
+  return messages.length === 0 ? '' : `\n${messages.map((line) => `Note: ${sanitizeForTerminal(line)}\n`).join('')}`;
+}
+
+/** Formats the diagnosis of one resource, including its steps. */
+export function formatDiagnosis(diagnosis: ResourceDiagnosis, now: number): string {
+  const steps = formatTable(
+    diagnosis.steps.map(({ name, done, message }) => [
+      `  ${done ? healthGlyphs.done : healthGlyphs.failed} ${name}`,
+      message === diagnosis.message ? '(see above)' : message,
+    ]),
+  );
+  return (
+    sanitizeForTerminal(
+      [formatDiagnosisHeader(diagnosis, now), diagnosis.message, '', steps, formatDiagnosisDetails(diagnosis, now)]
+        .join('\n')
+        .trimEnd(),
+    ) + '\n'
+  );
+}
+
+/** Formats one block for each root cause, including the resources that it blocks. */
+export function formatRootCauses(
+  roots: readonly ResourceDiagnosis[],
+  entries: readonly ResourceEntry[],
+  now: number,
+): string {
+  if (roots.length === 0) return `${formatHeadline(entries)}\n`;
+  const causes = `Found ${pluralize(roots.length, 'root cause')}${roots.length === 1 ? '' : ', most urgent first'}.`;
+  const blocks = roots.map((diagnosis) =>
+    [formatDiagnosisHeader(diagnosis, now), diagnosis.message, formatDiagnosisDetails(diagnosis, now)]
+      .join('\n')
+      .trimEnd(),
+  );
+  return sanitizeForTerminal([`${formatHeadline(entries)} ${causes}`, ...blocks].join('\n\n')) + '\n';
+}
+
+function formatDiagnosisHeader(
+  { health, kind, name, state, since, available, failures, retryAt }: ResourceDiagnosis,
+  now: number,
+): string {
+  const duration = since === undefined ? '' : ` for ${formatDuration(now - Date.parse(since))}`;
+  const retryInMs = retryAt === undefined ? undefined : Date.parse(retryAt) - now;
+  const retry =
+    retryInMs === undefined ? '' : retryInMs > 0 ? `, next attempt in ${formatDuration(retryInMs)}` : ', retrying now';
+  const availability = health !== 'done' && available === 'True' ? ', still available' : '';
+  const attempts = failures > 0 ? ` (${pluralize(failures, 'failed attempt')}${retry})` : '';
+  return `${healthGlyphs[health]} ${kind}/${name}  ${healthLabels[health]}, in state ${state}${duration}${availability}${attempts}`;
+}
+
+const recoveryMessages = {
+  Wait: 'The operator continues automatically. No action is required.',
+  Dependency: 'The operator continues automatically after the problem with the dependency is resolved.',
+  Retry: 'The operator keeps retrying the failed operation until the cause is fixed.',
+  UserAction: 'Manual action is required.',
+} as const;
+
+/** Formats the root cause, the blocked resources and the suggested action. */
+function formatDiagnosisDetails(
+  { cause, root, pod, blocks, similar, advice, ...diagnosis }: ResourceDiagnosis,
+  now: number,
+): string {
+  const causeChain = [
+    ...[...(cause?.through ?? []), ...(root === undefined ? [] : [root])].map(({ kind, name }) => `${kind}/${name}`),
+    ...(pod === undefined ? [] : [`Pod/${pod.name}`]),
+    ...(pod?.lostNode === undefined ? [] : [`Node/${pod.lostNode.name}`]),
+  ];
+  const rows: [string, string | undefined][] = [
+    [
+      'Blocked by:',
+      root === undefined || causeChain.at(-1) === `${diagnosis.kind}/${diagnosis.name}`
+        ? undefined
+        : [...new Set(causeChain)].join(' → '),
+    ],
+    ['Cause:', diagnosis.message.includes(cause?.message ?? '') ? undefined : cause?.message],
+    ['Since:', root === undefined ? undefined : formatTimeWithAge(root.since, now)],
+    [
+      'Last exit:',
+      pod?.ended &&
+        `${formatTimeWithAge(pod.ended.at, now)}, exit code ${pod.ended.exitCode}${pod.ended.reason === 'OOMKilled' ? ' (out of memory)' : ''}, ${pluralize(pod.restarts, 'restart')}${pod.container === undefined ? '' : `, container ${pod.container}`}`,
+    ],
+    ['Terminating:', pod?.endsSince && formatGracePeriod(pod.endsSince, now)],
+    [
+      'Probe failure:',
+      pod?.probe &&
+        `${formatTimeWithAge(pod.probe.at, now)}, ${pluralize(pod.probe.count, 'time')}: ${pod.probe.message}`,
+    ],
+    ['Node:', pod?.lostNode && `Unreachable since ${formatTimeWithAge(pod.lostNode.since, now)}`],
+    ['Recent change:', formatRecentChange(diagnosis, now)],
+    [
+      'Recovery:',
+      root === undefined
+        ? undefined
+        : recoveryMessages[root.needs === 'Wait' && diagnosis.health === 'failed' ? 'Retry' : root.needs],
+    ],
+    ['Same cause:', similar.length === 0 ? undefined : similar.join(', ')],
+    ['Blocks:', blocks.length === 0 ? undefined : blocks.join(', ')],
+  ];
+  const details = formatTable(rows.flatMap(([name, value]) => (value === undefined ? [] : [[`  ${name}`, value]])));
+  const suggestion =
+    advice === undefined
+      ? ''
+      : [`Suggested action: ${advice.description}`, ...advice.commands.map((line) => `  ${line}`)].join('\n');
+  return [details, suggestion].filter((part) => part !== '').join('\n');
+}
+
+function formatGracePeriod(at: string, now: number): string {
+  const hasExpired = Date.parse(at) <= now;
+  return hasExpired
+    ? `The termination grace period ended at ${formatTimeWithAge(at, now)}, but the Pod still exists.`
+    : `The termination grace period of the Pod ends at ${at.slice(11)}.`;
+}
+
+/** Describes whether a recent change preceded the failure, which distinguishes a faulty change from an outage. */
+function formatRecentChange(
+  { wasReadyUntil, changed }: Pick<ResourceDiagnosis, 'wasReadyUntil' | 'changed'>,
+  now: number,
+): string | undefined {
+  if (wasReadyUntil === undefined) return undefined;
+  const leadTimeMs = changed === undefined ? Infinity : Date.parse(wasReadyUntil) - Date.parse(changed.at);
+  if (changed === undefined || leadTimeMs > recentChangeWindowMs)
+    return `No recent spec change. The custom resource was Ready until ${formatTimeWithAge(wasReadyUntil, now)}.`;
+  const timing =
+    leadTimeMs < 0
+      ? `at ${formatTimeWithAge(changed.at, now)}`
+      : `${formatDuration(leadTimeMs)} before the resource became not Ready`;
+  return `${changed.what === 'spec' ? 'The spec was changed' : 'A rotation was requested'} by ${changed.by} ${timing}.`;
+}
+
+/** A change counts as a possible cause if it occurred at most this long before the resource became not Ready. */
+const recentChangeWindowMs = 10 * 60_000;
+
+/** Formats a timestamp as `12:34:56Z (5m0s ago)`. Includes the date if the timestamp is at least 20 hours old. */
+export function formatTimeWithAge(at: string, now: number): string {
+  const ms = Date.parse(at);
+  if (Number.isNaN(ms)) return 'an unknown time';
+  const text = new Date(ms).toISOString();
+  const isToday = now - ms < 20 * 3_600_000;
+  return `${isToday ? text.slice(11, 19) : text.slice(0, 19).replace('T', ' ')}Z (${formatDuration(now - ms)} ago)`;
+}
+
+/** Formats the age of the operator's last Lease renewal. Returns an empty string if the time is unknown. */
+export function formatOperatorHeartbeat(at: string | undefined, now: number): string {
+  return at === undefined
+    ? ''
+    : `\nThe operator is running (last heartbeat ${formatDuration(Math.max(0, now - Date.parse(at)))} ago).\n`;
+}
+
+export function formatLeaseForbiddenWarning(operatorNamespace: string): string {
+  return `Warning: Could not check whether the operator is running, because you do not have permission to get its Lease in namespace ${sanitizeForTerminal(operatorNamespace)}.\n\n`;
+}
+
+/** Formats the warning that the operator is not running and the statuses may be stale. */
+export function formatOperatorDownWarning(
+  operatorHealth: OperatorHealth,
+  advice: SuggestedAction,
+  now: number,
+): string {
+  const warning =
+    operatorHealth.state === 'silent' && operatorHealth.since !== undefined
+      ? `The last heartbeat of the operator was at ${formatTimeWithAge(operatorHealth.since, now)}. The status below may be out of date.`
+      : 'No operator has run in this cluster, so the status below is not being updated.';
+  return sanitizeForTerminal(
+    [
+      `Warning: ${warning}`,
+      `  Suggested action: ${advice.description}`,
+      ...advice.commands.map((line) => `    ${line}`),
+      '',
+      '',
+    ].join('\n'),
+  );
+}
+
+/** Formats the output of `kubectl openstack trace` as an indented tree. */
+export function formatDependencyTree(tree: DependencyTree, indent = ''): string {
+  const { kind, name, health, state, waitingFor, uses, blockedBy } = tree;
+  const childIndent = `${indent}   `;
+  const waitingText = waitingFor === undefined ? '' : `  ${waitingFor}`;
+  const glyph = healthGlyphs[(health ?? 'failed') as ResourceHealth];
+  const header = !tree.exists
+    ? tree.step === undefined
+      ? `${glyph} ${kind}/${name}  does not exist`
+      : `  ${kind}/${name}  not created yet`
+    : `${glyph} ${kind}/${name}  ${tree.again === true ? '(see above)' : `${state}${waitingText}`}`;
+  const lines = uses.map((child, index) => {
+    const startsNewStep = child.step !== undefined && child.step !== uses[index - 1]?.step;
+    const title = startsNewStep ? `${childIndent}${child.step}\n` : '';
+    return `${title}${formatDependencyTree(child, child.step === undefined ? childIndent : `${childIndent}   `)}`;
+  });
+  const blockerLine = blockedBy === undefined ? '' : `${childIndent}${glyph} ${sanitizeForTerminal(blockedBy)}\n`;
+  return `${indent}${sanitizeForTerminal(header)}\n${lines.join('')}${blockerLine}`;
+}
+
+/** Formats state transitions and outages as a table. Outages include their end time and duration. */
+export function formatHistoryTable(
+  history: readonly TimelineEntry[],
+  now: number,
+  { withNamespace, isWide }: TableLayout,
+): string {
+  if (history.length === 0) return 'No state transitions or outages found.\n';
+  const hasOutage = history.some(({ outage }) => outage !== undefined);
+  return formatMessageTable(
+    [
+      [
+        'TIME',
+        ...(hasOutage ? ['END'] : []),
+        ...(withNamespace ? ['NAMESPACE'] : []),
+        '  RESOURCE',
+        'FROM',
+        'TO',
+        'CAUSE',
+      ],
+      ...history.map(({ at, namespace, kind, name, from, to, why, outage, blocked = [] }) => [
+        at.replace(/\.\d+Z$/, 'Z'),
+        ...(hasOutage ? [outage === undefined ? '' : formatOutageEnd(outage, now)] : []),
+        ...(withNamespace ? [namespace] : []),
+        `${outage === undefined ? ' ' : healthGlyphs.failed} ${kind}/${name}`,
+        from,
+        to,
+        [
+          ...(outage?.remainedAvailable === true ? ['remained available'] : []),
+          ...(outage?.count === undefined ? [] : [`${outage.count} times`]),
+          why,
+          ...(blocked.length === 0 ? [] : [`blocked ${blocked.join(', ')}`]),
+        ].join('; '),
+      ]),
+    ],
+    isWide,
+  );
+}
+
+function formatOutageEnd({ startTime, endTime }: NonNullable<TimelineEntry['outage']>, now: number): string {
+  const ms = (endTime === undefined ? now : Date.parse(endTime)) - Date.parse(startTime ?? '');
+  return `${endTime ?? 'ongoing'} (${startTime === undefined ? 'start time unknown' : formatDuration(ms)})`;
+}
+
+/** Formats one timestamped line for each resource that changed or was deleted between two listings. */
+export function formatStatusChanges(
+  before: readonly ResourceEntry[],
+  after: readonly ResourceEntry[],
+  now: number,
+  withNamespace: boolean,
+): string {
+  const at = new Date(now).toISOString().slice(11, 19);
+  const formatName = ({ namespace, kind, name }: ResourceSummary): string =>
+    `${withNamespace ? `${namespace}  ` : ''}${kind}/${name}`;
+  const formatLine = ({ summary }: ResourceEntry): string =>
+    `${healthGlyphs[summary.health]} ${formatName(summary)}  ${summary.state}${summary.waitingFor === undefined ? '' : `  ${summary.waitingFor}`}`;
+  const previousLines = new Set(before.map(formatLine));
+  const remainingKeys = new Set(after.map(({ summary }) => formatResourceKey(summary)));
+  const lines = [
+    ...before
+      .filter(({ summary }) => !remainingKeys.has(formatResourceKey(summary)))
+      .map(({ summary }) => `  ${formatName(summary)}  deleted`),
+    ...after.map(formatLine).filter((line) => !previousLines.has(line)),
+    ...(after.length > 0 && after.every(({ summary }) => summary.ready === 'True')
+      ? [`  ${formatHeadline(after)}`]
+      : []),
+  ];
+  return lines.map((line) => `${at} ${sanitizeForTerminal(line).replaceAll('\n', ' ')}\n`).join('');
+}
+
+/** Aligns rows in columns and removes control characters. The last column is not padded. */
+export function formatTable(rows: readonly (readonly string[])[]): string {
+  const sanitized = rows.map((row) => row.map((cell) => sanitizeForTerminal(cell).replaceAll('\n', ' ')));
+  const widths = (sanitized[0] ?? []).map((_, column) =>
+    Math.max(...sanitized.map((row) => [...(row[column] ?? '')].length)),
+  );
+  return sanitized
+    .map((row) =>
+      row
+        .map((cell, column) =>
+          column === row.length - 1 ? cell : cell + ' '.repeat((widths[column] ?? 0) - [...cell].length),
+        )
+        .join('   ')
+        .trimEnd(),
+    )
+    .map((line) => `${line}\n`)
+    .join('');
+}
+
+/** Formats milliseconds with at most two units, such as `45s`, `3m20s` or `2d4h`. */
+export function formatDuration(ms: number): string {
+  const seconds = Math.max(0, Math.round(ms / 1000));
+  if (seconds < 60) return `${seconds}s`;
+  const minutes = Math.floor(seconds / 60);
+  if (minutes < 60) return `${minutes}m${seconds % 60}s`;
+  const hours = Math.floor(minutes / 60);
+  return hours < 48 ? `${hours}h${minutes % 60}m` : `${Math.floor(hours / 24)}d${hours % 24}h`;
+}

@@ -1,0 +1,110 @@
+import type { KubeClient } from '../kube/client.ts';
+import { isApiError } from '../kube/errors.ts';
+import { Builtin, type KubeObject } from '../kube/object.ts';
+import { sleep, type Clock } from '../kube/clock.ts';
+import { Annotation } from '../machines/engine/annotations.ts';
+import type { SuggestedAction } from '../web/advice.ts';
+
+/** The operator's default namespace, and also the name of its Deployment and its Lease. */
+export const defaultOperatorName = 'openstack-operator';
+
+/** Whether the operator is running, according to its leader Lease. */
+export type OperatorHealth =
+  | { readonly state: 'there'; readonly renewedAt: string }
+  /** The Lease is no longer renewed. `since` is the time of the last renewal. */
+  | { readonly state: 'silent'; readonly since?: string }
+  /** The Lease does not exist, so no operator has been the leader in this namespace. */
+  | { readonly state: 'absent' }
+  /** The user lacks permission to read the Lease. */
+  | { readonly state: 'unread' };
+
+interface Lease extends KubeObject {
+  readonly spec?: {
+    readonly holderIdentity?: string;
+    readonly renewTime?: string;
+    readonly leaseDurationSeconds?: number;
+  };
+}
+
+/** Returns the namespace of the operator that manages a custom resource. The operator records it in an annotation. */
+export function getOperatorNamespace({ metadata }: KubeObject): string {
+  return metadata.annotations?.[Annotation.operator] ?? defaultOperatorName;
+}
+
+/**
+ * Checks the Lease that the leader renews every two seconds. The local clock may be wrong, so a Lease that appears
+ * expired is polled for four seconds before the operator is reported as unresponsive.
+ */
+export async function checkOperatorHealth(
+  client: KubeClient,
+  clock: Clock,
+  namespace: string,
+): Promise<OperatorHealth> {
+  const readLease = () => client.get<Lease>(Builtin.Lease, { namespace, name: defaultOperatorName });
+  try {
+    const first = await readLease();
+    if (isLeaseFresh(first, clock.now())) return { state: 'there', renewedAt: first.spec?.renewTime ?? '' };
+    for (let attempt = 0; attempt < 4; attempt++) {
+      await sleep(clock, 1000);
+      const { spec } = await readLease();
+      if (!!spec?.holderIdentity && spec.renewTime !== first.spec?.renewTime)
+        return { state: 'there', renewedAt: new Date(clock.now()).toISOString() };
+    }
+    const since = first.spec?.renewTime;
+    return since === undefined ? { state: 'silent' } : { state: 'silent', since };
+  } catch (error) {
+    if (isApiError(error, 'NotFound')) return { state: 'absent' };
+    if (isApiError(error, 'Forbidden')) return { state: 'unread' };
+    throw error;
+  }
+}
+
+function isLeaseFresh({ spec = {} }: Lease, now: number): boolean {
+  const { holderIdentity, renewTime = '', leaseDurationSeconds = 15 } = spec;
+  const ageMs = now - Date.parse(renewTime);
+  return !!holderIdentity && ageMs > -2000 && ageMs < leaseDurationSeconds * 1000;
+}
+
+/** Returns advice for an operator that does not renew its Lease, based on the state of its Deployment. */
+export async function adviceForMissingLeader(client: KubeClient, namespace: string): Promise<SuggestedAction> {
+  const logsCommand = `kubectl -n ${namespace} logs deployment/${defaultOperatorName} --tail=50`;
+  const noLeaderAdvice = {
+    description: 'The operator Pods are running, but none is the leader. Check their logs.',
+    commands: [logsCommand],
+  };
+  return (await diagnoseOperatorDeployment(client, namespace)) ?? noLeaderAdvice;
+}
+
+/**
+ * Returns advice if the operator's Deployment is missing, is scaled to zero or has no ready Pod. Returns undefined if a
+ * Pod is ready or the user may not read the Deployment.
+ */
+export async function diagnoseOperatorDeployment(
+  client: KubeClient,
+  namespace: string,
+): Promise<SuggestedAction | undefined> {
+  const inspectCommands = [`kubectl -n ${namespace} get deployment,pods`, `kubectl -n ${namespace} describe pods`];
+  try {
+    const { spec, status } = await client.get<Deployment>(Builtin.Deployment, { namespace, name: defaultOperatorName });
+    if (spec?.replicas === 0) {
+      const scaleCommand = `kubectl -n ${namespace} scale deployment/${defaultOperatorName} --replicas=2`;
+      return { description: 'The operator is scaled to zero. Scale it up.', commands: [scaleCommand] };
+    }
+    const hasReadyPod = (status?.readyReplicas ?? 0) > 0;
+    return hasReadyPod
+      ? undefined
+      : { description: 'No operator Pod is ready. Inspect the Pods.', commands: inspectCommands };
+  } catch (error) {
+    if (isApiError(error, 'NotFound')) {
+      const description = `Deployment/${defaultOperatorName} does not exist in namespace ${namespace}. Install the operator.`;
+      return { description, commands: ['kubectl apply -k config/'] };
+    }
+    if (isApiError(error, 'Forbidden')) return undefined;
+    throw error;
+  }
+}
+
+interface Deployment extends KubeObject {
+  readonly spec?: { readonly replicas?: number };
+  readonly status?: { readonly readyReplicas?: number };
+}

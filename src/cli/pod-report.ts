@@ -1,0 +1,143 @@
+import type { KubeClient } from '../kube/client.ts';
+import { isApiError } from '../kube/errors.ts';
+import { Builtin, type KubeObject } from '../kube/object.ts';
+import { getControllerRef } from '../machines/engine/ownership.ts';
+import { listEventsForObject } from '../runtime/controller/list-events.ts';
+import type { ResourceRef } from '../web/root-cause.ts';
+import { findFailingContainer } from '../web/children.ts';
+import { summarizeEvents } from '../web/events.ts';
+
+/** Live details of a failing Pod that the status of its custom resource does not contain. */
+export interface PodReport {
+  readonly name: string;
+  /** The Pod's `deletionTimestamp`, which is the end of its termination grace period. */
+  readonly endsSince?: string;
+  readonly container?: string;
+  readonly restarts: number;
+  /** The most recent termination of the container. */
+  readonly ended?: { readonly at: string; readonly exitCode: number; readonly reason: string };
+  /** The most recent probe failure. */
+  readonly probe?: { readonly at: string; readonly message: string; readonly count: number };
+  /** The Pod's node, if that node is not Ready. */
+  readonly lostNode?: { readonly name: string; readonly since: string };
+}
+
+/** How long before the Pod became unready a probe failure still counts as the cause. */
+const probeLagMs = 60_000;
+
+interface PodFields extends KubeObject {
+  readonly spec?: { readonly nodeName?: string };
+  readonly status?: {
+    readonly conditions?: readonly { readonly type: string; readonly lastTransitionTime?: string }[];
+    readonly initContainerStatuses?: readonly ContainerStatus[];
+    readonly containerStatuses?: readonly ContainerStatus[];
+  };
+}
+
+interface ContainerStatus {
+  readonly name: string;
+  readonly ready?: boolean;
+  readonly restartCount?: number;
+  readonly state?: { readonly terminated?: ContainerTermination };
+  readonly lastState?: { readonly terminated?: ContainerTermination };
+}
+
+interface ContainerTermination {
+  readonly finishedAt?: string;
+  readonly exitCode?: number;
+  readonly reason?: string;
+}
+
+/**
+ * Returns a report on a Pod, or on the first unready Pod of a workload. Returns undefined if there is no such Pod or
+ * the user may not read it.
+ */
+export async function fetchPodReport(
+  client: KubeClient,
+  namespace: string,
+  object: ResourceRef,
+): Promise<PodReport | undefined> {
+  const pod = await findAffectedPod(client, namespace, object);
+  if (pod === undefined) return undefined;
+  const { name, uid = '', deletionTimestamp } = pod.metadata;
+  const container = findFailingContainer(pod);
+  const { initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
+  const containerStatus = [...initContainerStatuses, ...containerStatuses].find(
+    (candidate) => candidate.name === container,
+  );
+  const termination = containerStatus?.state?.terminated ?? containerStatus?.lastState?.terminated;
+  const events =
+    (await ignoreMissingOrForbidden(listEventsForObject(client, { uid, namespace }, new AbortController().signal))) ??
+    [];
+  const unreadySince = Date.parse(
+    pod.status?.conditions?.find(({ type }) => type === 'Ready')?.lastTransitionTime ?? '',
+  );
+  // Ignore old probe failures, such as those during startup, because they do not explain the current problem.
+  const probe = summarizeEvents(events).find(
+    ({ reason, at }) => reason === 'Unhealthy' && !(Date.parse(at) < unreadySince - probeLagMs),
+  );
+  const lostNode = await findUnreachableNode(client, pod.spec?.nodeName);
+  // A DaemonSet rollout skips lost nodes, so this Pod is not the cause.
+  if (lostNode !== undefined && getControllerRef(pod)?.kind === Builtin.DaemonSet.kind) return undefined;
+  return {
+    name,
+    ...(deletionTimestamp === undefined ? {} : { endsSince: deletionTimestamp }),
+    ...(container === undefined ? {} : { container }),
+    restarts: containerStatus?.restartCount ?? 0,
+    ...(termination === undefined
+      ? {}
+      : {
+          ended: {
+            at: termination.finishedAt ?? '',
+            exitCode: termination.exitCode ?? 0,
+            reason: termination.reason ?? '',
+          },
+        }),
+    ...(probe === undefined ? {} : { probe: { at: probe.at, message: probe.message, count: probe.count } }),
+    ...(lostNode === undefined ? {} : { lostNode }),
+  };
+}
+
+async function findAffectedPod(
+  client: KubeClient,
+  namespace: string,
+  { kind, name }: ResourceRef,
+): Promise<PodFields | undefined> {
+  if (kind === 'Pod') return ignoreMissingOrForbidden(client.get<PodFields>(Builtin.Pod, { namespace, name }));
+  const type = workloadTypes.find((candidate) => candidate.kind === kind);
+  const workload = type && (await ignoreMissingOrForbidden(client.get(type, { namespace, name })));
+  const { selector } = (workload?.['spec'] ?? {}) as { selector?: { matchLabels?: Record<string, string> } };
+  const labels = Object.entries(selector?.matchLabels ?? {}).map((pair) => pair.join('='));
+  if (labels.length === 0) return undefined;
+  const list = await ignoreMissingOrForbidden(
+    client.list<PodFields>(Builtin.Pod, { namespace, labelSelector: labels.join(','), limit: 100 }),
+  );
+  return list?.items.find((pod) => !isPodReady(pod));
+}
+
+const workloadTypes = [Builtin.StatefulSet, Builtin.Deployment, Builtin.DaemonSet];
+
+function isPodReady({ metadata, status }: PodFields): boolean {
+  const { containerStatuses = [] } = status ?? {};
+  const areContainersReady = containerStatuses.length > 0 && containerStatuses.every(({ ready }) => ready === true);
+  return areContainersReady && metadata.deletionTimestamp === undefined;
+}
+
+async function findUnreachableNode(client: KubeClient, name: string | undefined): Promise<PodReport['lostNode']> {
+  const node = name === undefined ? undefined : await ignoreMissingOrForbidden(client.get(Builtin.Node, { name }));
+  const { conditions = [] } = (node?.['status'] ?? {}) as {
+    conditions?: readonly { type: string; status: string; lastTransitionTime?: string }[];
+  };
+  const ready = conditions.find(({ type }) => type === 'Ready');
+  if (name === undefined || ready === undefined || ready.status === 'True') return undefined;
+  return { name, since: ready.lastTransitionTime ?? '' };
+}
+
+async function ignoreMissingOrForbidden<T>(request: Promise<T>): Promise<T | undefined> {
+  try {
+    return await request;
+  } catch (error) {
+    if (isApiError(error, 'NotFound', 'Forbidden')) return undefined;
+    throw error;
+  }
+}

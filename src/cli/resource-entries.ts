@@ -1,0 +1,119 @@
+import type { KubeClient } from '../kube/client.ts';
+import { isApiError } from '../kube/errors.ts';
+import type { KubeObject } from '../kube/object.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import { UsageError } from '../usage-error.ts';
+import { sortSummaries, summarizeResource, type ResourceSummary } from '../web/summary.ts';
+import { isControlledBy } from '../web/owned.ts';
+import type { CommandContext } from './command.ts';
+import { listPaginated } from './retained.ts';
+
+/** A custom resource that was read from the cluster, with its kind definition and a summary of its status. */
+export interface ResourceEntry {
+  readonly kind: KindDefinition;
+  readonly cr: KubeObject;
+  readonly summary: ResourceSummary;
+}
+
+/**
+ * Lists the custom resources of all kinds in `namespace`, or in all namespaces if it is undefined. Kinds whose CRD is
+ * not installed are skipped. If `now` is given, outdated statuses are reported with unknown health.
+ */
+export async function listCustomResources(
+  client: KubeClient,
+  kinds: readonly KindDefinition[],
+  namespace: string | undefined,
+  now?: number,
+): Promise<ResourceEntry[]> {
+  const lists = await Promise.all(kinds.map((kind) => listResourcesOfKind(client, kind, namespace, now)));
+  const entries = lists.flat();
+  const bySummary = new Map(entries.map((entry) => [entry.summary, entry]));
+  return sortSummaries(
+    kinds,
+    entries.map(({ summary }) => summary),
+  ).flatMap((summary) => bySummary.get(summary) ?? []);
+}
+
+async function listResourcesOfKind(
+  client: KubeClient,
+  kind: KindDefinition,
+  namespace: string | undefined,
+  now: number | undefined,
+): Promise<ResourceEntry[]> {
+  try {
+    const listOptions = { limit: 500, ...(namespace === undefined ? {} : { namespace }) };
+    const crs = await Array.fromAsync(listPaginated(client, kind.type, listOptions));
+    return crs.map((cr) => ({ kind, cr, summary: summarizeResource(kind, cr, now) }));
+  } catch (error) {
+    if (!isApiError(error, 'NotFound')) throw error;
+    return [];
+  }
+}
+
+/**
+ * Returns the resource that `keystone/main`, `Keystone main`, `keystones/main`, `ks/main` or `main` names.
+ *
+ * @throws UsageError if the arguments match no resource or more than one.
+ */
+export function selectResourceByArgs(
+  kinds: readonly KindDefinition[],
+  entries: readonly ResourceEntry[],
+  args: readonly string[],
+): ResourceEntry {
+  const [kindOrName = '', name = ''] = args.length === 1 ? (args[0] ?? '').split('/') : args;
+  if (kindOrName === '' || args.length > 2)
+    throw new UsageError('Specify one custom resource as KIND/NAME, such as keystone/cloud-keystone.');
+  const isNameOnly = name === '' && !isKindName(kinds, kindOrName);
+  const kind = isNameOnly ? undefined : resolveKindName(kinds, kindOrName);
+  const candidates = entries.filter((entry) => kind === undefined || entry.kind === kind);
+  const resourceName = isNameOnly ? kindOrName : name;
+  const matches = candidates.filter(({ summary }) => resourceName === '' || summary.name === resourceName);
+  if (matches.length === 1 && matches[0] !== undefined) return matches[0];
+
+  const formatNames = (subset: readonly ResourceEntry[]): string =>
+    subset.map(({ summary }) => `${summary.kind.toLowerCase()}/${summary.name}`).join(', ');
+  if (new Set(matches.map(({ summary }) => summary.namespace)).size > 1)
+    throw new UsageError(
+      `'${args.join(' ')}' matches custom resources in several namespaces. Select a namespace with -n NAMESPACE.`,
+    );
+  if (matches.length > 1)
+    throw new UsageError(`'${kindOrName}' matches several custom resources. Specify one of: ${formatNames(matches)}.`);
+  const subject = `${kind?.declaration.kind ?? 'resource'}${resourceName === '' ? '' : ` named '${resourceName}'`}`;
+  const existing = candidates.length === 0 ? '' : ` Found: ${formatNames(candidates)}.`;
+  throw new UsageError(`This namespace has no ${subject}.${existing} To select another namespace, use -n NAMESPACE.`);
+}
+
+/**
+ * Returns the resource of the given kind that the arguments name, directly or through its control plane. Without
+ * arguments, returns the only resource of that kind.
+ *
+ * @throws UsageError if there is no such resource, or more than one.
+ */
+export function selectResourceOfKind(
+  { cli: { kinds }, args }: CommandContext,
+  entries: readonly ResourceEntry[],
+  kind: string,
+): ResourceEntry {
+  const entriesOfKind = entries.filter(({ summary }) => summary.kind === kind);
+  const named = entriesOfKind.find(({ summary }) => args.length === 1 && summary.name === args[0]);
+  const entry = named ?? selectResourceByArgs(kinds, entries, args.length === 0 ? [kind] : args);
+  const found = entriesOfKind.find((candidate) => candidate === entry || isControlledBy(candidate.cr, entry.cr));
+  if (found !== undefined) return found;
+  throw new UsageError(
+    `This command cannot be used with ${entry.summary.kind}/${entry.summary.name}. Specify a ${kind} resource, or an OpenStackControlPlane that has already created its ${kind} resource.`,
+  );
+}
+
+/** Returns the kind that `Keystone`, `keystone` or `keystones` names. Throws `UsageError` for an unknown kind. */
+export function resolveKindName(kinds: readonly KindDefinition[], kindOrName: string): KindDefinition {
+  const found = kinds.find((kind) => isKindName([kind], kindOrName));
+  if (found !== undefined) return found;
+  const validKinds = kinds.map(({ declaration }) => declaration.kind.toLowerCase()).join(', ');
+  throw new UsageError(`Unknown kind '${kindOrName}'. Valid kinds are: ${validKinds}.`);
+}
+
+function isKindName(kinds: readonly KindDefinition[], kindOrName: string): boolean {
+  return kinds.some(({ declaration: { kind, plural, shortNames = [] } }) =>
+    [kind.toLowerCase(), plural, ...shortNames].includes(kindOrName.toLowerCase()),
+  );
+}

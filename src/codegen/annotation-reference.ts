@@ -1,0 +1,203 @@
+import {
+  Annotation,
+  FINALIZER,
+  KubernetesLabel,
+  pruneProtectionAnnotations,
+  Label,
+  MANAGED_BY,
+} from '../machines/engine/annotations.ts';
+import { listRotationTargets } from '../machines/engine/request-annotations.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import { API_GROUP } from '../machines/engine/custom-resource.ts';
+import { FORCE_ROTATION_SUFFIX } from '../machines/engine/rotation-gate.ts';
+
+interface Entry {
+  /** The objects that have the annotation or label. */
+  readonly on: string;
+  /** The format of the value. Only annotations that users set have one. */
+  readonly value?: string;
+  readonly description: string;
+}
+
+const anyResource = 'Any custom resource';
+const managedObjects = 'Managed objects';
+const newValue = 'Any new value, such as a timestamp';
+
+const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
+  paused: {
+    on: anyResource,
+    value: '`"true"`',
+    description:
+      '[Pauses reconciliation](../operate/pause.md). The operator keeps updating the status. Pausing does not block the deletion of the resource.',
+  },
+  reconcileAt: { on: anyResource, value: newValue, description: 'Triggers an immediate reconcile.' },
+  retry: {
+    on: 'Custom resources that run Jobs',
+    value: newValue,
+    description:
+      'Retries a failed Job immediately instead of after the back-off delay. On a Nova resource, it also retries a blocked removal of a compute node.',
+  },
+  rotate: {
+    on: 'See [Rotation targets](#rotation-targets)',
+    value: '`<target>=<new value>`',
+    description: `[Rotates a password, key or certificate](../secure/rotate-credentials.md). Some rotations wait until the affected resources are Ready. To skip the wait, end the value with \`${FORCE_ROTATION_SUFFIX}\`.`,
+  },
+  acceptData: {
+    on: 'A custom resource that reports `DataReplaced` or `VolumeReplaced`, or a MariaDB resource after a restore',
+    value: '`<ID>=restored` or `<ID>=empty`',
+    description:
+      'Confirms that a volume contains [restored data](../operate/backup.md), or that you accept an empty volume. Take the ID from the condition message or from `status.dataID`. If you annotate a MariaDB resource, the operator then reruns the setup Jobs. To confirm the same ID again, add a suffix, as in `=restored:2`. A suffix that is an OpenStack release, as in `=restored:2025.1`, specifies the release from which the restored database dump was taken.',
+  },
+  discardClusterData: {
+    on: 'MariaDB',
+    value: 'UUID of a previous Galera cluster',
+    description:
+      'Allows MariaDB members that still hold data from the Galera cluster with this UUID to overwrite that data. **The overwritten data is permanently lost.** See [Recover a cluster](../troubleshooting/clusters.md).',
+  },
+  backedUpAt: {
+    on: 'MariaDB',
+    value: 'RFC 3339 timestamp',
+    description:
+      'Records the time of the last backup of all databases. `kubectl openstack backup` sets it. Set it yourself if you use another backup tool.',
+  },
+  adopt: {
+    on: anyResource,
+    value: '`<Kind>/<name>=<uid>`, comma-separated',
+    description:
+      '[Adopts existing objects](../operate/adopt.md) that have no valid ownership signature (the annotation that proves that the operator created them). Each object also needs the `allow-adoption-by` annotation. `kubectl openstack adopt` sets both annotations.',
+  },
+  allowAdoptionBy: {
+    on: 'The object to adopt',
+    value: '`<Kind>/<name>`',
+    description: 'Allows the named custom resource to adopt this object.',
+  },
+  operator: {
+    on: anyResource,
+    value: 'Namespace of an operator',
+    description:
+      'Identifies the operator installation that manages the custom resource. That operator sets the annotation, and other installations ignore the custom resource. To transfer the custom resource to another installation, stop the current operator and change the value.',
+  },
+  owner: { on: managedObjects, description: 'Kind and name of the custom resource that the object belongs to.' },
+  proof: {
+    on: managedObjects,
+    description:
+      "Signature that proves that the operator created the object. It is computed with the operator's secret digest key, so other clients cannot forge it.",
+  },
+  applied: { on: managedObjects, description: 'Digest of the desired state that the operator last applied.' },
+  exposure: {
+    on: 'HTTPRoutes, Ingresses and public Services',
+    description:
+      'Identifies the public endpoint settings with which the object was created. If those settings change, the operator replaces the object.',
+  },
+  restored: {
+    on: managedObjects,
+    description:
+      'Records when the operator recently reverted outside changes to the object. The operator uses this record to back off when another client keeps changing the object.',
+  },
+  askedAgain: {
+    on: 'Objects that create Pods',
+    description: 'Time when the operator last prompted Kubernetes to retry a rejected Pod creation.',
+  },
+  content: { on: 'Configuration Secrets', description: 'Digest of the data that the operator wrote to the Secret.' },
+  key: { on: 'Jobs', description: 'Inputs of the Job. The operator runs the Job again when they change.' },
+  attempt: { on: 'Jobs', description: 'Number of the current attempt.' },
+  retriedFor: { on: 'Jobs', description: 'Value of the `retry` annotation that triggered this attempt.' },
+  rotatedAt: { on: 'Generated Secrets', description: 'Time of the last rotation.' },
+  rotatedFor: {
+    on: 'Generated Secrets',
+    description: 'Identifies the `rotate` request that triggered the last rotation.',
+  },
+  record: {
+    on: 'One generated Secret of each custom resource',
+    description:
+      'Copy of the reconciliation progress, such as the list of completed Jobs. The operator reads this copy if the status of the custom resource is lost.',
+  },
+  config: {
+    on: 'Workloads and Pod templates',
+    description: 'Digest of the configuration that the Pods read. A new digest triggers a rollout.',
+  },
+  certificates: { on: 'Pod templates', description: 'IDs of the certificates that the Pods mount.' },
+};
+
+const labels: Readonly<Record<keyof typeof Label, Entry>> = {
+  name: { on: managedObjects, description: 'Kind of the owning custom resource, in lowercase, such as `keystone`.' },
+  instance: { on: managedObjects, description: 'Name of the owning custom resource.' },
+  component: { on: managedObjects, description: 'Component of the service that the object belongs to, such as `api`.' },
+  managedBy: { on: managedObjects, description: `Always \`${MANAGED_BY}\`.` },
+  migration: { on: 'Pods of migration Jobs', description: 'Internal. Marks a Pod that migrates a database.' },
+  notBackedUp: {
+    on: 'Managed objects that hold no data',
+    description: 'Excludes the object from Velero backups, because the operator can recreate it.',
+  },
+};
+
+/** Returns the reference page of labels and annotations in Markdown. */
+export function renderAnnotationReference(kinds: readonly KindDefinition[]): string {
+  const rowsOf = <Key extends string>(names: Record<Key, string>, entries: Record<Key, Entry>) =>
+    (Object.keys(entries) as Key[]).map((key) => ({ name: code(names[key]), ...entries[key] }));
+  const all = rowsOf(Annotation, annotations);
+  const page = [
+    '# Labels and annotations',
+    '<!-- Generated by `npm run generate` from src/codegen/annotation-reference.ts. Do not edit. -->',
+    'This page lists the annotations and labels that the operator reads or sets. A managed object is an object that the operator creates for a custom resource, such as a Deployment or a Secret.',
+    '## Annotations that you set',
+    table(
+      ['Annotation', 'Set on', 'Value', 'Effect'],
+      all.flatMap(({ name, on, value, description }) => (value === undefined ? [] : [[name, on, value, description]])),
+    ),
+    '### Rotation targets',
+    table(
+      ['Kind', 'Targets of the `rotate` annotation'],
+      kinds
+        .filter((kind) => listRotationTargets(kind).length > 0)
+        .map((kind) => [kind.declaration.kind, listRotationTargets(kind).map(code).join(', ')]),
+    ),
+    '## Labels that you set',
+    table(
+      ['Label', 'Set on', 'Value', 'Effect'],
+      [
+        [
+          code(`${API_GROUP}/compute`),
+          'Node',
+          '`<namespace>.<Nova name>`',
+          'Makes the node a [compute node](../configure/nodes.md). A compute node also needs the network label.',
+        ],
+        [code(`${API_GROUP}/network`), 'Node', '`<namespace>.<OVNNetwork name>`', 'Runs the OVN agents on the node.'],
+        [
+          code(KubernetesLabel.podSecurity),
+          'Namespace',
+          '`privileged`',
+          'Allows the privileged Pods of compute and network nodes. The operator also needs the flag `--allow-privileged`.',
+        ],
+      ],
+    ),
+    '## Labels that the operator sets',
+    table(
+      ['Label', 'Set on', 'Description'],
+      rowsOf(Label, labels).map(({ name, on, description }) => [name, on, description]),
+    ),
+    '## Annotations for GitOps tools',
+    'Objects that hold data have no owner reference. The operator sets these annotations on them so that [Argo CD and Flux](../installation/gitops.md) do not prune them.',
+    table(
+      ['Annotation', 'Value'],
+      Object.entries(pruneProtectionAnnotations).map((pair) => pair.map(code)),
+    ),
+    '## Internal annotations',
+    'The operator stores its own state in these annotations. Do not edit them or rely on their format.',
+    table(
+      ['Annotation', 'Set on', 'Description'],
+      all.flatMap(({ name, on, value, description }) => (value === undefined ? [[name, on, description]] : [])),
+    ),
+    '## Finalizer',
+    `The operator adds the finalizer \`${FINALIZER}\` to each custom resource, and removes it when the [deletion steps](../concepts/deletion.md) are complete.`,
+  ];
+  return `${page.join('\n\n')}\n`;
+}
+
+function code(text: string): string {
+  return `\`${text}\``;
+}
+
+function table(header: readonly string[], rows: readonly (readonly string[])[]): string {
+  return [header, header.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
+}

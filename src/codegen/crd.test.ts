@@ -1,0 +1,261 @@
+import { gzipSync } from 'node:zlib';
+import { describe, expect, it } from 'vitest';
+import { stringify } from 'yaml';
+import { z } from 'zod';
+import { mentioning, messageThrownBy } from '../../test/support/messages.ts';
+import { kinds } from '../machines/index.ts';
+import { defineKind, type CrdDefinition } from '../machines/engine/kind.ts';
+import { buildCrd } from './crd.ts';
+
+interface Schema {
+  type?: string;
+  description?: string;
+  pattern?: string;
+  default?: unknown;
+  enum?: unknown[];
+  maxLength?: number;
+  maxItems?: number;
+  maxProperties?: number;
+  minimum?: number;
+  maximum?: number;
+  required?: string[];
+  properties?: Record<string, Schema>;
+  additionalProperties?: Schema | boolean;
+  items?: Schema;
+  'x-kubernetes-int-or-string'?: boolean;
+  'x-kubernetes-validations'?: { rule: string; message?: string; messageExpression?: string }[];
+}
+
+interface Version {
+  schema: { openAPIV3Schema: Schema };
+  subresources: object;
+  additionalPrinterColumns: { name: string; jsonPath: string; type: string; priority: number }[];
+}
+
+interface Crd {
+  metadata: { name: string; annotations: Record<string, string> };
+  spec: { group: string; names: Record<string, unknown>; scope: string; versions: [Version] };
+}
+
+const crdOf = (kind: (typeof kinds)[number]) => buildCrd(kind) as unknown as Crd;
+
+function* walkSchema(schema: Schema, path: string): Generator<[string, Schema]> {
+  yield [path, schema];
+  for (const [name, inner] of Object.entries(schema.properties ?? {})) yield* walkSchema(inner, `${path}.${name}`);
+  if (schema.items !== undefined) yield* walkSchema(schema.items, `${path}[]`);
+  if (typeof schema.additionalProperties === 'object') yield* walkSchema(schema.additionalProperties, `${path}.*`);
+}
+
+/** Returns the regular expression of a field, and checks that a `pattern` only repeats the CEL rule. */
+function patternsIn(schema: Schema): string[] {
+  const rules = schema['x-kubernetes-validations'] ?? [];
+  const patterns = rules.flatMap(({ rule }) => /^self\.matches\(r'(.+)'\)$/s.exec(rule)?.[1] ?? []);
+  expect([undefined, ...patterns]).toContain(schema.pattern);
+  return patterns;
+}
+
+function isBounded(schema: Schema): boolean {
+  switch (schema['x-kubernetes-int-or-string'] === true ? 'string' : (schema.type ?? 'none')) {
+    case 'string':
+      return schema.maxLength !== undefined || schema.enum !== undefined;
+    case 'integer':
+    case 'number':
+      return schema.minimum !== undefined && schema.maximum !== undefined && schema.maximum <= 1_000_000;
+    case 'array':
+      return schema.maxItems !== undefined;
+    case 'object':
+      return schema.properties !== undefined || schema.maxProperties !== undefined;
+    case 'boolean':
+      return true;
+    default:
+      return false;
+  }
+}
+
+describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the CRD of $name', ({ name, kind }) => {
+  const crd = crdOf(kind);
+  const [version] = crd.spec.versions;
+  const rootSchema = version.schema.openAPIV3Schema;
+  const spec = rootSchema.properties?.['spec'] ?? {};
+  const specFields = [...walkSchema(spec, 'spec')];
+
+  it('bounds every spec field and does not preserve unknown fields', () => {
+    expect(specFields.length).toBeGreaterThan(10);
+    expect(specFields.filter(([, schema]) => !isBounded(schema)).map(([path]) => path)).toEqual([]);
+    expect(JSON.stringify(crd)).not.toContain('preserve-unknown');
+  });
+
+  it('bounds every string, list and map in the status, because other clients may write it', () => {
+    const status = [...walkSchema(rootSchema.properties?.['status'] ?? {}, 'status')];
+    const isNumber = ({ type }: Schema) => type === 'integer';
+    expect(status.filter(([, schema]) => !isNumber(schema) && !isBounded(schema)).map(([path]) => path)).toEqual([]);
+  });
+
+  it('uses only anchored patterns that RE2 supports', () => {
+    const patterns = specFields.flatMap(([path, schema]) =>
+      patternsIn(schema).map((pattern) => [path, pattern] as const),
+    );
+    expect(patterns.length).toBeGreaterThan(2);
+    for (const [path, pattern] of patterns) {
+      expect(pattern, path).toMatch(/^\^.*\$$/s);
+      // RE2 does not support lookaround, backreferences, Unicode escapes or repetition counts above 1000.
+      expect(pattern, path).not.toMatch(/\(\?(?!:)|\\[1-9ku]|\{(\d{4,}|\d*,\d{4,})/);
+    }
+  });
+
+  it('gives every rule a one-line message or a message expression', () => {
+    const rules = [...specFields, ['', rootSchema] as const].flatMap(
+      ([, schema]) => schema['x-kubernetes-validations'] ?? [],
+    );
+    expect(rules.length).toBeGreaterThan(0);
+    for (const { rule, message, messageExpression = '' } of rules) {
+      if (message === undefined) expect(messageExpression.length, rule).toBeGreaterThan(20);
+      if (message === undefined) continue;
+      expect(rule.length).toBeLessThan(2048);
+      expect(message.length, rule).toBeGreaterThan(20);
+      expect(message).not.toMatch(/[\r\n]/);
+    }
+  });
+
+  it('rejects names that would give a managed resource an invalid name', () => {
+    const [rule] = rootSchema['x-kubernetes-validations'] ?? [];
+    const maxLength = kind.declaration.maxNameLength ?? 32;
+    expect(rule?.message).toEqual(mentioning('metadata.name', maxLength));
+    const pattern = new RegExp(/matches\('(.+)'\)/.exec(rule?.rule ?? '')?.[1] ?? 'none');
+    expect(rule?.rule).toContain(`size() <= ${maxLength}`);
+    const isAdmitted = (candidate: string) => candidate.length <= maxLength && pattern.test(candidate);
+    expect(['keystone', 'a', 'a-1', 'a'.repeat(maxLength)].filter(isAdmitted)).toHaveLength(4);
+    expect(['', '1a', '-a', 'a-', 'A', 'a.b', 'a_b', 'a'.repeat(maxLength + 1)].filter(isAdmitted)).toEqual([]);
+    const longest = kind.managedResources.map(
+      (managed) => maxLength + 1 + managed.id.length + '-0'.length + 'data-'.length,
+    );
+    expect(Math.max(...longest)).toBeLessThanOrEqual(63);
+  });
+
+  it('applies all defaults, including for an omitted optional spec', () => {
+    const { minimalSpec } = kind.declaration;
+    expect(spec.default).toEqual(minimalSpec === undefined ? kind.declaration.spec.parse({}) : undefined);
+    expect(rootSchema.required ?? []).toEqual(minimalSpec === undefined ? [] : ['spec']);
+    const nested = specFields.filter(([path, schema]) => path !== 'spec' && schema.default !== undefined);
+    for (const [path, schema] of nested) {
+      if (schema.enum !== undefined) expect(schema.enum, path).toContain(schema.default);
+      for (const pattern of patternsIn(schema)) expect(String(schema.default), path).toMatch(new RegExp(pattern));
+    }
+    expect(spec.required ?? []).toEqual([]);
+  });
+
+  it('has the api-approved annotation that kube-apiserver requires for its group', () => {
+    expect(crd.metadata.annotations['api-approved.kubernetes.io']).toMatch(/^unapproved\b/);
+    expect(crd.metadata.name).toBe(`${kind.type.plural}.openstack.k8s.io`);
+    expect(crd.spec.names).toMatchObject({ kind: name, categories: ['openstack'] });
+  });
+
+  it('fits into the 256 KiB annotation that client-side `kubectl apply` writes', () => {
+    // kubectl escapes <, > and & as six characters each. The margin is for the other annotations.
+    const applied = JSON.stringify(crd).replaceAll(/[<>&]/g, '\\u0000');
+    expect(Buffer.byteLength(applied)).toBeLessThan(255 * 1024);
+  });
+
+  it('has printer columns for readiness, state, blocker, kind-specific fields and age', () => {
+    const shown = version.additionalPrinterColumns.filter((column) => column.priority === 0);
+    const kindColumns = (kind.declaration.columns ?? []).filter((column) => column.priority !== 1);
+    const names = ['Ready', 'Available', 'State', 'Waiting-For', ...kindColumns.map((column) => column.name), 'Age'];
+    expect(shown.map((column) => column.name)).toEqual(names);
+  });
+
+  it('has a scale subresource if the spec has a replicas field', () => {
+    const { replicas } = kind.declaration.spec.shape;
+    expect(Object.keys(version.subresources)).toEqual(replicas === undefined ? ['status'] : ['status', 'scale']);
+  });
+
+  it('describes every property at every level', () => {
+    const { metadata: _, ...described } = rootSchema.properties ?? {};
+    const missing = [...walkSchema({ properties: described }, name)].flatMap(([path, { properties = {} }]) =>
+      Object.entries(properties).flatMap(([field, { description = '' }]) =>
+        /^[A-Z].+\.$/.test(description) ? [] : [`${path}.${field}`],
+      ),
+    );
+    expect(missing).toEqual([]);
+  });
+
+  it('marks every field of status.machine as internal', () => {
+    const machine = [...walkSchema(rootSchema.properties?.['status']?.properties?.['machine'] ?? {}, 'machine')];
+    expect(machine.filter(([, { description }]) => description?.startsWith('Internal. ') === false)).toEqual([]);
+  });
+
+  it('states a requirement in every validation message', () => {
+    const rules = [...walkSchema(rootSchema, name)].flatMap(([, schema]) => schema['x-kubernetes-validations'] ?? []);
+    const messages = rules.map(({ message, messageExpression }) => message ?? messageExpression ?? '');
+    expect(messages.filter((message) => !message.includes(' must '))).toEqual([]);
+  });
+});
+
+it('keeps the CRDs within the 1 MiB limit of a Helm release Secret', () => {
+  // A release holds each CRD twice: as a base64-encoded chart file, and in the rendered manifest.
+  const manifests = kinds.map((kind) => stringify(buildCrd(kind), { lineWidth: 0, aliasDuplicateObjects: false }));
+  const files = manifests.map((manifest) => Buffer.from(manifest).toString('base64'));
+  const stored = gzipSync(JSON.stringify({ files, manifests })).toString('base64');
+  // The margin is for the rest of the chart.
+  expect(stored.length).toBeLessThan(900 * 1024);
+});
+
+describe('buildCrd', () => {
+  const kindWith = (shape: z.ZodRawShape, overrides: Partial<CrdDefinition<z.ZodObject>> = {}) =>
+    defineKind(
+      { kind: 'Test', plural: 'tests', description: 'For tests.', spec: z.strictObject(shape), ...overrides },
+      { version: 1, steps: {} },
+    );
+
+  it.each([
+    { what: 'string without a bound', shape: { a: z.string().default('') }, data: ['Test.spec.a', 'maxLength'] },
+    {
+      what: 'list without a bound',
+      shape: { a: z.array(z.boolean()).default([]) },
+      data: ['Test.spec.a', 'maxItems'],
+    },
+    { what: 'number without a bound', shape: { a: z.number().default(1) }, data: ['Test.spec.a'] },
+    {
+      what: 'map without a bound',
+      shape: { a: z.record(z.string().max(3), z.boolean()).default({}) },
+      data: ['Test.spec.a', 'maxProperties'],
+    },
+    {
+      what: 'string without a bound in a list',
+      shape: { a: z.array(z.string()).max(2).default([]) },
+      data: ['Test.spec.a[]', 'maxLength'],
+    },
+    {
+      what: 'union',
+      shape: { a: z.union([z.boolean(), z.string().max(2)]).default(true) },
+      data: ['Test.spec.a'],
+    },
+    {
+      what: 'look-ahead',
+      shape: {
+        a: z
+          .string()
+          .max(9)
+          .regex(/^(?!x)/)
+          .default(''),
+      },
+      data: ['Test.spec.a', 'RE2'],
+    },
+    {
+      what: 'look-behind',
+      shape: {
+        a: z
+          .string()
+          .max(9)
+          .regex(/(?<!x)$/)
+          .default(''),
+      },
+      data: ['Test.spec.a', 'RE2'],
+    },
+  ])('throws for a $what', ({ shape, data }) => {
+    expect(messageThrownBy(() => buildCrd(kindWith(shape)))).toEqual(mentioning(...data));
+  });
+
+  it('throws for an unbounded kind-specific status field', () => {
+    expect(() => buildCrd(kindWith({}, { status: z.object({ a: z.string().optional() }) }))).toThrow('Test.status.a');
+  });
+});

@@ -1,0 +1,196 @@
+import { z } from 'zod';
+import type { KubeObject } from '../kube/object.ts';
+import { metadataNameRule } from '../machines/openstack/spec-fields.ts';
+import type { PrinterColumn, KindDefinition } from '../machines/engine/kind.ts';
+import { API_GROUP, API_VERSION } from '../machines/engine/custom-resource.ts';
+import { buildStatusSchema } from './status-schema.ts';
+
+type Schema = Record<string, unknown>;
+
+/**
+ * Builds the CustomResourceDefinition of a kind.
+ *
+ * @throws Error if the API server would reject the schema, or if a field has no size or range limit. Both are
+ * programming errors.
+ */
+export function buildCrd(kind: KindDefinition): KubeObject {
+  const { declaration, type } = kind;
+  const { kind: name, plural } = declaration;
+  const spec = toStructuralSchema(toSchema(declaration.spec), `${name}.spec`, true);
+  const kindStatusFields =
+    declaration.status === undefined
+      ? {}
+      : propertiesOf(toStructuralSchema(toSchema(declaration.status), `${name}.status`, true));
+  const rules = declaration.rules ?? [];
+  return {
+    apiVersion: 'apiextensions.k8s.io/v1',
+    kind: 'CustomResourceDefinition',
+    metadata: {
+      name: `${plural}.${API_GROUP}`,
+      annotations: {
+        // kube-apiserver rejects a CRD in a `k8s.io` group that lacks this annotation.
+        'api-approved.kubernetes.io': 'unapproved, an operator outside the Kubernetes project',
+      },
+      labels: { 'app.kubernetes.io/part-of': 'openstack-operator' },
+    },
+    spec: {
+      group: API_GROUP,
+      scope: 'Namespaced',
+      names: {
+        kind: name,
+        listKind: `${name}List`,
+        plural,
+        singular: name.toLowerCase(),
+        categories: ['openstack'],
+        ...(declaration.shortNames === undefined ? {} : { shortNames: declaration.shortNames }),
+      },
+      versions: [
+        {
+          name: API_VERSION,
+          served: true,
+          storage: true,
+          subresources: { status: {}, ...(kind.plan.scaleTarget === undefined ? {} : { scale: scaleSubresource }) },
+          additionalPrinterColumns: printerColumns(declaration.columns ?? []),
+          schema: {
+            openAPIV3Schema: {
+              type: 'object',
+              description: declaration.description,
+              properties: {
+                apiVersion: { type: 'string', description: 'API group and version of this resource.' },
+                kind: { type: 'string', description: 'Kind of this resource.' },
+                // The API server rejects a description on `metadata`, and publishes the standard one.
+                metadata: { type: 'object', properties: { name: { type: 'string' } } },
+                spec: {
+                  ...spec,
+                  // The default must include all nested defaults, because the API server validates it against the rules
+                  // before it applies them.
+                  ...(declaration.minimalSpec === undefined ? { default: declaration.spec.parse({}) } : {}),
+                  description: `Desired state of the ${type.kind} resource.`,
+                  ...validations(rules),
+                },
+                status: buildStatusSchema({
+                  ...kindStatusFields,
+                  ...(kind.plan.scaleTarget === undefined ? {} : scaleStatus),
+                }),
+              },
+              ...(declaration.minimalSpec === undefined ? {} : { required: ['spec'] }),
+              'x-kubernetes-validations': [
+                { ...metadataNameRule(declaration.maxNameLength), fieldPath: '.metadata.name' },
+              ],
+            },
+          },
+        },
+      ],
+    },
+  };
+}
+
+const scaleSubresource = {
+  specReplicasPath: '.spec.replicas',
+  statusReplicasPath: '.status.replicas',
+  labelSelectorPath: '.status.selector',
+};
+
+const scaleStatus: Record<string, Schema> = {
+  replicas: {
+    type: 'integer',
+    format: 'int32',
+    description:
+      'Desired number of Pods in the main Deployment or StatefulSet of this custom resource. The scale subresource reports this value.',
+  },
+  selector: {
+    type: 'string',
+    maxLength: 1024,
+    description:
+      'Label selector for the Pods in the main Deployment or StatefulSet of this custom resource. A HorizontalPodAutoscaler reads this selector through the scale subresource.',
+  },
+};
+
+function printerColumns(extra: readonly PrinterColumn[]): object[] {
+  const text = (name: string, jsonPath: string, priority: 0 | 1 = 0) => ({ name, jsonPath, type: 'string', priority });
+  return [
+    text('Ready', '.status.conditions[?(@.type=="Ready")].status'),
+    text('Available', '.status.conditions[?(@.type=="Available")].status'),
+    text('State', '.status.state'),
+    text('Waiting-For', '.status.waitingFor'),
+    ...extra.map((column) => text(column.name, column.jsonPath, column.priority)),
+    { name: 'Age', jsonPath: '.metadata.creationTimestamp', type: 'date', priority: 0 },
+  ];
+}
+
+/** The API server automatically applies a rule that refers to `oldSelf` only to updates. */
+function validations(rules: readonly object[] = []): object {
+  return rules.length === 0 ? {} : { 'x-kubernetes-validations': rules };
+}
+
+function toSchema(schema: z.ZodObject): Schema {
+  return z.toJSONSchema(schema, { target: 'openapi-3.0', io: 'input' }) as Schema;
+}
+
+/**
+ * Converts a JSON schema to a Kubernetes structural schema. It drops unknown keywords and throws on unsupported
+ * constructs.
+ */
+function toStructuralSchema(input: Schema, path: string, bounded: boolean): Schema {
+  const schema = asIntOrString(input);
+  if ('$ref' in schema || 'oneOf' in schema || 'anyOf' in schema || 'allOf' in schema) {
+    throw new Error(
+      `${path}: a CRD schema must not contain this union or recursion. Use a single object with validation rules`,
+    );
+  }
+  const { properties, items, additionalProperties, required, propertyNames: _, ...rest } = schema;
+  const out: Schema = { ...rest, ...validations(rest['x-kubernetes-validations'] as readonly object[]) };
+  delete out['$schema'];
+  if (typeof out['pattern'] === 'string' && /\(\?[=!<]/.test(out['pattern'])) {
+    throw new Error(`${path}: the pattern must not use lookaround, which RE2 does not support`);
+  }
+  // An int-or-string field is bounded like a string. CEL rules bound its integer form.
+  switch (out['x-kubernetes-int-or-string'] === true ? 'string' : out['type']) {
+    case 'object': {
+      if (properties !== undefined) {
+        out['properties'] = Object.fromEntries(
+          Object.entries(properties as Record<string, Schema>).map(([name, value]) => [
+            name,
+            toStructuralSchema(value, `${path}.${name}`, bounded),
+          ]),
+        );
+        if (Array.isArray(required) && required.length > 0) out['required'] = required;
+      } else if (typeof additionalProperties === 'object' && additionalProperties !== null) {
+        out['additionalProperties'] = toStructuralSchema(additionalProperties as Schema, `${path}.*`, bounded);
+        if (bounded && out['maxProperties'] === undefined) throw new Error(`${path}: a map must have maxProperties`);
+      }
+      break;
+    }
+    case 'array':
+      if (bounded && out['maxItems'] === undefined) throw new Error(`${path}: an array must have maxItems`);
+      out['items'] = toStructuralSchema(items as Schema, `${path}[]`, bounded);
+      break;
+    case 'string':
+      if (bounded && out['maxLength'] === undefined && out['enum'] === undefined)
+        throw new Error(`${path}: a string must have maxLength`);
+      break;
+    case 'integer':
+    case 'number':
+      if (bounded && (out['maximum'] === undefined || out['minimum'] === undefined))
+        throw new Error(`${path}: a number must have a minimum and a maximum`);
+      break;
+    case 'boolean':
+      break;
+    default:
+      throw new Error(`${path}: the schema must have a type`);
+  }
+  return out;
+}
+
+/** Converts a union of an integer and a string, which is the only union that a CRD supports. */
+function asIntOrString(schema: Schema): Schema {
+  const { anyOf, ...rest } = schema;
+  const [number, text, ...others] = (anyOf ?? []) as readonly Schema[];
+  if (number?.['type'] !== 'integer' || text?.['type'] !== 'string' || others.length > 0) return schema;
+  const { type: _, ...bounds } = text;
+  return { ...rest, ...bounds, 'x-kubernetes-int-or-string': true };
+}
+
+function propertiesOf(schema: Schema): Record<string, Schema> {
+  return (schema['properties'] ?? {}) as Record<string, Schema>;
+}

@@ -1,0 +1,101 @@
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import { API_GROUP } from '../machines/engine/custom-resource.ts';
+import { buildCrd } from './crd.ts';
+
+const name = `allowed-images.${API_GROUP}`;
+
+/**
+ * Builds a ValidatingAdmissionPolicy and its binding that enforce the rule of `isAllowed` in the API server.
+ *
+ * The allow list is embedded instead of passed as a parameter. After the last binding with a ConfigMap parameter is
+ * deleted, an API server stops reading such parameters and keeps using the old list (kubernetes/kubernetes#130887).
+ */
+export function buildImageAdmissionPolicy(kinds: readonly KindDefinition[], images: string): readonly object[] {
+  const fields = [...new Set(kinds.flatMap((kind) => imageFields(buildCrd(kind))))].sort();
+  const apiVersion = 'admissionregistration.k8s.io/v1';
+  return [
+    {
+      apiVersion,
+      kind: 'ValidatingAdmissionPolicy',
+      metadata: { name },
+      spec: {
+        matchConstraints: {
+          resourceRules: [
+            {
+              apiGroups: [API_GROUP],
+              apiVersions: ['*'],
+              operations: ['CREATE', 'UPDATE'],
+              resources: kinds.map(({ type }) => type.plural).sort(),
+            },
+          ],
+        },
+        variables: [
+          // config/kustomization.yaml inserts the operator's allow list between these quotes.
+          { name: 'list', expression: `'${images}'` },
+          { name: 'allowed', expression: allowedPrefixesExpression },
+          { name: 'images', expression: imagesExpression(fields) },
+          { name: 'refused', expression: rejectedFieldsExpression },
+        ],
+        validations: [{ expression: 'variables.refused.size() == 0', messageExpression: rejectionMessageExpression }],
+      },
+    },
+    {
+      apiVersion,
+      kind: 'ValidatingAdmissionPolicyBinding',
+      metadata: { name },
+      spec: {
+        policyName: name,
+        validationActions: ['Deny'],
+      },
+    },
+  ];
+}
+
+const allowedPrefixesExpression = "variables.list.split(',').map(prefix, prefix.trim()).filter(prefix, prefix != '')";
+
+/**
+ * Returns a CEL expression for two maps from field path to image: one for the new object and one for the old object.
+ */
+function imagesExpression(fields: readonly string[]): string {
+  const entries = fields.map((field) => `  '${field}': it.?${field.replaceAll('.', '.?')}.orValue(''),`);
+  return `[dyn(object), dyn(oldObject)].map(it, it == null ? {} : {\n${entries.join('\n')}\n})`;
+}
+
+/** A CEL expression for the fields whose image has changed and whose normalized name matches no allowed prefix. */
+const rejectedFieldsExpression = `variables.images[0].filter(field,
+  variables.images[0][field] != '' &&
+  !(field in variables.images[1] && variables.images[1][field] == variables.images[0][field]) &&
+  [variables.images[0][field]].map(image,
+    image.matches('^(index[.])?docker[.]io/[^/]+$') ? 'docker.io/library/' + image.substring(image.indexOf('/') + 1) :
+    image.startsWith('index.docker.io/') ? image.substring(6) :
+    image.matches('^([^/]*[.:A-Z][^/]*|localhost)/') ? image :
+    image.contains('/') ? 'docker.io/' + image : 'docker.io/library/' + image
+  ).exists(image, !variables.allowed.exists(prefix,
+    image == prefix || image.startsWith(prefix + '/') || image.startsWith(prefix + '@') ||
+    image.startsWith(prefix + ':') && !image.substring(prefix.size()).contains('/')
+  ))
+)`;
+
+const rejectionMessageExpression = `variables.refused.map(field, field + ' ' + variables.images[0][field]).join(', ') +
+' must be an allowed image (allowed: ' + variables.allowed.join(', ') +
+'). Use an allowed image, or ask the cluster administrator to add this image to the allowed images'`;
+
+interface Schema {
+  readonly type?: string;
+  readonly properties?: Readonly<Record<string, Schema>>;
+}
+
+/** Returns the path of every image field in a CRD's spec, such as `spec.image` and `spec.keystone.image`. */
+function imageFields(crd: object): string[] {
+  const { spec } = crd as { spec: { versions: { schema: { openAPIV3Schema: Schema } }[] } };
+  const paths: string[] = [];
+  const walk = ({ properties = {} }: Schema, path: readonly string[]): void => {
+    for (const [key, inner] of Object.entries(properties)) {
+      if (key === 'image' && inner.type === 'string') paths.push([...path, key].join('.'));
+      walk(inner, [...path, key]);
+    }
+  };
+  for (const { schema } of spec.versions)
+    walk({ properties: { spec: schema.openAPIV3Schema.properties?.['spec'] ?? {} } }, []);
+  return paths;
+}

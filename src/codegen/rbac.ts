@@ -1,0 +1,151 @@
+import {
+  BackendTLSPolicy,
+  Builtin,
+  Certificate,
+  HTTPRoute,
+  qualifiedResourceName,
+  type ResourceType,
+} from '../kube/object.ts';
+import type { ManagedResource } from '../machines/engine/managed-resource.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import { API_GROUP } from '../machines/engine/custom-resource.ts';
+
+/** rbac.authorization.k8s.io/v1 PolicyRule. */
+export interface PolicyRule {
+  readonly apiGroups: readonly string[];
+  readonly resources: readonly string[];
+  /** Restricts the rule to objects with these names. */
+  readonly resourceNames?: readonly string[];
+  readonly verbs: readonly string[];
+}
+
+/** The API verbs that each effect requires. An apply that creates the object also requires `create`. */
+const apiVerbsByEffect: Readonly<Record<ManagedResource<unknown>['verb'], readonly string[]>> = {
+  generate: ['get', 'list', 'watch', 'create', 'patch', 'delete'],
+  require: ['get', 'list', 'watch'],
+  apply: ['get', 'list', 'watch', 'create', 'patch'],
+  run: ['get', 'list', 'watch', 'create', 'patch', 'delete'],
+  claim: ['get', 'list', 'watch', 'create', 'patch', 'delete'],
+};
+
+/**
+ * The applied types that the operator also deletes.
+ *
+ * - Workloads: to recreate them with a larger volume, and before their data is removed.
+ * - PodDisruptionBudgets: when fewer than two Pods remain.
+ * - Routes and Services: when the exposure method changes.
+ * - Certificates: when the issuer changes.
+ */
+const deletable: readonly string[] = [
+  Builtin.Deployment,
+  Builtin.StatefulSet,
+  Builtin.DaemonSet,
+  Builtin.PodDisruptionBudget,
+  Builtin.Service,
+  Builtin.NetworkPolicy,
+  HTTPRoute,
+  BackendTLSPolicy,
+  Builtin.ConfigMap,
+  Certificate,
+  Builtin.Ingress,
+].map(qualifiedResourceName);
+
+const verbOrder = ['get', 'list', 'watch', 'create', 'update', 'patch', 'delete'];
+
+/** The operator's RBAC rules. A Role can grant the namespaced rules. The cluster-scoped rules require a ClusterRole. */
+export interface RbacRules {
+  /** The rules for the namespace of a control plane. */
+  readonly namespaced: readonly PolicyRule[];
+  /** The rules for cluster-scoped resources. They allow no changes, and the operator can run without them. */
+  readonly clusterScoped: readonly PolicyRule[];
+}
+
+/** Derives the minimal RBAC rules from the definitions of the kinds. The rules are the same for every namespace. */
+export function buildRbacRules(kinds: readonly KindDefinition[]): RbacRules {
+  const verbs = new Map<string, { type: ResourceType; verbs: Set<string> }>();
+  const grant = (type: ResourceType, ...list: readonly string[]): void => {
+    const name = qualifiedResourceName(type);
+    const entry = verbs.get(name) ?? { type, verbs: new Set() };
+    list.forEach((verb) => entry.verbs.add(verb));
+    verbs.set(name, entry);
+  };
+  const nestedPlurals = new Set<string>();
+  for (const managed of kinds.flatMap((kind) => [...kind.managedResources, ...(kind.plan.cleanUp ?? [])])) {
+    if (managed.type.group === API_GROUP) {
+      nestedPlurals.add(managed.type.plural);
+      continue;
+    }
+    grant(managed.type, ...apiVerbsByEffect[managed.verb]);
+    if (deletable.includes(qualifiedResourceName(managed.type))) grant(managed.type, 'delete');
+    if (managed.type === Builtin.StatefulSet) grant(Builtin.Pod, 'delete');
+    if (managed.verb === 'claim') grant(Builtin.StorageClass, 'list', 'watch');
+    if (managed.type === Builtin.DaemonSet)
+      for (const type of [Builtin.Namespace, Builtin.Node]) grant(type, 'list', 'watch');
+  }
+  grant(Builtin.Pod, 'list', 'watch');
+  grant(Builtin.Namespace, 'get');
+  // The operator writes Events for `kubectl describe` and reads them for the web UI.
+  grant(Builtin.Event, 'list', 'create', 'patch');
+  const plurals = kinds.map((kind) => kind.type.plural).sort();
+  const builtinRules = (isNamespaced: boolean): PolicyRule[] =>
+    [...verbs.values()]
+      .filter(({ type }) => type.namespaced === isNamespaced)
+      .map(({ type, verbs: set }) => ({
+        apiGroups: [type.group],
+        resources: [type.plural],
+        verbs: verbOrder.filter((verb) => set.has(verb)),
+      }));
+  const namespaced = [
+    ...[
+      { resources: plurals.filter((plural) => !nestedPlurals.has(plural)), verbs: ['get', 'list', 'watch', 'patch'] },
+      // The kinds that the operator creates as parts of another custom resource.
+      { resources: [...nestedPlurals].sort(), verbs: ['get', 'list', 'watch', 'create', 'patch', 'delete'] },
+    ]
+      .filter(({ resources }) => resources.length > 0)
+      .map((rule) => ({ apiGroups: [API_GROUP], ...rule })),
+    { apiGroups: [API_GROUP], resources: plurals.map((plural) => `${plural}/status`), verbs: ['update'] },
+    // Some clusters allow `blockOwnerDeletion` only for clients that can update the owner's finalizers.
+    { apiGroups: [API_GROUP], resources: plurals.map((plural) => `${plural}/finalizers`), verbs: ['update'] },
+    ...builtinRules(true),
+  ];
+  const clusterScoped = [
+    ...builtinRules(false),
+    // The operator reads its CRDs to detect that a kind is being deleted together with all of its resources.
+    {
+      apiGroups: [Builtin.CustomResourceDefinition.group],
+      resources: [Builtin.CustomResourceDefinition.plural],
+      resourceNames: kinds.map(({ type }) => qualifiedResourceName(type)).sort(),
+      verbs: ['get'],
+    },
+    // The web UI authenticates and authorizes its users.
+    { apiGroups: ['authentication.k8s.io'], resources: ['tokenreviews'], verbs: ['create'] },
+    { apiGroups: ['authorization.k8s.io'], resources: ['subjectaccessreviews'], verbs: ['create'] },
+  ];
+  return { namespaced, clusterScoped };
+}
+
+/** The rules for the leader election Lease in the operator's namespace. */
+export const leaderElectionRules: readonly PolicyRule[] = [
+  { apiGroups: ['coordination.k8s.io'], resources: ['leases'], verbs: ['create'] },
+  {
+    apiGroups: ['coordination.k8s.io'],
+    resources: ['leases'],
+    resourceNames: ['openstack-operator'],
+    verbs: ['get', 'update'],
+  },
+];
+
+/**
+ * The rules for the operator's namespace if it contains no control plane. They cover the Lease and the digest key
+ * Secret.
+ */
+export const operatorNamespaceRules: readonly PolicyRule[] = [
+  ...leaderElectionRules,
+  { apiGroups: [''], resources: ['secrets'], verbs: ['create'] },
+  {
+    apiGroups: [''],
+    resources: ['secrets'],
+    resourceNames: ['openstack-operator-digest-key'],
+    verbs: ['get', 'list', 'watch'],
+  },
+];

@@ -1,0 +1,18 @@
+import { refOf, Builtin, type KubeObject } from '../kube/object.ts';
+import { Annotation } from '../machines/engine/annotations.ts';
+import type { EffectContext } from './context.ts';
+
+/**
+ * Stores the serialized, signed checkpoint in an annotation of an operator-managed Secret.
+ * @throws ApiError `NotFound` if the Secret was deleted, or `Conflict` if it was replaced or modified after it was
+ * read. A delayed write therefore cannot overwrite a newer checkpoint.
+ */
+export async function writeCheckpointToSecret(
+  checkpointSecret: KubeObject,
+  signedCheckpoint: string,
+  { client, updateCache, signal }: Pick<EffectContext, 'client' | 'updateCache' | 'signal'>,
+): Promise<void> {
+  const { uid, resourceVersion } = checkpointSecret.metadata;
+  const patch = { metadata: { uid, resourceVersion, annotations: { [Annotation.record]: signedCheckpoint } } };
+  updateCache(Builtin.Secret, await client.mergePatch(Builtin.Secret, refOf(checkpointSecret), patch, { signal }));
+}

@@ -1,0 +1,23 @@
+import type { KubeClient } from '../kube/client.ts';
+import type { KubeObject, ResourceType } from '../kube/object.ts';
+import type { Random } from '../kube/clock.ts';
+import type { KeyedDigestFn } from '../machines/engine/digest.ts';
+
+/** Dependencies passed to every effect: API client, cache and random source. */
+export interface EffectContext {
+  readonly client: KubeClient;
+  readonly random: Random;
+  /** A keyed digest function that is not yet scoped to a namespace. */
+  readonly digest: KeyedDigestFn;
+  /** Stores an API response in the cache, so that later reconciles never act on an older version of the object. */
+  readonly updateCache: (type: ResourceType, object: KubeObject) => void;
+  readonly signal: AbortSignal;
+  /** Reads the custom resource from the API server and returns true if it has not changed since it was observed. */
+  readonly isOwnerUpToDate?: () => Promise<boolean>;
+}
+
+/**
+ * The result of an effect. `skipped` means that the object was already created, deleted or rotated, so no Event may
+ * report the action.
+ */
+export type EffectResult = 'done' | 'skipped';

@@ -1,0 +1,46 @@
+import { isApiError, NameConflictError } from '../kube/errors.ts';
+import { refOf, type KubeObject, type ResourceType } from '../kube/object.ts';
+import { isOwned, metadataPatch, unownedObjectMessage } from '../machines/engine/ownership.ts';
+import type { EffectContext } from './context.ts';
+
+/**
+ * Restores the labels of an owned object that the cache missed because they were removed. The object's content is not
+ * changed, and a missing object is not an error.
+ * @throws NameConflictError if the object is not owned by the operator.
+ */
+export async function relabelObject(
+  action: { type: ResourceType; object: KubeObject },
+  ctx: EffectContext,
+): Promise<void> {
+  await readoptObject(action.type, action.object, ctx);
+}
+
+/**
+ * Reads an object from the API server and restores its ownership metadata. Returns false if the object does not exist
+ * or is terminating.
+ * @throws NameConflictError if the object is not owned by the operator.
+ */
+export async function readoptObject(type: ResourceType, desired: KubeObject, ctx: EffectContext): Promise<boolean> {
+  const { client, signal } = ctx;
+  try {
+    const live = await client.get(type, refOf(desired), { signal });
+    if (!isOwned(live, desired)) throw new NameConflictError(unownedObjectMessage(live, desired), live);
+    if (live.metadata.deletionTimestamp !== undefined) return false;
+    await patchOwnershipMetadata(type, live, desired, ctx);
+    return true;
+  } catch (error) {
+    if (isApiError(error, 'NotFound')) return false;
+    throw error;
+  }
+}
+
+/** Patches a live object with the labels, annotations and owner references that mark it as operator-managed. */
+export async function patchOwnershipMetadata(
+  type: ResourceType,
+  live: KubeObject,
+  desired: KubeObject,
+  ctx: EffectContext,
+): Promise<void> {
+  const { client, updateCache, signal } = ctx;
+  updateCache(type, await client.mergePatch(type, refOf(live), metadataPatch(live, desired), { signal }));
+}

@@ -1,0 +1,42 @@
+import type { KubeObject } from '../../kube/object.ts';
+import type { EventSpec } from './managed-resource.ts';
+import type { KeyedDigestFn } from './digest.ts';
+import type { KindDefinition } from './kind.ts';
+import type { Checkpoint } from './checkpoint.ts';
+import type { FailedJobAttempts, CacheReader, OperatorConfig } from './render-context.ts';
+
+/** The cluster state and operator settings that are the input for observing one custom resource. */
+export interface ClusterSnapshot {
+  readonly lookup: CacheReader;
+  readonly settings: OperatorConfig;
+  readonly now: number;
+  /** The keyed digest function. It is the same in every namespace. */
+  readonly digest: KeyedDigestFn;
+  readonly checkpoint: Checkpoint;
+  /** The copy of the checkpoint in the status. */
+  readonly statusCheckpoint: Checkpoint | undefined;
+  /** Returns the images with which the given custom resource has completed a rollout. */
+  readonly deployedImages: (cr: KubeObject) => readonly string[];
+  readonly attempts: FailedJobAttempts;
+  readonly kinds: readonly KindDefinition[];
+  /** Returns the custom resources whose spec refers to this one. */
+  readonly dependents: () => readonly KubeObject[];
+  /** Another resource that refers to this one. Set only while this one is being deleted. */
+  readonly referrer: ReferringResource | undefined;
+  /** The resource that controls this one, read from the API server. Set only while this one is being deleted. */
+  readonly parent?: KubeObject | undefined;
+  readonly namespaceTerminating: boolean;
+  /** True if the CRD of this kind is being deleted, which deletes all resources of the kind. */
+  readonly crdTerminating: boolean;
+  readonly getCustomResource: (kind: string, name: string) => KubeObject | undefined;
+  /** Events that report a checkpoint annotation without a valid signature. */
+  readonly unsignedCheckpointEvents?: readonly EventSpec[];
+}
+
+/** A custom resource whose spec refers to a resource that is being deleted. */
+export interface ReferringResource {
+  readonly kind: string;
+  readonly name: string;
+  /** True if the referrer or its parent is being deleted, so the reference ends without manual action. */
+  readonly isTerminating: boolean;
+}

@@ -1,0 +1,244 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { mentioning } from '../../../../test/support/messages.ts';
+import type { Action, Observation, Health } from '../managed-resource.ts';
+import { aggregateStep, type StepStatus } from './machine-input.ts';
+
+const action = { verb: 'delete', why: 'for the test' } as unknown as Action;
+const unreadyDependency: StepStatus = {
+  health: 'blocked',
+  healthy: false,
+  reason: 'DependencyNotReady',
+  message: 'MariaDB/x is not Ready',
+};
+
+function observation(
+  health: Health,
+  completed = health === 'ready',
+  overrides: Partial<Observation> = {},
+): Observation {
+  return {
+    health,
+    completed,
+    reason: `Is${health}`,
+    message: `it is ${health}`,
+    involvedObject: { kind: 'Job', name: health },
+    ...overrides,
+  };
+}
+
+const healthValues = ['ready', 'progressing', 'failed', 'absent', 'lost', 'blocked'] as const;
+const anyObservation = fc
+  .record({ health: fc.constantFrom(...healthValues), completed: fc.boolean(), hasAction: fc.boolean() })
+  .map((each) => observation(each.health, each.completed, each.hasAction ? { action } : {}));
+const observationLists = fc.array(anyObservation, { maxLength: 6 });
+const dependencyStatuses = fc.constantFrom(undefined, unreadyDependency);
+
+describe('aggregateStep', () => {
+  it.each([
+    { observations: [], dependency: undefined, progress: 'done', healthy: true, reason: 'Done' },
+    { observations: [observation('ready')], dependency: undefined, progress: 'done', healthy: true, reason: 'Done' },
+    {
+      observations: [observation('absent')],
+      dependency: undefined,
+      progress: 'todo',
+      healthy: false,
+      reason: 'Isabsent',
+    },
+    {
+      observations: [observation('progressing')],
+      dependency: undefined,
+      progress: 'working',
+      healthy: false,
+      reason: 'Isprogressing',
+    },
+    {
+      observations: [observation('absent'), observation('progressing')],
+      dependency: undefined,
+      progress: 'working',
+      healthy: false,
+      reason: 'Isprogressing',
+    },
+    {
+      observations: [observation('progressing'), observation('blocked')],
+      dependency: undefined,
+      progress: 'blocked',
+      healthy: false,
+      reason: 'Isblocked',
+    },
+    {
+      observations: [observation('blocked'), observation('lost')],
+      dependency: undefined,
+      progress: 'lost',
+      healthy: false,
+      reason: 'Islost',
+    },
+    {
+      observations: [observation('lost'), observation('failed')],
+      dependency: undefined,
+      progress: 'failed',
+      healthy: false,
+      reason: 'Isfailed',
+    },
+    {
+      observations: [observation('absent')],
+      dependency: unreadyDependency,
+      progress: 'blocked',
+      healthy: false,
+      reason: 'DependencyNotReady',
+    },
+    {
+      observations: [observation('progressing')],
+      dependency: unreadyDependency,
+      progress: 'blocked',
+      healthy: false,
+      reason: 'DependencyNotReady',
+    },
+    {
+      observations: [observation('failed')],
+      dependency: unreadyDependency,
+      progress: 'failed',
+      healthy: false,
+      reason: 'Isfailed',
+    },
+    {
+      observations: [observation('lost')],
+      dependency: unreadyDependency,
+      progress: 'lost',
+      healthy: false,
+      reason: 'Islost',
+    },
+    {
+      observations: [observation('ready')],
+      dependency: unreadyDependency,
+      progress: 'done',
+      healthy: false,
+      reason: 'DependencyNotReady',
+    },
+    {
+      observations: [observation('progressing', true)],
+      dependency: undefined,
+      progress: 'done',
+      healthy: false,
+      reason: 'Isprogressing',
+    },
+    {
+      observations: [observation('progressing', true)],
+      dependency: unreadyDependency,
+      progress: 'done',
+      healthy: false,
+      reason: 'Isprogressing',
+    },
+    {
+      observations: [observation('ready', true, { action })],
+      dependency: undefined,
+      progress: 'done',
+      healthy: false,
+      reason: 'Drifted',
+    },
+    {
+      observations: [observation('ready', true, { action })],
+      dependency: unreadyDependency,
+      progress: 'done',
+      healthy: false,
+      reason: 'DependencyNotReady',
+    },
+  ])(
+    'returns $progress, healthy: $healthy, $reason for $observations.length observations and dependency $dependency.reason',
+    (row) => {
+      const { health, healthy, reason } = aggregateStep(row.observations, row.dependency);
+      expect({ is: health, healthy, reason }).toEqual({ is: row.progress, healthy: row.healthy, reason: row.reason });
+    },
+  );
+
+  it('is done if and only if every resource is completed', () => {
+    fc.assert(
+      fc.property(observationLists, dependencyStatuses, (observations, dependency) => {
+        expect(aggregateStep(observations, dependency).health === 'done').toBe(
+          observations.every((each) => each.completed),
+        );
+      }),
+    );
+  });
+
+  it('is healthy if and only if every resource is completed, ready and up to date and no dependency blocks it', () => {
+    fc.assert(
+      fc.property(observationLists, dependencyStatuses, (observations, dependency) => {
+        const isHealthy = observations.every(
+          (each) => each.completed && each.health === 'ready' && each.action === undefined,
+        );
+        expect(aggregateStep(observations, dependency).healthy).toBe(isHealthy && dependency === undefined);
+      }),
+    );
+  });
+
+  it('does not depend on the order of the observations', () => {
+    fc.assert(
+      fc.property(
+        observationLists.chain((observations) =>
+          fc.tuple(fc.constant(observations), fc.shuffledSubarray(observations, { minLength: observations.length })),
+        ),
+        dependencyStatuses,
+        ([observations, shuffled], dependency) => {
+          const [a, b] = [aggregateStep(observations, dependency), aggregateStep(shuffled, dependency)];
+          expect([a.health, a.healthy, a.reason]).toEqual([b.health, b.healthy, b.reason]);
+        },
+      ),
+    );
+  });
+
+  it('reports the message of an incomplete resource or of the dependency', () => {
+    fc.assert(
+      fc.property(observationLists, dependencyStatuses, (observations, dependency) => {
+        const status = aggregateStep(observations, dependency);
+        if (status.health === 'done') return;
+        const candidates = [
+          ...observations.filter((each) => !each.completed),
+          ...(dependency === undefined ? [] : [dependency]),
+        ];
+        expect(candidates.map((each) => each.message)).toContain(status.message);
+      }),
+    );
+  });
+
+  it('ignores completed resources when it reports on an incomplete step', () => {
+    const status = aggregateStep([observation('failed', true), observation('absent')], undefined);
+    expect(status).toMatchObject({ health: 'todo', involvedObject: { name: 'absent' } });
+  });
+
+  it('is stalled only if the most severe observation is stalled', () => {
+    expect(
+      aggregateStep([observation('failed', false, { stalled: true }), observation('absent')], undefined).stalled,
+    ).toBe(true);
+    expect(
+      aggregateStep([observation('failed'), observation('blocked', false, { stalled: true })], undefined).stalled,
+    ).toBeUndefined();
+  });
+
+  it('prefers a stalled observation, and then a warning, among equally severe ones', () => {
+    const plain = observation('progressing');
+    const withWarning = observation('progressing', false, { warning: true, message: 'no such image' });
+    const stalled = observation('progressing', false, { stalled: true, message: 'manual action required' });
+    expect(aggregateStep([plain, withWarning], undefined)).toMatchObject({
+      health: 'working',
+      message: 'no such image',
+    });
+    expect(aggregateStep([plain, withWarning, stalled], undefined)).toMatchObject({
+      message: 'manual action required',
+    });
+  });
+
+  it('omits the messages of resources that are not needed', () => {
+    const status = aggregateStep(
+      [observation('ready'), observation('ready', true, { reason: 'NotNeeded', message: 'no' })],
+      undefined,
+    );
+    expect(status.message).toBe('it is ready');
+  });
+
+  it('includes the cause of the update for a drifted resource', () => {
+    expect(aggregateStep([observation('ready', true, { action })], undefined).message).toEqual(
+      mentioning('it is ready', 'for the test'),
+    );
+  });
+});

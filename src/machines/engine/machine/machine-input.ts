@@ -1,0 +1,141 @@
+import type { Observation } from '../managed-resource.ts';
+
+/** The progress of a step. Guards use this value to decide whether the step is complete. */
+export type StepProgress = 'todo' | 'working' | 'done' | 'failed' | 'lost' | 'blocked';
+
+export const stepProgressValues = [
+  'todo',
+  'working',
+  'done',
+  'failed',
+  'lost',
+  'blocked',
+] as const satisfies StepProgress[];
+
+/** The aggregated status of a step's managed resources, with the object that determines it. */
+export interface StepStatus {
+  readonly health: StepProgress;
+  /** False if the step is not done, or if it is done but one of its resources is currently unhealthy. */
+  readonly healthy: boolean;
+  readonly reason: string;
+  readonly message: string;
+  readonly involvedObject?: { readonly kind: string; readonly name: string };
+  readonly stalled?: boolean;
+  /** Copied from the observation that determines the status. */
+  readonly warning?: boolean;
+  readonly since?: number;
+  readonly rollingOut?: boolean;
+  readonly podsLost?: boolean;
+}
+
+/** Whether a custom resource is being reconciled, is paused or is being deleted. */
+export type LifecyclePhase = 'live' | 'paused' | 'deleting';
+
+export const lifecyclePhases = ['live', 'paused', 'deleting'] as const satisfies LifecyclePhase[];
+
+/** The steps of a deletion, in order. Each name describes what is true when the step is done. */
+export const deletionSteps = ['Unreferenced', 'Stopped', 'CleanedUp', 'Removed'] as const;
+export type DeletionStep = (typeof deletionSteps)[number];
+
+/** Everything that a state machine knows about the cluster. It is computed once per evaluation. */
+export interface MachineInput {
+  readonly lifecycle: LifecyclePhase;
+  readonly steps: Readonly<Record<string, StepStatus>>;
+  readonly deletion: Readonly<Record<DeletionStep, StepStatus>>;
+  /** The error from an action of the current reconcile, if one failed. */
+  readonly failure?: StepStatus | undefined;
+}
+
+/**
+ * Returns the name and status of the first step that is done but unhealthy. A failed action takes precedence and has
+ * the name `failure`.
+ */
+export function firstUnhealthyStep({ steps, failure }: MachineInput): readonly [string, StepStatus] | undefined {
+  if (failure !== undefined) return ['failure', failure];
+  return Object.entries(steps).find(([, step]) => step.health === 'done' && !step.healthy);
+}
+
+const severityOrder = ['failed', 'lost', 'blocked', 'progressing', 'absent', 'ready'] as const;
+
+/**
+ * Aggregates the observations of a step's resources into one status.
+ *
+ * The step is done when every blocking resource is completed. The most severe observation provides the reason and
+ * message. `dependencyStatus` describes the first dependency that is not Ready. It blocks an incomplete step and makes
+ * a completed step unhealthy.
+ */
+export function aggregateStep(
+  observations: readonly Observation[],
+  dependencyStatus: StepStatus | undefined,
+): StepStatus {
+  const blocking = observations.filter((observation) => observation.nonBlocking !== true);
+  const incomplete = mostSevere(blocking.filter((observation) => !observation.completed));
+  if (incomplete === undefined) {
+    const unhealthy = mostSevere(
+      blocking.filter((observation) => observation.health !== 'ready' || observation.action !== undefined),
+    );
+    if (unhealthy !== undefined && unhealthy.health !== 'ready')
+      return { ...statusDetails(unhealthy), health: 'done', healthy: false };
+    if (dependencyStatus !== undefined) return { ...dependencyStatus, health: 'done', healthy: false };
+    if (unhealthy !== undefined) {
+      const why = unhealthy.action !== undefined && 'why' in unhealthy.action ? `; ${unhealthy.action.why}` : '';
+      return {
+        ...statusDetails(unhealthy),
+        health: 'done',
+        healthy: false,
+        reason: 'Drifted',
+        message: `${unhealthy.message}${why}`,
+      };
+    }
+    const messages = observations
+      .filter((observation) => observation.reason !== 'NotNeeded')
+      .map((observation) => observation.message);
+    return {
+      health: 'done',
+      healthy: true,
+      reason: 'Done',
+      message: messages.join('; ') || 'This step has nothing to create for the current spec',
+    };
+  }
+  if (incomplete.health === 'failed' || incomplete.health === 'lost')
+    return { ...statusDetails(incomplete), health: incomplete.health, healthy: false };
+  // A problem that needs manual intervention is reported before a dependency, which may recover automatically.
+  if (dependencyStatus !== undefined && incomplete.stalled !== true) return dependencyStatus;
+  if (incomplete.health === 'blocked') return { ...statusDetails(incomplete), health: 'blocked', healthy: false };
+  // A terminating PVC blocks the rollout. The status must show it, because deleting the Pod would delete the data.
+  const cause = blocking.find(({ reason }) => reason === 'VolumeTerminating') ?? incomplete;
+  return { ...statusDetails(cause), health: incomplete.health === 'absent' ? 'todo' : 'working', healthy: false };
+}
+
+/**
+ * Returns the first observation with the worst health. Among equals, it prefers a stalled one and then one with a
+ * warning.
+ */
+function mostSevere(observations: readonly Observation[]): Observation | undefined {
+  for (const health of severityOrder) {
+    const matching = observations.filter((observation) => observation.health === health);
+    if (matching.length > 0)
+      return matching.find((each) => each.stalled) ?? matching.find((each) => each.warning) ?? matching[0];
+  }
+  return undefined;
+}
+
+function statusDetails(observation: Observation): Omit<StepStatus, 'health' | 'healthy'> {
+  const { reason, message, involvedObject, since } = observation;
+  return {
+    reason,
+    message,
+    involvedObject,
+    // For an available resource, `since` is the start of its availability and not the start of the problem.
+    ...(since === undefined || observation.available === true ? {} : { since }),
+    ...(observation.stalled === true ? { stalled: true } : {}),
+    ...(observation.warning === true || observation.health === 'failed' ? { warning: true } : {}),
+    ...(observation.rollingOut === true ? { rollingOut: true } : {}),
+    ...(observation.podsLost === true ? { podsLost: true } : {}),
+  };
+}
+
+/** Creates a minimal step status, for tests and for steps that need no work. */
+export function createStepStatus(progress: StepProgress, message = progress as string): StepStatus {
+  return { health: progress, healthy: progress === 'done', reason: progress === 'done' ? 'Done' : 'Waiting', message };
+}

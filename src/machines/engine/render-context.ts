@@ -1,0 +1,147 @@
+import type { KubeObject, ObjectRef, ResourceType } from '../../kube/object.ts';
+import type { Annotation } from './annotations.ts';
+import type { SecretCertificates } from './certificates.ts';
+import type { KeyedDigestFn } from './digest.ts';
+import { isSameInputValue, type Checkpoint } from './checkpoint.ts';
+import type { ResolvedIngressRules } from './ingress-rules.ts';
+import type { CustomResource } from './custom-resource.ts';
+
+/** The installation-wide settings of the operator. They apply to every control plane. */
+export interface OperatorConfig {
+  /** The registry and path of the default images, such as `quay.io/openstack.kolla`. */
+  readonly imagePrefix: string;
+  /** Additional image prefixes that are allowed to run. Each includes its registry. */
+  readonly allowedImages: readonly string[];
+  /** The distribution suffix of Kolla image tags, such as `ubuntu-noble`, `rocky-9` or `debian-bookworm`. */
+  readonly distro: string;
+  /** The OpenStack release for new control planes. If undefined, the newest SLURP release is used. */
+  readonly release: string | undefined;
+  readonly pullSecret: string | undefined;
+  readonly jobDeadlineSeconds: number;
+  /** True if privileged node agents may run. The namespace must also allow them. */
+  readonly allowPrivileged: boolean;
+}
+
+/** Returns true if a `rotate` annotation lists more than one request. Only one is supported at a time. */
+export function hasMultipleRotationTargets(request: string): boolean {
+  return request.includes(',');
+}
+
+/** A Secret as the cache stores it. It has a keyed digest of each value instead of the data. */
+export interface CachedSecret extends KubeObject {
+  digests: Readonly<Record<string, string>>;
+  /** The time at which a client other than the operator last wrote the data. */
+  externallyModifiedAt?: string;
+  /** Set if the checkpoint annotation comes from a restore, so it can be older than the status. */
+  hasRestoredCheckpoint?: true;
+  /**
+   * The keys with an invalid user-written value. A value must be one line of text, or a Fernet key if its key is a
+   * number.
+   */
+  invalidKeys?: readonly string[];
+  certificates?: SecretCertificates;
+  /** For each key of an operator-managed Secret that holds certificates: their `certificateID` values. */
+  certificateIDs?: Readonly<Record<string, readonly string[]>>;
+}
+
+/**
+ * The keys that the operator reads from user-provided Secrets. The cache always keeps them, even if a Secret has many
+ * other keys.
+ */
+export const userSecretKeys = ['password', 'transport_url'] as const;
+
+/** The cache entry for an owned object that exceeds the size limit for reading. */
+export interface OversizedObject extends KubeObject {
+  readonly unreadBytes: number;
+}
+
+/** Maps a resource ID to the serialized inputs of its Job and the number of failed runs with those inputs. */
+export type FailedJobAttempts = Readonly<Record<string, { readonly key: string; readonly failures: number }>>;
+
+/** A dependency of a custom resource, together with its cached object. */
+export interface ResolvedDependency {
+  readonly kind: string;
+  readonly name: string;
+  /** Undefined if the dependency does not exist. */
+  readonly object: KubeObject | undefined;
+}
+
+/** Read-only access to the cache at one instant. Pure code reads the cluster only through this interface. */
+export interface CacheReader {
+  get(type: ResourceType, ref: ObjectRef): KubeObject | undefined;
+  /**
+   * For an external object that `get` does not return: true if the operator has not read it yet or lacks permission to
+   * read it.
+   */
+  isExistenceUnknown(type: ResourceType, ref: ObjectRef): boolean;
+  /** Returns true if the API server serves this optional resource type. */
+  isServed(type: ResourceType): boolean;
+  /**
+   * Returns the cause that Events report for a pending diagnosis: why the Pods of a workload or Job are denied
+   * admission, or why a Pod's probe fails. Returns undefined if no cause has been fetched.
+   */
+  diagnosis(uid: string): string | undefined;
+  /** Returns the objects of this type that have the labels of this custom resource, regardless of their creator. */
+  listLabeled(type: ResourceType): readonly KubeObject[];
+  /** Returns the names of the nodes that have a Pod of a component of another resource in the namespace. */
+  nodesRunning(resource: Pick<ResolvedDependency, 'kind' | 'name'>, component: string): readonly string[];
+  /** Pods of the resources that depend on this one. Their changes trigger no reconcile, and their messages are not redacted. */
+  podsOfDependents(): readonly KubeObject[];
+  /** Returns the Pods that have all of these labels. */
+  pods(namespace: string, labels: Readonly<Record<string, string>>): readonly KubeObject[];
+  /** The Pods of all custom resources in the namespace. Their status messages are not redacted, so never quote them. */
+  namespacePods(): readonly KubeObject[];
+}
+
+/**
+ * All inputs that a managed resource may use to render its desired state and to observe the live object. Equal contexts
+ * give equal results.
+ */
+export interface RenderContext<Spec> {
+  readonly kind: string;
+  readonly cr: CustomResource<Spec>;
+  readonly name: string;
+  readonly namespace: string;
+  readonly settings: OperatorConfig;
+  /** Milliseconds since the epoch. */
+  readonly now: number;
+  readonly lookup: CacheReader;
+  /** The record of completed work. It survives the loss of the status. */
+  readonly checkpoint: Checkpoint;
+  /**
+   * The copy of the checkpoint in the status, which only an operator normally writes. Undefined if there is no status.
+   */
+  readonly statusCheckpoint: Checkpoint | undefined;
+  /** Returns the images with which the given custom resource has completed a rollout. */
+  readonly deployedImages: (cr: KubeObject) => readonly string[];
+  /** The failed Job runs so far, by resource ID. */
+  readonly attempts: FailedJobAttempts;
+  /** Returns the value of a request annotation on the custom resource, or undefined if that value has been handled. */
+  readonly pendingRequest: (annotation: keyof typeof Annotation) => string | undefined;
+  readonly ingressRules: ResolvedIngressRules;
+  /** Returns true if the spec refers to the named dependency. */
+  readonly hasDependency: (name: string) => boolean;
+  /** Resolves the named dependency. Throws if the spec does not refer to it. */
+  readonly dependency: (name: string) => ResolvedDependency;
+  /** Returns any custom resource in the namespace, even one that is not a dependency. */
+  readonly getCustomResource: (kind: string, name: string) => KubeObject | undefined;
+  readonly namespaceTerminating: boolean;
+  /** The digest function for content. Its results differ between namespaces. */
+  readonly digest: KeyedDigestFn;
+  /** The digest function for signatures. It is the same in all namespaces, so its input must include the namespace. */
+  readonly sign: KeyedDigestFn;
+}
+
+/** Returns true if the recorded digest matches the current value of the Secret's key. */
+export function matchesSecretDigest(
+  { digests = {} }: Partial<CachedSecret>,
+  key: string,
+  recordedDigest: string,
+): boolean {
+  return isSameInputValue(recordedDigest, digests[key]);
+}
+
+/** Returns `<cr>-<suffix>`, or the name of the custom resource if the suffix is empty. */
+export function managedResourceName(scope: { readonly name: string }, suffix: string): string {
+  return suffix === '' ? scope.name : `${scope.name}-${suffix}`;
+}

@@ -1,0 +1,69 @@
+import type { KubeObject } from '../../kube/object.ts';
+import { Annotation } from './annotations.ts';
+import type { EventSpec } from './managed-resource.ts';
+import type { KindDefinition } from './kind.ts';
+import { hasMultipleRotationTargets } from './render-context.ts';
+
+/** The required format of each user-set annotation, and the hint that is shown for an invalid value. */
+const annotationFormats: readonly (readonly [name: keyof typeof Annotation, pattern: RegExp, hint: string])[] = [
+  ['paused', /^(true|false)$/, '"true"'],
+  [
+    'acceptData',
+    /^[^=:]{1,64}=(restored|empty)(:\S{1,32})?$/,
+    'ID=restored if the volume contains restored data, or to ID=empty to accept an empty volume. Replace ID with the ID shown in the DataReplaced or VolumeReplaced condition message, or in status.dataID',
+  ],
+  [
+    'discardClusterData',
+    /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/,
+    'the Galera cluster UUID that the member reports',
+  ],
+  [
+    'adopt',
+    /^[A-Za-z]+\/[^/=,]+=[^/=,]+(,[A-Za-z]+\/[^/=,]+=[^/=,]+)*$/,
+    '<Kind>/<name>=<uid>, or run kubectl openstack adopt',
+  ],
+];
+
+/** Returns the valid targets of the `rotate` annotation for a kind, such as `db-password` and `fernet-keys`. */
+export function listRotationTargets({ managedResources }: Pick<KindDefinition, 'managedResources'>): string[] {
+  return [...new Set(managedResources.flatMap(({ rotationTargets = [] }) => rotationTargets))];
+}
+
+/** Returns warning Events for annotations that are ignored because they are invalid. Each message includes the fix. */
+export function invalidAnnotationEvents(
+  kind: Pick<KindDefinition, 'managedResources' | 'type'>,
+  { metadata }: KubeObject,
+): EventSpec[] {
+  const { managedResources, type } = kind;
+  const { annotations = {} } = metadata;
+  const rotationError = validateRotationRequest(kind, annotations[Annotation.rotate]);
+  if (rotationError !== undefined) return [{ type: 'Warning', reason: 'UnknownRotation', message: rotationError }];
+  if (annotations[Annotation.retry] !== undefined && managedResources.every(({ verb }) => verb !== 'run')) {
+    const message = `The annotation ${Annotation.retry} is ignored because ${type.kind} resources have no Jobs. Annotate the custom resource whose Job failed, such as a Keystone or Nova resource`;
+    return [{ type: 'Warning', reason: 'InvalidAnnotation', message }];
+  }
+  return annotationFormats.flatMap(([name, pattern, hint]): EventSpec[] => {
+    const value = annotations[Annotation[name]]?.slice(0, 1024);
+    if (value === undefined || pattern.test(value)) return [];
+    const message = `The annotation ${Annotation[name]} is ignored because its value '${value.slice(0, 60)}' is invalid. Set it to ${hint}`;
+    return [{ type: 'Warning', reason: 'InvalidAnnotation', message }];
+  });
+}
+
+function validateRotationRequest(
+  kind: Pick<KindDefinition, 'managedResources' | 'type'>,
+  request: string | undefined,
+): string | undefined {
+  // This runs in every reconcile, and few resources have the annotation, so return before listing the targets.
+  if (request === undefined) return undefined;
+  const targets = listRotationTargets(kind);
+  if (targets.includes(request.split('=')[0] ?? '') && !hasMultipleRotationTargets(request)) return undefined;
+  const problem = hasMultipleRotationTargets(request)
+    ? `'${request}' requests more than one rotation`
+    : `'${request}' does not name a credential of this custom resource`;
+  const advice =
+    targets.length === 0
+      ? `${kind.type.kind} resources have no credentials to rotate. Annotate the custom resource that owns the password`
+      : `Set it to one of ${targets.map((name) => `${name}=<new value>`).join(', ')}`;
+  return `The annotation ${Annotation.rotate} is ignored because ${problem}. ${advice}`;
+}

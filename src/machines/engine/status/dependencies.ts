@@ -1,0 +1,76 @@
+import type { StepStatus } from '../machine/machine-input.ts';
+import type { ResolvedDependency } from '../render-context.ts';
+
+/** Whether a custom resource is serving its clients, even if parts of it are being updated or are missing. */
+export interface ServiceAvailability {
+  readonly available: boolean;
+  readonly reason: string;
+  readonly message: string;
+  readonly involvedObject?: { readonly kind: string; readonly name: string };
+  /**
+   * When `available` last changed according to the objects' timestamps, in milliseconds since the epoch. It is unknown
+   * if several Pods share the load.
+   */
+  readonly since?: number;
+  readonly interruptedAt?: number;
+}
+
+interface DependencyStatus {
+  readonly state?: string;
+  readonly conditions?: readonly {
+    readonly type: string;
+    readonly status: string;
+    readonly message?: string;
+    readonly observedGeneration?: number;
+    readonly lastTransitionTime?: string;
+  }[];
+  readonly waitingFor?: string;
+  readonly cause?: { readonly reason?: string };
+}
+
+/** Returns a blocked status if the dependency is not Ready at its current generation. Otherwise returns undefined. */
+export function dependencyNotReady(dependency: ResolvedDependency): StepStatus | undefined {
+  const involvedObject = { kind: dependency.kind, name: dependency.name };
+  const objectName = `${dependency.kind}/${dependency.name}`;
+  const blocked = (message: string, since?: number): StepStatus => ({
+    health: 'blocked',
+    healthy: false,
+    reason: 'DependencyNotReady',
+    message,
+    involvedObject,
+    ...(since === undefined || Number.isNaN(since) ? {} : { since }),
+  });
+  if (dependency.object === undefined) return blocked(`${objectName} does not exist`);
+  const status = statusOf(dependency);
+  if (dependency.object.metadata.deletionTimestamp !== undefined)
+    return blocked(`${objectName} is being deleted${status.waitingFor === undefined ? '' : `: ${status.waitingFor}`}`);
+  const ready = status.conditions?.find(({ type }) => type === 'Ready');
+  const generation = dependency.object.metadata.generation ?? 0;
+  if (ready === undefined) return blocked(`${objectName} has not been reconciled yet`);
+  if ((ready.observedGeneration ?? 0) < generation) return blocked(`${objectName} is being updated`);
+  if (ready.status === 'True') return undefined;
+  const since = Date.parse(ready.lastTransitionTime ?? '');
+  // The dependency's own message changes often. Quoting it would cause a status write in every dependent each time.
+  if (status.state === 'Degraded')
+    return blocked(`${objectName} is ${status.cause?.reason === 'RollingOut' ? 'being updated' : 'Degraded'}`, since);
+  return blocked(`${objectName} is not Ready: ${ready.message ?? 'no reason given'}`, since);
+}
+
+/** Returns the reason if the dependency is unavailable. Without an Available condition, its Ready condition is used. */
+export function dependencyUnavailable(
+  dependency: ResolvedDependency,
+): Omit<ServiceAvailability, 'available'> | undefined {
+  const involvedObject = { kind: dependency.kind, name: dependency.name };
+  const objectName = `${dependency.kind}/${dependency.name}`;
+  const { conditions = [] } = statusOf(dependency);
+  const condition =
+    conditions.find(({ type }) => type === 'Available') ?? conditions.find(({ type }) => type === 'Ready');
+  if (condition?.status === 'True') return undefined;
+  const since = Date.parse(condition?.lastTransitionTime ?? '');
+  const message = dependency.object === undefined ? `${objectName} does not exist` : `${objectName} is not Available`;
+  return { reason: 'DependencyNotAvailable', message, involvedObject, ...(Number.isNaN(since) ? {} : { since }) };
+}
+
+function statusOf({ object }: ResolvedDependency): DependencyStatus {
+  return (object?.['status'] ?? {}) as DependencyStatus;
+}

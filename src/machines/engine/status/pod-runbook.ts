@@ -1,0 +1,72 @@
+import {
+  previousLogsCommand,
+  describeObjectCommand,
+  editSpecCommand,
+  logsCommand,
+  type RunbookEntry,
+} from './runbook-entry.ts';
+
+const imagePullFailure: RunbookEntry = {
+  description:
+    'The node cannot pull the container image. Check the image name, the image pull Secret, and that the registry is reachable.',
+  commands: [describeObjectCommand],
+};
+const outOfMemory: RunbookEntry = {
+  description:
+    'The container was killed because it ran out of memory. Raise its memory limit in the `resources` field of the spec.',
+  commands: [describeObjectCommand, editSpecCommand],
+};
+
+/** Runbook entries for the failures of a single Pod or container, by condition reason. */
+export const podRunbook: Readonly<Record<string, RunbookEntry>> = {
+  CrashLoopBackOff: {
+    description: 'The container keeps crashing. Check the logs of its previous run.',
+    commands: [previousLogsCommand, describeObjectCommand],
+  },
+  Degraded: {
+    description:
+      'A Pod is not ready. This is expected shortly after the Pod starts. If it stays unready, check its logs and Events.',
+    commands: [logsCommand, describeObjectCommand],
+  },
+  Error: {
+    description: 'The container exited with an error. Check its logs.',
+    commands: [logsCommand, describeObjectCommand],
+  },
+  OOMKilled: outOfMemory,
+  ErrImagePull: imagePullFailure,
+  ImagePullBackOff: imagePullFailure,
+  InvalidImageName: {
+    requiresUserAction: true,
+    description: 'The container image name is not valid. Correct the image in the spec.',
+    commands: [editSpecCommand],
+  },
+  CreateContainerConfigError: {
+    description:
+      'A Secret or ConfigMap that the Pod uses does not exist or lacks a key. The Events of the Pod name the object.',
+    commands: [describeObjectCommand],
+  },
+  CreateContainerError: {
+    description: 'The node cannot create the container. Check the Events of the Pod for the cause.',
+    commands: [describeObjectCommand],
+  },
+  RunContainerError: {
+    description: 'The node cannot start the container. Check the Events of the Pod for the cause.',
+    commands: [describeObjectCommand],
+  },
+  Evicted: {
+    description:
+      'The Pod was evicted because its node ran out of memory or disk space. Free up resources on the node, or raise the resource requests of the Pod to match its usage.',
+    commands: [describeObjectCommand, 'kubectl describe nodes'],
+  },
+  Unschedulable: {
+    description:
+      'The Pod cannot be scheduled, because no node has enough free resources or matches its scheduling constraints. Add a node, lower the resource requests, or relax the constraints.',
+    commands: [describeObjectCommand, 'kubectl describe nodes'],
+  },
+  PodStuckTerminating: {
+    requiresUserAction: true,
+    description:
+      'The Pod cannot finish terminating, usually because its node is unreachable. If the node is permanently lost, delete the Node object so that the Pod starts on another node. Do not delete a Node that may still be running, because two Pods could then write to the same volume.',
+    commands: ['kubectl get nodes', describeObjectCommand],
+  },
+};

@@ -1,0 +1,368 @@
+import { podRunbook } from './pod-runbook.ts';
+import {
+  describeObjectCommand,
+  editSpecCommand,
+  describeResourceCommand,
+  listCertificatesCommand,
+  logsCommand,
+  retryJobCommand,
+  type RunbookEntry,
+} from './runbook-entry.ts';
+
+const certificateRenewal: RunbookEntry = {
+  requiresUserAction: true,
+  description:
+    'A certificate has expired or its renewal is overdue. If the message names a Pod, resume or repair the custom resource that owns the Pod, so that the CA rotation can continue. Otherwise, check why the issuer does not renew the certificate, or store a new CA in the Secret of the issuer.',
+  commands: [listCertificatesCommand, editSpecCommand],
+  docsPage: 'secure/tls.md',
+};
+const apiServerError: RunbookEntry = {
+  description:
+    'A request to the Kubernetes API server failed. The operator retries automatically. If the error persists, check the health of the API server.',
+  commands: ["kubectl get --raw '/readyz?verbose'"],
+};
+const apiServerRejection: RunbookEntry = {
+  description:
+    'The Kubernetes API server rejected an object. The condition message quotes the error. The usual cause is an invalid value in the spec or an admission policy.',
+  commands: [describeResourceCommand, editSpecCommand],
+};
+
+/** Troubleshooting advice by condition reason. Every reason that a user can act on has an entry. */
+export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
+  // Pods
+  ...podRunbook,
+  NodePodStuckTerminating: {
+    requiresUserAction: true,
+    description:
+      'A DaemonSet Pod does not terminate and blocks the rollout. Its replacement can start only on the same node. If the node is Ready, check the finalizers of the Pod and the kubelet log. If the node is permanently lost, evacuate its instances and delete the Node.',
+    commands: ['kubectl get nodes', describeObjectCommand],
+    docsPage: 'operate/node-maintenance.md',
+  },
+  NodeUnreachable: {
+    requiresUserAction: true,
+    description:
+      'A node is unreachable. Rollouts skip the node, and its Pods are updated when it returns. If the node stays down, evacuate its instances. To remove the node permanently, delete the Node object.',
+    commands: ['kubectl get nodes'],
+    docsPage: 'operate/node-maintenance.md',
+  },
+  NetworkLabelMissing: {
+    requiresUserAction: true,
+    description:
+      'A compute node does not run the OVN agents, so its instances cannot get a network port. Label the node with the network label that the condition message shows.',
+    commands: ['kubectl get nodes -L openstack.k8s.io/compute,openstack.k8s.io/network'],
+    docsPage: 'configure/nodes.md',
+  },
+  RolloutBlocked: {
+    description:
+      'A requested credential rotation has not started, because some Pods cannot be updated with the new credential. The rotation starts automatically when the custom resources that use the credential are Ready. To start the rotation now, repeat the rotate command with --force.',
+    commands: ['kubectl openstack why -n $NS'],
+    docsPage: 'secure/rotate-credentials.md',
+  },
+  TooManyUnreachableNodes: {
+    requiresUserAction: true,
+    description:
+      'More than half of the nodes are unreachable, so the rollout has stopped. Check whether the rollout itself made them unreachable. Restore or delete those nodes, or set nodeRollout.maxUnavailable higher than the number of unreachable nodes.',
+    commands: ['kubectl get nodes', editSpecCommand],
+    docsPage: 'operate/node-maintenance.md',
+  },
+  MemberMissing: {
+    requiresUserAction: true,
+    description:
+      'A member of a database or message broker cluster is unreachable. Restore its node. If the node is permanently lost, delete the Node, and then the PersistentVolumeClaim and Pod of the member. Data that only this member held is lost. Make sure that the node is powered off first, because an unreachable member may still accept writes.',
+    commands: ['kubectl get nodes', describeObjectCommand],
+    docsPage: 'troubleshooting/clusters.md',
+  },
+  FailedCreate: {
+    requiresUserAction: true,
+    description:
+      'Kubernetes rejected the creation of a Pod. Change the resource quota, admission policy or webhook that the condition message names.',
+    commands: [describeObjectCommand, 'kubectl -n $NS get resourcequota,limitrange'],
+  },
+  ProgressDeadlineExceeded: {
+    description: 'The new Pods did not become ready before the rollout deadline. Check the Events for the cause.',
+    commands: [describeObjectCommand],
+  },
+
+  // External access
+  CRDNotInstalled: {
+    requiresUserAction: true,
+    description:
+      'The spec requires a CRD that is not installed. Install the component that provides it, such as Gateway API or cert-manager, or disable the feature in the spec. The operator checks for the CRD every 30 seconds.',
+    commands: ['kubectl api-resources', editSpecCommand],
+    docsPage: 'configure/expose-apis.md',
+  },
+  RouteNotAccepted: {
+    description:
+      'The Gateway has not accepted the HTTPRoute, so the public endpoint is unreachable. Check that the Gateway exists and has a running controller. It also needs a listener that matches the hostnames and allows routes from this namespace.',
+    commands: [describeObjectCommand, 'kubectl get gateways -A', editSpecCommand],
+    docsPage: 'configure/expose-apis.md',
+  },
+  AddressPending: {
+    description:
+      'The Service or Ingress has no external address. A Service needs a load balancer implementation, such as MetalLB. An Ingress needs a controller for its class.',
+    commands: [describeObjectCommand, editSpecCommand],
+    docsPage: 'configure/expose-apis.md',
+  },
+  BackendUnavailable: {
+    description:
+      'The public endpoint cannot forward requests to the OpenStack API. This is expected while the API Pods start, or while TLS is being enabled or disabled.',
+    commands: [describeObjectCommand],
+    docsPage: 'configure/expose-apis.md',
+  },
+  IngressCertificateMissing: {
+    description:
+      'The TLS Secret of the Ingress does not exist. Create it, or check why cert-manager has not issued it.',
+    commands: [describeObjectCommand, editSpecCommand],
+    docsPage: 'configure/expose-apis.md',
+  },
+  PolicyNotAccepted: {
+    description:
+      'The Gateway has not accepted the BackendTLSPolicy that configures TLS from the Gateway to the OpenStack API. If the Gateway controller does not support BackendTLSPolicy, set `backendTLS: false` in the `gateway` section of the spec.',
+    commands: [describeObjectCommand, editSpecCommand],
+    docsPage: 'secure/tls.md',
+  },
+  IPv6Unsupported: {
+    requiresUserAction: true,
+    description:
+      'The OpenStack services listen only on IPv4. Use a cluster whose primary Service CIDR is an IPv4 range.',
+    commands: [describeObjectCommand, 'kubectl get servicecidrs'],
+  },
+
+  // Certificates
+  CertificatePending: {
+    description:
+      'The issuer has not signed the certificate yet. If this persists, check that the issuer exists and is Ready, and that the CertificateRequest is approved.',
+    commands: [describeObjectCommand, listCertificatesCommand],
+    docsPage: 'secure/tls.md',
+  },
+  CertificateInvalid: {
+    requiresUserAction: true,
+    description:
+      'Clients would reject this certificate, so the operator does not deploy it. Fix the problem that the condition message describes, or use a different issuer.',
+    commands: [describeObjectCommand, editSpecCommand],
+    docsPage: 'secure/tls.md',
+  },
+  CertificateExpired: certificateRenewal,
+  RenewalOverdue: certificateRenewal,
+
+  // Jobs
+  JobFailed: {
+    description:
+      'A Job failed. The operator retries it with increasing delays. Check the logs of the Job and fix the cause. Then run the retry command to skip the delay.',
+    commands: [logsCommand, retryJobCommand],
+  },
+  JobDeadlineExceeded: {
+    description: 'A Job exceeded its deadline, and the operator will retry it. Check its logs to see where it stopped.',
+    commands: [logsCommand, retryJobCommand],
+  },
+  JobSlow: {
+    requiresUserAction: true,
+    description:
+      'A Job has been running for more than 10 minutes. It may be waiting for a lock or an unresponsive server. Check the log of the Job. Database migration Jobs have no deadline, so the operator does not stop them.',
+    commands: [logsCommand, describeObjectCommand],
+  },
+  JobSuspended: {
+    requiresUserAction: true,
+    description: 'A user or a queueing controller suspended the Job. Resume the Job.',
+    commands: [`kubectl -n $NS patch $OBJECT --type merge -p '{"spec":{"suspend":false}}'`],
+  },
+
+  // The spec and the objects that it refers to
+  InvalidSpec: {
+    requiresUserAction: true,
+    description:
+      'The spec is invalid. Correct the field that the condition message names. The operator makes no changes to the resource until the spec is valid.',
+    commands: [editSpecCommand],
+  },
+  ImageNotAllowed: {
+    requiresUserAction: true,
+    description:
+      "The image is not in the operator's list of allowed images. Use an allowed image, or ask the operator's administrator to add this image to `--allowed-images`.",
+    commands: [editSpecCommand],
+    docsPage: 'secure/restrict-images.md',
+  },
+  ClusteringRequired: {
+    requiresUserAction: true,
+    description:
+      'The spec disables clustering, but the existing data was written in clustered mode. Clustering cannot be disabled after it has been enabled. Restore the previous clustering settings in the spec.',
+    commands: [editSpecCommand],
+    docsPage: 'configure/high-availability.md',
+  },
+  MigrationIncomplete: {
+    requiresUserAction: true,
+    description:
+      'An OpenStack upgrade was rolled back before its database migration completed, so the database schema may be partly upgraded. Complete the upgrade, or restore a backup.',
+    docsPage: 'operate/upgrade.md',
+    commands: [editSpecCommand],
+  },
+  IncompatibleRelease: {
+    requiresUserAction: true,
+    description:
+      'The operator cannot deploy the requested OpenStack release. Either the release is unknown, the change is a downgrade or skips too many releases, or the previous upgrade has not completed. In the spec, set the release that the condition message names.',
+    docsPage: 'operate/upgrade.md',
+    commands: [editSpecCommand],
+  },
+  DependencyNotReady: {
+    description:
+      'A dependency of this custom resource, such as its MariaDB or Keystone, does not exist or is not Ready. Create or repair the dependency, or change the reference in the spec.',
+    commands: ['kubectl -n $NS get openstack', editSpecCommand],
+  },
+  Paused: {
+    requiresUserAction: true,
+    description: 'Reconciliation of the resource is paused. The operator makes no changes to it until you resume it.',
+    commands: ['kubectl openstack resume -n $NS $RESOURCE'],
+  },
+  SecretNotFound: {
+    requiresUserAction: true,
+    description:
+      'A Secret that the spec refers to does not exist. Create it with the key that the condition message names.',
+    commands: ['kubectl -n $NS get secrets'],
+  },
+  SecretKeyNotFound: {
+    requiresUserAction: true,
+    description: 'A Secret lacks a required key. Add the key that the condition message names.',
+    commands: [describeObjectCommand],
+  },
+  SecretInvalid: {
+    requiresUserAction: true,
+    description:
+      'A Secret contains a value that the operator cannot use. Store the value as one line without a trailing newline, for example with `printf` instead of `echo`. If the condition message reports a problem with a CA or an issuer, correct its certificate or private key instead.',
+    commands: [describeObjectCommand],
+  },
+  SecretUnreadable: {
+    description:
+      "The operator has not read the Secret yet, or lacks RBAC permission to read it. If this persists, check the operator's logs.",
+    commands: ['kubectl -n $OPERATOR logs deployment/openstack-operator --tail=50'],
+  },
+  SecretLost: {
+    description:
+      'A Secret with a key or password for existing data was deleted. Restore it from a backup. Without a backup, create the Secret with the keys that the condition message lists, and run the adopt command. You can choose new passwords, because the operator updates the accounts to match. To generate a Keystone credential key, run `openssl rand -base64 32 | tr -- +/ -_`. Data that was encrypted with a lost Barbican key or Keystone credential key cannot be recovered.',
+    commands: ['kubectl -n $NS get secrets', 'kubectl openstack adopt -n $NS $RESOURCE'],
+  },
+  KeyReplaced: {
+    requiresUserAction: true,
+    description:
+      "An encryption key in a Secret was overwritten, but existing data is encrypted with the original key. The services keep using the original key, and rollouts are blocked. Restore the original key from a backup, or copy it from the service's configuration Secret, which still contains the original key.",
+    commands: [describeObjectCommand],
+  },
+  KeyMissing: {
+    requiresUserAction: true,
+    description:
+      'A key is missing from a generated Secret. Restore the key from a backup. If you delete the Secret instead, its values are replaced, and data that was encrypted with the old values cannot be recovered.',
+    commands: [describeObjectCommand],
+  },
+  StorageClassNotFound: {
+    requiresUserAction: true,
+    description: 'The StorageClass does not exist. Create it, or specify an existing StorageClass.',
+    commands: ['kubectl get storageclass', editSpecCommand],
+  },
+
+  // Data
+  VolumePending: {
+    description: 'The PersistentVolumeClaim is not bound to a volume yet. Check its Events for the cause.',
+    commands: [describeObjectCommand],
+  },
+  VolumeLost: {
+    description:
+      'The volume that held the data no longer exists. Recover the volume, or restore the data from a backup. If you replace it with an empty volume, the data is lost.',
+    commands: ['kubectl -n $NS get pvc', 'kubectl get pv'],
+  },
+  VolumeTerminating: {
+    requiresUserAction: true,
+    description:
+      'The PersistentVolumeClaim is being deleted, and its data will be lost when the Pod that uses it stops. The deletion cannot be canceled. Back up the data now.',
+    commands: [describeObjectCommand],
+  },
+  VolumeResizeFailed: {
+    requiresUserAction: true,
+    description:
+      'The storage provider could not expand the volume. Check the Events of the PersistentVolumeClaim, or set the size in the spec back to the current size of the volume.',
+    commands: [describeObjectCommand, editSpecCommand],
+  },
+  DataReplaced: {
+    requiresUserAction: true,
+    description:
+      'The database volume was replaced and may not contain the original data. Restore the data, and then set the `accept-data` annotation that the condition message shows. To start with an empty database and abandon the old data, set the annotation to the value that ends in `=empty`.',
+    commands: [describeResourceCommand],
+    docsPage: 'operate/backup.md',
+  },
+  VolumeReplaced: {
+    requiresUserAction: true,
+    description:
+      'The volume was replaced and may not contain the original data. Restore the data, and then set the `accept-data` annotation that the condition message shows. To continue without the old data, set the annotation to the value that ends in `=empty`.',
+    commands: [describeResourceCommand],
+  },
+
+  // Nodes
+  ComputeRemovalBlocked: {
+    requiresUserAction: true,
+    description:
+      'A compute node was removed, but Nova cannot deregister it. Evacuate or delete the instances on that host, or stop the nova-compute process that is still running on the host.',
+    commands: ['openstack server list --all-projects --host NODE', retryJobCommand],
+  },
+  PrivilegedDisabled: {
+    description:
+      "Some components require privileged Pods, which this operator installation does not allow. Ask the operator's administrator to enable `--allow-privileged`.",
+    commands: [describeResourceCommand],
+  },
+  NamespaceNotPrivileged: {
+    description:
+      'Some components require privileged Pods, which the namespace does not allow. To allow them, label the namespace with the Pod Security level `privileged`.',
+    commands: ['kubectl label namespace $NS pod-security.kubernetes.io/enforce=privileged'],
+  },
+
+  NamespaceUnknown: {
+    description:
+      'The operator lacks RBAC permission to read the Namespace object, so it cannot check whether privileged Pods are allowed there. Grant the permission.',
+    commands: ['kubectl apply -f config/namespaced/reader.yaml'],
+    docsPage: 'installation/namespace-scoped.md',
+  },
+
+  // Conflicts with other clients
+  NameConflict: {
+    requiresUserAction: true,
+    description:
+      'The operator cannot create a Kubernetes object, because an object with the same name exists and does not belong to this custom resource. Inspect the existing object. Then adopt or delete that object, or give the custom resource a different name.',
+    commands: ['kubectl openstack adopt -n $NS $RESOURCE'],
+    docsPage: 'operate/adopt.md',
+  },
+  Overridden: {
+    requiresUserAction: true,
+    description:
+      'Another controller or an admission policy keeps reverting a field that the operator sets. Change the spec to match the value that the condition message reports, or stop the other controller from changing the field.',
+    commands: ['kubectl -n $NS get $OBJECT -o yaml --show-managed-fields'],
+    docsPage: 'installation/air-gapped.md',
+  },
+  TooLarge: {
+    requiresUserAction: true,
+    description:
+      'A Kubernetes object that the operator manages has grown too large for the operator to read. Edit the object and remove the data that another user or tool added.',
+    commands: ['kubectl -n $NS edit $OBJECT'],
+  },
+  StillReferenced: {
+    description:
+      'The deletion of this custom resource is blocked because another custom resource refers to it. Delete the other custom resource or change its reference. A deletion cannot be canceled. To keep the workloads and data, repeat the delete command with `--cascade=orphan`, and then reapply the manifest.',
+    commands: ['kubectl -n $NS get $OBJECT'],
+    docsPage: 'concepts/deletion.md',
+  },
+
+  // The API server
+  Forbidden: {
+    description:
+      "The Kubernetes API server denied a request, because the operator lacks an RBAC permission or a policy forbids the request. Reapply the operator's manifests, or change the policy.",
+    commands: [describeResourceCommand],
+  },
+  Unauthorized: {
+    description:
+      "The Kubernetes API server rejected the operator's credentials. Its ServiceAccount may have been deleted. Reapply the operator's manifests.",
+    commands: ['kubectl -n $OPERATOR get deployment,pods,serviceaccount'],
+  },
+  Rejected: apiServerRejection,
+  Invalid: apiServerRejection,
+  BadRequest: apiServerRejection,
+  Unsupported: apiServerRejection,
+  ServerError: apiServerError,
+  Timeout: apiServerError,
+  Network: apiServerError,
+  TooManyRequests: apiServerError,
+};

@@ -1,0 +1,82 @@
+import type { Condition, KubeObject } from '../../../kube/object.ts';
+import { readCheckpoint, type Checkpoint } from '../checkpoint.ts';
+import type { PersistedState } from '../machine/next-state.ts';
+import type { FailedJobAttempts } from '../render-context.ts';
+import type { Outage } from './outages.ts';
+import type { BlockerCategory } from './blocker-category.ts';
+
+/** The field `status.machine`: the state that the machine resumes from, and its recent history. */
+export interface MachineStatus extends PersistedState {
+  readonly since: string;
+  readonly attempts?: FailedJobAttempts;
+  readonly retryAt?: string;
+  /** The start of the current period of uninterrupted availability, taken from the objects' timestamps. */
+  readonly servingSince?: string;
+  readonly checkpoint: Checkpoint;
+  /** Proves that the operator wrote the images in `checkpoint.completed`. */
+  readonly signature?: string;
+  readonly history: readonly TransitionRecord[];
+}
+
+/** A history entry for one transition, with its cause. */
+export interface TransitionRecord {
+  readonly at: string;
+  readonly from: string;
+  readonly to: string;
+  readonly why: string;
+}
+
+/** The status fields that all kinds share. Each kind can add more. */
+export interface CustomResourceStatus {
+  readonly conditions: readonly Condition[];
+  readonly observedGeneration: number;
+  readonly state: string;
+  /** A human-readable description of the blocker. `cause` is its machine-readable form. */
+  readonly waitingFor?: string;
+  readonly cause?: NotReadyCause;
+  /** The periods in which the previously Ready resource was not Ready, oldest first. */
+  readonly outages?: readonly Outage[];
+  readonly machine: MachineStatus;
+  readonly [field: string]: unknown;
+}
+
+/** The field `status.cause`: the object and the reason that prevent a resource from being Ready. */
+export interface NotReadyCause {
+  /** `kind` and `name` identify the involved object. They default to the custom resource itself. */
+  readonly kind: string;
+  readonly name: string;
+  readonly reason: string;
+  /** The time at which the problem started (RFC 3339). */
+  readonly since: string;
+  readonly needs: BlockerCategory;
+}
+
+/** Returns the copy of the checkpoint in the status, or undefined if the resource has no valid status. */
+export function readStatusCheckpoint(cr: KubeObject): Checkpoint | undefined {
+  const stored = readStoredStatus(cr);
+  return stored === undefined ? undefined : readCheckpoint(undefined, stored.machine.checkpoint);
+}
+
+/**
+ * Returns the stored status with defaults for invalid fields. Returns undefined if it has no valid machine state and
+ * version.
+ */
+export function readStoredStatus(cr: KubeObject): CustomResourceStatus | undefined {
+  const status = cr['status'] as Partial<CustomResourceStatus> | undefined;
+  const machine = status?.machine as Partial<MachineStatus> | undefined;
+  if (typeof machine?.state !== 'string' || typeof machine.version !== 'number') return undefined;
+  return {
+    ...status,
+    conditions: Array.isArray(status?.conditions) ? status.conditions : [],
+    observedGeneration: status?.observedGeneration ?? 0,
+    state: machine.state,
+    machine: {
+      ...machine,
+      version: machine.version,
+      state: machine.state,
+      since: typeof machine.since === 'string' ? machine.since : new Date(0).toISOString(),
+      checkpoint: machine.checkpoint as Checkpoint,
+      history: Array.isArray(machine.history) ? machine.history : [],
+    },
+  };
+}

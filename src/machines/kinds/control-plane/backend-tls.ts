@@ -1,0 +1,193 @@
+import { BackendTLSPolicy, Builtin, type KubeObject } from '../../../kube/object.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { ownedObjectExists, buildManagedObject } from '../../engine/ownership.ts';
+import { tlsPort } from '../../engine/ingress-rules.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
+import { listAllExposureSlots, type ExposureSlot } from './exposure-slots.ts';
+import { gatewayExposureMethod } from './exposure.ts';
+import { filterExposedApis, type PublicApi } from './public-endpoints-spec.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
+import { currentConditionsOfType, type ExternalCondition } from '../../resources/conditions.ts';
+import { resourcePerName } from '../../resources/for-each.ts';
+import { shouldClientsUseTls } from '../../tls/api-tls.ts';
+import { mergePemBundles } from '../../tls/ca-bundle.ts';
+import {
+  getCertificateStatus,
+  isReadyAtCurrentGeneration,
+  getTlsSpec,
+  type ControlPlaneTlsSpec,
+} from './tls-migration.ts';
+
+/**
+ * TLS between a Gateway and the APIs. A Gateway reports the status of a BackendTLSPolicy only for a port that a route
+ * references, and a Gateway without support for the policy would fail all requests to that port. A route therefore
+ * first lists the TLS port with weight 0, and switches to it after the policy is accepted.
+ */
+
+/** Returns the `[port, weight]` pairs for the backends of an API's HTTPRoute. */
+export function routeBackendWeights(
+  scope: RenderContext<ControlPlaneTlsSpec>,
+  api: PublicApi,
+): readonly (readonly [number, number])[] {
+  const { port } = api;
+  const live = getApiResource(scope, api);
+  if (live === undefined || !shouldClientsUseTls(getTlsSpec(live))) return [[port, 1]];
+  const policy = scope.lookup.get(BackendTLSPolicy, policyRef(scope, api));
+  const shouldUseTlsPort =
+    getTlsSpec(live).tls?.mode === 'Required' ||
+    // Stay on the TLS port until the plain HTTP port is open again.
+    (findTlsRoute(scope, api) !== undefined && (isBackendTlsEnabled(scope) || !isReadyAtCurrentGeneration(live))) ||
+    (isBackendTlsEnabled(scope) && policy !== undefined && assessPolicyHealth(policy).health === 'ready');
+  if (shouldUseTlsPort) return [[tlsPort(port), 1]];
+  return [[port, 1], ...(isBackendTlsEnabled(scope) ? [[tlsPort(port), 0] as const] : [])];
+}
+
+/** Returns true if external traffic still reaches any API through its plain HTTP port. */
+export function needsPlainHttpPorts(scope: RenderContext<ControlPlaneTlsSpec>, apis: readonly PublicApi[]): boolean {
+  if (scope.cr.spec.endpoints?.public !== undefined && !isBackendTlsEnabled(scope)) return true;
+  // An obsolete route is no longer updated, so it may still name the plaintext port.
+  const usesPlainPort = ({ method, api, live, isDesired }: ExposureSlot): boolean =>
+    method !== gatewayExposureMethod || (!isDesired && !usesTlsPort(live, api));
+  if (apis.some((api) => listAllExposureSlots(scope, api).some(usesPlainPort))) return true;
+  if (apis.some((api) => getTlsSpec(getApiResource(scope, api)).tls?.mode === 'Required')) return false;
+  return filterExposedApis(apis, scope.cr.spec.endpoints?.public).some((api) => {
+    const route = findTlsRoute(scope, api);
+    return route === undefined || !acceptedConditions(route).some(({ status }) => status === 'True');
+  });
+}
+
+/** Declares the ConfigMap with the CA bundle that the Gateway trusts, and one BackendTLSPolicy per API. */
+export function backendTlsResources(apis: readonly PublicApi[]): readonly ManagedResource<ControlPlaneTlsSpec>[] {
+  const notNeededUnlessUsed = (scope: RenderContext<ControlPlaneTlsSpec>, candidates: readonly PublicApi[]) => {
+    const isUsed = (api: PublicApi): boolean =>
+      listRouteSlots(scope, api).some(({ live }) => usesTlsPort(live, api)) ||
+      (isBackendTlsEnabled(scope) &&
+        filterExposedApis([api], scope.cr.spec.endpoints?.public).length > 0 &&
+        shouldClientsUseTls(getTlsSpec(getApiResource(scope, api))));
+    return candidates.some(isUsed)
+      ? undefined
+      : { reason: 'NotNeeded', message: 'No Gateway connects to the APIs over TLS' };
+  };
+  const caConfigMap = serverSideAppliedResource<ControlPlaneTlsSpec>({
+    id: caBundleId,
+    type: Builtin.ConfigMap,
+    desired: (scope, self) => {
+      const bundles = apis.flatMap((api) => {
+        const live = getApiResource(scope, api);
+        const { caBundle, nextCABundle } = getTlsSpec(live).tls ?? {};
+        return [getCertificateStatus(live)?.caBundle, caBundle, nextCABundle];
+      });
+      return {
+        object: { ...buildManagedObject(scope, self, self.id), data: { 'ca.crt': mergePemBundles(...bundles) } },
+      };
+    },
+  });
+  return [
+    optionalResource(caConfigMap, (scope) => notNeededUnlessUsed(scope, apis)),
+    resourcePerName<ControlPlaneTlsSpec>({
+      id: 'backend-tls',
+      names: () => apis.map(({ id }) => id),
+      resourceFor: (id, name) => {
+        const matching = apis.filter((api) => api.id === name);
+        return optionalResource(
+          backendTlsPolicyResource(id, name, `${matching[0]?.componentId}-${matching[0]?.workload}`),
+          (scope) => notNeededUnlessUsed(scope, matching),
+        );
+      },
+    }),
+  ];
+}
+
+const caBundleId = 'ca-bundle';
+
+function backendTlsPolicyResource(id: string, api: string, service: string): ManagedResource<ControlPlaneTlsSpec> {
+  return serverSideAppliedResource<ControlPlaneTlsSpec>({
+    id,
+    suffix: api,
+    type: BackendTLSPolicy,
+    desired: (scope, self) => {
+      const configMapRef = { kind: 'ConfigMap', name: managedResourceName(scope, caBundleId) };
+      // Never reference an unowned ConfigMap, because its author would control which CAs the Gateway trusts.
+      if (
+        !ownedObjectExists(scope, {
+          id: caBundleId,
+          type: Builtin.ConfigMap,
+          holds: 'nothing',
+          name: configMapRef.name,
+        })
+      )
+        return {
+          unknown: {
+            reason: 'Waiting',
+            message: `ConfigMap/${configMapRef.name} does not exist yet`,
+            involvedObject: configMapRef,
+          },
+        };
+      const name = managedResourceName(scope, service);
+      const spec = {
+        targetRefs: [{ group: '', kind: 'Service', name, sectionName: 'api-tls' }],
+        validation: {
+          hostname: `${name}.${scope.namespace}.svc`,
+          caCertificateRefs: [{ group: '', ...configMapRef }],
+        },
+      };
+      return { object: { ...buildManagedObject(scope, self, id), spec } };
+    },
+    withDefaults: (_, live) => live,
+    assessHealth: (_, live) => assessPolicyHealth(live),
+  });
+}
+
+function assessPolicyHealth(policy: KubeObject): HealthResult {
+  const policyLabel = `BackendTLSPolicy/${policy.metadata.name}`;
+  const conditions = acceptedConditions(policy);
+  const rejection = conditions.find(({ status }) => status !== 'True');
+  if (conditions.length > 0 && rejection === undefined)
+    return { health: 'ready', completed: true, reason: 'Ready', message: `${policyLabel} is accepted` };
+  const detail =
+    rejection === undefined
+      ? 'no Gateway has accepted the BackendTLSPolicy yet'
+      : `the Gateway did not accept the BackendTLSPolicy: ${rejection.reason}: ${rejection.message}`;
+  return { health: 'progressing', completed: true, reason: 'PolicyNotAccepted', message: `${policyLabel}: ${detail}` };
+}
+
+/** Returns the current `Accepted` conditions that Gateways have reported for a route or a policy. */
+function acceptedConditions(live: KubeObject): readonly ExternalCondition[] {
+  const { parents = [], ancestors = parents } = (live['status'] ?? {}) as Record<
+    string,
+    { conditions?: ExternalCondition[] }[]
+  >;
+  return ancestors.flatMap(({ conditions = [] }) => currentConditionsOfType(live, conditions, 'Accepted'));
+}
+
+function isBackendTlsEnabled({ cr: { spec } }: RenderContext<ControlPlaneTlsSpec>): boolean {
+  const gateway = spec.endpoints?.public?.gateway;
+  return spec.tls.enabled && gateway !== undefined && gateway.backendTLS !== false;
+}
+
+/** Returns the HTTPRoute of the API if it has switched to the TLS port. */
+function findTlsRoute(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): KubeObject | undefined {
+  const route = listRouteSlots(scope, api).find(({ isDesired }) => isDesired)?.live;
+  return usesTlsPort(route, api) ? route : undefined;
+}
+
+function listRouteSlots(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): readonly ExposureSlot[] {
+  return listAllExposureSlots(scope, api).filter(({ method }) => method === gatewayExposureMethod);
+}
+
+function usesTlsPort(route: KubeObject | undefined, api: PublicApi): boolean {
+  const { rules } = (route?.['spec'] ?? {}) as { rules?: { backendRefs?: { port?: number }[] }[] };
+  return rules?.[0]?.backendRefs?.[0]?.port === tlsPort(api.port);
+}
+
+function getApiResource(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): KubeObject | undefined {
+  return scope.lookup.get(api.kind.type, {
+    namespace: scope.namespace,
+    name: managedResourceName(scope, api.componentId),
+  });
+}
+
+function policyRef(scope: RenderContext<ControlPlaneTlsSpec>, { id }: PublicApi) {
+  return { namespace: scope.namespace, name: managedResourceName(scope, id) };
+}

@@ -1,0 +1,233 @@
+import { z } from 'zod';
+import type { KubeObject } from '../../../kube/object.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { parseSpec, type KindDefinition } from '../../engine/kind.ts';
+import { buildManagedObject } from '../../engine/ownership.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { dependencyUnavailable, dependencyNotReady } from '../../engine/status/dependencies.ts';
+import { readStoredStatus } from '../../engine/status/stored-status.ts';
+import { serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
+import { specRelease } from '../../openstack/releases.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
+
+/** A custom resource that the control plane creates and owns, such as its Keystone or MariaDB. */
+export interface ControlPlaneComponent<Spec> {
+  /** The suffix of the component's name. */
+  readonly id: string;
+  readonly kind: KindDefinition;
+  /** Returns the desired spec, or undefined if the component is disabled. A disabled component is deleted. */
+  readonly spec: (scope: RenderContext<Spec>) => object | undefined;
+  /** Returns a message if the component is temporarily held back from its final spec. */
+  readonly holdReason?: (scope: RenderContext<Spec>) => string | undefined;
+}
+
+/**
+ * Declares a custom resource of another kind as a managed resource. It counts as completed once it has been Ready at
+ * its current generation. A later outage does not reset the steps that depend on it.
+ */
+export function componentResource<Spec>(component: ControlPlaneComponent<Spec>): ManagedResource<Spec> {
+  const managed = serverSideAppliedResource<Spec>({
+    id: component.id,
+    type: component.kind.type,
+    desired: (scope, self) => ({
+      object: { ...buildManagedObject(scope, self, component.id), spec: component.spec(scope) ?? {} },
+    }),
+    withDefaults: (desired, live) =>
+      withSpecDefaults(component.kind, desired as ScalableSpec, live as ScalableSpec | undefined),
+    assessHealth: (scope, live) => assessComponentHealth(scope, component, live),
+  });
+  const conditional = optionalResource(managed, (scope) => {
+    if (component.spec(scope) !== undefined) return undefined;
+    return { reason: 'NotNeeded', message: `The spec does not enable ${component.kind.declaration.kind}` };
+  });
+  return {
+    ...conditional,
+    isDesired: (scope) => component.spec(scope) !== undefined,
+    deletionPolicy: (scope) => (component.spec(scope) as { deletionPolicy?: string } | undefined)?.deletionPolicy,
+    // The checkpoint entries of a disabled component are cleared, so that it starts as a new component if it is enabled
+    // again.
+    observe: (scope) => {
+      const observed = conditional.observe(scope);
+      const key = releaseKey(component.id);
+      if (component.spec(scope) === undefined)
+        return {
+          ...observed,
+          checkpointPatch: { completed: { [component.id]: undefined }, jobOutputs: { [key]: undefined } },
+        };
+      const jobOutputs = { [key]: currentComponentRelease(scope, component) };
+      const observation = { ...observed, checkpointPatch: { ...observed.checkpointPatch, jobOutputs } };
+      const holdReason = observation.health === 'ready' ? component.holdReason?.(scope) : undefined;
+      if (holdReason === undefined) return observation;
+      return { ...observation, health: 'progressing', reason: 'Waiting', message: holdReason, rollingOut: true };
+    },
+  };
+}
+
+const releaseKey = (id: string): string => `${id}-release`;
+
+/**
+ * Returns the release in the spec of a component. While the component is being recreated, returns its last known
+ * release.
+ */
+export function currentComponentRelease<Spec>(
+  scope: RenderContext<Spec>,
+  { id, kind }: Pick<ControlPlaneComponent<Spec>, 'id' | 'kind'>,
+): string | undefined {
+  const live = scope.lookup.get(kind.type, { namespace: scope.namespace, name: managedResourceName(scope, id) });
+  return live === undefined ? scope.checkpoint.jobOutputs[releaseKey(id)] : specRelease(live);
+}
+
+interface ScalableSpec {
+  readonly replicas?: number;
+}
+
+/** The key is the live spec, because that object keeps its identity across status updates. */
+const defaultedSpecCache = new WeakMap<object, { readonly text: string; readonly defaulted: object | undefined }>();
+
+/** Returns the desired spec with all schema defaults, or undefined if the live spec is missing or invalid. */
+function withSpecDefaults(
+  kind: KindDefinition,
+  desired: ScalableSpec,
+  live: ScalableSpec | undefined,
+): object | undefined {
+  if (live === undefined || typeof parseSpec(kind, live) === 'string') return undefined;
+  const text = JSON.stringify(desired);
+  let cached = defaultedSpecCache.get(live);
+  if (cached?.text !== text)
+    defaultedSpecCache.set(live, (cached = { text, defaulted: kind.declaration.spec.safeParse(desired).data }));
+  // If the control plane does not set `replicas`, manual or automatic scaling is not treated as drift.
+  const isScaledExternally = kind.plan.scaleTarget !== undefined && desired.replicas === undefined;
+  return isScaledExternally ? { ...cached.defaulted, replicas: live.replicas } : cached.defaulted;
+}
+
+function assessComponentHealth<Spec>(
+  scope: RenderContext<Spec>,
+  { id }: ControlPlaneComponent<Spec>,
+  live: KubeObject,
+): HealthResult {
+  const { kind, metadata } = live;
+  const dependency = { kind, name: metadata.name, object: live };
+  const notReady = dependencyNotReady(dependency);
+  const available = dependencyUnavailable(dependency) === undefined;
+  if (notReady === undefined) {
+    const message = `${kind}/${metadata.name} is Ready`;
+    return {
+      health: 'ready',
+      completed: true,
+      reason: 'Ready',
+      message,
+      available,
+      checkpointPatch: { completed: { [id]: 'Ready' } },
+    };
+  }
+  const { conditions = [], cause, outages = [] } = readStoredStatus(live) ?? {};
+  const isStalled = conditions.some(({ type, status }) => type === 'Stalled' && status === 'True');
+  const needsAttention = cause?.needs === 'Retry' || cause?.needs === 'UserAction';
+  const hasOpenOutage = outages.length > 0 && outages.at(-1)?.endTime === undefined;
+  return {
+    health: 'progressing',
+    completed: scope.checkpoint.completed[id] === 'Ready',
+    reason: 'NotReady',
+    message: notReady.message,
+    available,
+    since: notReady.since,
+    ...(isStalled ? { stalled: true } : {}),
+    ...(needsAttention ? { warning: true } : {}),
+    // An open outage of the component is also an outage of the control plane. Otherwise, an available component is only
+    // rolling out.
+    ...(available && !hasOpenOutage ? { rollingOut: true } : {}),
+  };
+}
+
+/**
+ * Returns the spec schema of a kind for embedding in the control plane spec. `omittedFields` lists the fields that the
+ * control plane sets itself.
+ */
+export function embeddedSpecSchema(kind: KindDefinition, omittedFields: readonly string[]): z.ZodObject {
+  const { shape } = kind.declaration.spec;
+  const fields = Object.fromEntries(
+    Object.entries(shape)
+      .filter(([name]) => !omittedFields.includes(name))
+      .map(([name, field]) => [
+        name,
+        name in fieldsWithoutDefault ? withoutDefault(field as z.ZodType, fieldsWithoutDefault[name]) : field,
+      ]),
+  );
+  return z.strictObject(fields as z.ZodRawShape);
+}
+
+const ovnReplicasDescription =
+  'Number of members of this OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.';
+
+/** Descriptions of the fields that lose their default when embedded, because the control plane decides their value. */
+const fieldsWithoutDefault: Readonly<Record<string, string>> = {
+  deletionPolicy:
+    'Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.',
+  release:
+    'OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.',
+  replicas:
+    'Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron and Nova. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.',
+  northboundDBReplicas: ovnReplicasDescription,
+  southboundDBReplicas: ovnReplicasDescription,
+  northdReplicas:
+    'Number of ovn-northd Pods. One Pod is active, and the others are on standby. Defaults to 2 if spec.availability is HA, and to 1 otherwise.',
+};
+
+function withoutDefault(field: z.ZodType, description = ''): z.ZodType {
+  const inner = field instanceof z.ZodDefault ? (field.unwrap() as z.ZodType) : field;
+  return inner.optional().describe(description);
+}
+
+/**
+ * Adds the kind's description and CEL rules to an embedded spec schema. Rules that refer to an omitted field are
+ * dropped.
+ */
+export function withEmbeddedSpecRules<T extends z.ZodType>(
+  schema: T,
+  kind: KindDefinition,
+  omittedFields: readonly string[],
+): T {
+  const rules = (kind.declaration.rules ?? []).filter(
+    ({ rule }) => !omittedFields.some((name) => new RegExp(`[sS]elf\\.${name}\\b`).test(rule)),
+  );
+  const validations = rules.length === 0 ? {} : { 'x-kubernetes-validations': rules };
+  const { kind: name, description } = kind.declaration;
+  return schema.meta({
+    ...validations,
+    description: `Settings for the ${name} resource of the control plane. ${description}`,
+  }) as T;
+}
+
+/** Returns the summary of one component for the status of the control plane. */
+export function getComponentStatus<Spec>(
+  scope: RenderContext<Spec>,
+  { id, kind }: ControlPlaneComponent<Spec>,
+): ComponentStatus {
+  const name = managedResourceName(scope, id);
+  const live = scope.lookup.get(kind.type, { namespace: scope.namespace, name });
+  const status = (live?.['status'] ?? {}) as { state?: string; waitingFor?: string };
+  const release = specRelease(live);
+  const isReady = live !== undefined && dependencyNotReady({ kind: live.kind, name, object: live }) === undefined;
+  return {
+    kind: kind.declaration.kind,
+    name,
+    ready: isReady,
+    state: status.state ?? 'Pending',
+    ...(release === undefined || kind.plan.api === undefined ? {} : { release: release.slice(0, 16) }),
+    ...(isReady || status.waitingFor === undefined ? {} : { waitingFor: status.waitingFor.slice(0, 300) }),
+  };
+}
+
+export const componentStatusSchema = z.object({
+  kind: z.string().max(64).describe("Kind of the component's custom resource, such as Keystone."),
+  name: z.string().max(64).describe("Name of the component's custom resource."),
+  ready: z.boolean().describe('Whether the component is Ready with its latest spec.'),
+  state: z
+    .string()
+    .max(64)
+    .describe('Current reconciliation state of the component, such as Pending, Ready or Degraded.'),
+  release: z.string().max(16).optional().describe('OpenStack release that the service runs or is being upgraded to.'),
+  waitingFor: z.string().max(304).optional().describe('Message that explains why the component is not Ready.'),
+});
+
+type ComponentStatus = z.output<typeof componentStatusSchema>;

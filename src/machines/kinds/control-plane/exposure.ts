@@ -1,0 +1,206 @@
+import { Builtin, HTTPRoute, type KubeObject, type ResourceType } from '../../../kube/object.ts';
+import { currentConditionsOfType, type ExternalCondition } from '../../resources/conditions.ts';
+import type { exposureMethodFields, PublicEndpointsSpec } from './public-endpoints-spec.ts';
+
+/** A method of exposing the APIs outside the cluster. It has one object for each API. */
+export interface ExposureMethod {
+  /** The field of `spec.endpoints.public` that enables this method. */
+  readonly field: (typeof exposureMethodFields)[number];
+  /** The prefix of the IDs of this method's managed resources. */
+  readonly id: string;
+  readonly type: ResourceType;
+  /** The suffix of the names of this method's objects. */
+  readonly suffix?: string;
+  /**
+   * Returns the settings that cannot change on an object without interrupting its clients. If they change, the operator
+   * creates a second object.
+   */
+  readonly identity: (desired: PublicEndpointsSpec) => readonly unknown[];
+  readonly annotations?: (desired: PublicEndpointsSpec, api: string) => Readonly<Record<string, string>> | undefined;
+  readonly spec: (backend: ExposureBackend, desired: PublicEndpointsSpec) => object;
+  /** The hosts that a live object routes. */
+  readonly hosts: (live: KubeObject) => readonly string[];
+  /** Returns why a live object does not accept traffic yet, or undefined if it does. */
+  readonly check: (live: KubeObject, desired: PublicEndpointsSpec) => EndpointNotReady | undefined;
+}
+
+/** The reason why a public endpoint cannot serve requests. `stalled` is set if an administrator must intervene. */
+export interface EndpointNotReady {
+  readonly reason: string;
+  readonly message: string;
+  readonly stalled?: true;
+}
+
+/** The API that an HTTPRoute, Ingress or Service routes to. */
+export interface ExposureBackend {
+  readonly hosts: readonly string[];
+  /** The Secret with which an Ingress terminates TLS. Undefined for plain HTTP. */
+  readonly tlsSecret: string | undefined;
+  /** The cluster-internal Service. */
+  readonly service: string;
+  readonly port: number;
+  /** Port and weight of each backend of an HTTPRoute, which may connect over TLS. */
+  readonly backends: readonly (readonly [number, number])[];
+  /** True if requests must not time out, as for image uploads. */
+  readonly hasLongRequests: boolean;
+  /** The labels of the API Pods. */
+  readonly selector: Readonly<Record<string, string>>;
+}
+
+export const endpointUpdatePending: EndpointNotReady = {
+  reason: 'RouteNotAccepted',
+  message: 'the latest change to this public endpoint has not taken effect yet',
+};
+
+export const gatewayExposureMethod: ExposureMethod = {
+  field: 'gateway',
+  id: 'public-route',
+  type: HTTPRoute,
+  identity: ({ gateway }) => [gateway?.namespace, gateway?.name, gateway?.sectionName],
+  spec: (
+    { hosts: hostnames, service: name, backends, hasLongRequests },
+    { gateway: { backendTLS: _, ...gateway } = { name: '' } },
+  ) => ({
+    parentRefs: [{ group: HTTPRoute.group, kind: 'Gateway', ...gateway }],
+    hostnames,
+    rules: [
+      {
+        matches: [{ path: { type: 'PathPrefix', value: '/' } }],
+        backendRefs: backends.map(([port, weight]) => ({ group: '', kind: 'Service', name, port, weight })),
+        ...(hasLongRequests ? { timeouts: { request: '0s' } } : {}),
+      },
+    ],
+  }),
+  hosts: (live) => (live['spec'] as RouteSpec).hostnames ?? [],
+  check: (live, { gateway: { name, namespace = live.metadata.namespace } = { name: '' } }) => {
+    const { parents = [] } = (live['status'] ?? {}) as RouteStatus;
+    const conditions = parents
+      .filter(
+        ({ parentRef }) => parentRef.name === name && (parentRef.namespace ?? live.metadata.namespace) === namespace,
+      )
+      .flatMap((parent) => parent.conditions ?? []);
+    const gateway = `Gateway/${name} in namespace ${namespace}`;
+    const accepted = currentConditionsOfType(live, conditions, 'Accepted');
+    const [first] = accepted;
+    if (first === undefined)
+      return conditions.length > 0
+        ? endpointUpdatePending
+        : { reason: 'RouteNotAccepted', message: `no Gateway controller has accepted the route for ${gateway}` };
+    if (accepted.every(({ status }) => status !== 'True')) {
+      const message = `${gateway} rejected the route: ${first.reason}: ${first.message}`;
+      return { reason: 'RouteNotAccepted', message, stalled: true };
+    }
+    // A Gateway accepts a route whose backends it cannot resolve, and responds to its requests with status 500.
+    const unresolved = currentConditionsOfType(live, conditions, 'ResolvedRefs').find(
+      ({ status }) => status === 'False',
+    );
+    if (unresolved === undefined) return undefined;
+    const message = `${gateway} cannot resolve the backend of the route: ${unresolved.reason}: ${unresolved.message}`;
+    return { reason: 'BackendUnavailable', message };
+  },
+};
+
+export const ingressExposureMethod: ExposureMethod = {
+  field: 'ingress',
+  id: 'public-ingress',
+  type: Builtin.Ingress,
+  identity: ({ ingress }) => [ingress?.className, ingress?.annotations?.['kubernetes.io/ingress.class']],
+  annotations: ({ ingress }) => ingress?.annotations,
+  spec: ({ hosts, tlsSecret, service, port }, { ingress }) => ({
+    ...(ingress?.className === undefined ? {} : { ingressClassName: ingress.className }),
+    ...(tlsSecret === undefined ? {} : { tls: [{ hosts, secretName: tlsSecret }] }),
+    rules: hosts.map((host) => ({
+      host,
+      http: {
+        paths: [{ path: '/', pathType: 'Prefix', backend: { service: { name: service, port: { number: port } } } }],
+      },
+    })),
+  }),
+  hosts: (live) => ((live['spec'] as IngressSpec).rules ?? []).flatMap(({ host }) => host ?? []),
+  // An address is the only sign that a controller has admitted an Ingress.
+  check: (live, { ingress }) => {
+    if (ingress?.waitForAddress === false || getLoadBalancerAddress(live) !== undefined) return undefined;
+    const message =
+      'no ingress controller has published an address for this Ingress. Check spec.endpoints.public.ingress.className, ' +
+      'or set waitForAddress to false if the controller does not publish addresses';
+    return { reason: 'AddressPending', message };
+  },
+};
+
+const serviceExposureMethod: ExposureMethod = {
+  field: 'service',
+  id: 'public-service',
+  type: Builtin.Service,
+  suffix: 'public',
+  identity: ({ service, port }) => [
+    service?.type,
+    service?.loadBalancerClass,
+    service?.type === 'NodePort' ? undefined : port,
+  ],
+  annotations: ({ service }, api) => ({ ...service?.annotations, ...service?.apiAnnotations?.[api] }),
+  spec: ({ selector, port }, { service, port: publicPort = port }) => ({
+    type: service?.type,
+    ...(service?.loadBalancerClass === undefined ? {} : { loadBalancerClass: service.loadBalancerClass }),
+    selector,
+    ports: [{ name: 'api', port: service?.type === 'NodePort' ? port : publicPort, protocol: 'TCP', targetPort: port }],
+  }),
+  hosts: () => [],
+  check: (live) => {
+    const { type, ports = [] } = live['spec'] as ServiceSpec;
+    const isAllocated =
+      type === 'NodePort' ? ports[0]?.nodePort !== undefined : getLoadBalancerAddress(live) !== undefined;
+    return isAllocated
+      ? undefined
+      : { reason: 'AddressPending', message: 'no load balancer has assigned an address to this Service' };
+  },
+};
+
+/** All exposure methods. If several are enabled, the first one in this list provides the catalog URL. */
+export const exposureMethods: readonly ExposureMethod[] = [
+  gatewayExposureMethod,
+  ingressExposureMethod,
+  serviceExposureMethod,
+];
+
+/** Returns the external port of a Service, and its address if it has a load balancer. */
+export function getServiceExternalAddress(live: KubeObject): {
+  readonly address?: string | undefined;
+  readonly port?: number | undefined;
+} {
+  const { type, ports: [port] = [] } = live['spec'] as ServiceSpec;
+  return { address: getLoadBalancerAddress(live), port: type === 'NodePort' ? port?.nodePort : port?.port };
+}
+
+/** Returns the name of the Secret with which a live Ingress terminates TLS. */
+export function getIngressTlsSecretName(live: KubeObject | undefined): string | undefined {
+  return (live?.['spec'] as IngressSpec | undefined)?.tls?.[0]?.secretName;
+}
+
+function getLoadBalancerAddress(live: KubeObject): string | undefined {
+  const { loadBalancer } = (live['status'] ?? {}) as {
+    loadBalancer?: { ingress?: { ip?: string; hostname?: string }[] };
+  };
+  const [{ ip, hostname } = {}] = loadBalancer?.ingress ?? [];
+  return hostname ?? (ip?.includes(':') === true ? `[${ip}]` : ip);
+}
+
+interface ServiceSpec {
+  readonly type?: string;
+  readonly ports?: readonly { readonly port?: number; readonly nodePort?: number }[];
+}
+
+interface IngressSpec {
+  readonly rules?: readonly { readonly host?: string }[];
+  readonly tls?: readonly { readonly secretName?: string }[];
+}
+
+interface RouteSpec {
+  readonly hostnames?: readonly string[];
+}
+
+interface RouteStatus {
+  readonly parents?: readonly {
+    readonly parentRef: { readonly name: string; readonly namespace?: string };
+    readonly conditions?: readonly ExternalCondition[];
+  }[];
+}

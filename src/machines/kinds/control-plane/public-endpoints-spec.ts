@@ -1,0 +1,236 @@
+import { z } from 'zod';
+import type { KindDefinition } from '../../engine/kind.ts';
+import { annotationsField, objectNameField, celValidations, patternStringField } from '../../openstack/spec-fields.ts';
+import { noVncProxyPort } from '../nova/consoles.ts';
+
+/** The schema of `spec.endpoints.public`, which configures how clients outside the cluster reach the APIs. */
+
+const host = patternStringField(
+  190,
+  /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/,
+  'each domain and host must be a DNS name that contains only a-z, 0-9, hyphens and dots, such as cloud.example.org',
+);
+const hosts = z.array(host).min(1).max(4);
+
+const gateway = z.strictObject({
+  name: objectNameField('a Gateway').describe('Name of the Gateway.'),
+  namespace: objectNameField('a namespace')
+    .optional()
+    .describe('Namespace of the Gateway. Defaults to the namespace of the control plane.'),
+  sectionName: objectNameField('a listener', 253)
+    .optional()
+    .describe('Name of the Gateway listener to attach the routes to. Defaults to all compatible listeners.'),
+  backendTLS: z
+    .boolean()
+    .optional()
+    .describe(
+      'Whether the Gateway connects to the APIs over TLS when `tls.enabled` is true. Set to false if the Gateway controller does not support BackendTLSPolicy. Defaults to true.',
+    ),
+});
+
+/** Annotations that make cert-manager's ingress-shim create a Certificate for the hosts of one Ingress. */
+const issuerAnnotations = ['cert-manager.io/cluster-issuer', 'cert-manager.io/issuer', 'kubernetes.io/tls-acme'];
+
+const ingress = z
+  .strictObject({
+    className: objectNameField('an IngressClass', 253)
+      .optional()
+      .describe("Name of the IngressClass. Defaults to the cluster's default IngressClass."),
+    annotations: annotationsField.describe(
+      'Annotations for each Ingress, such as one that removes the upload size limit.',
+    ),
+    secretName: objectNameField('a Secret', 253)
+      .optional()
+      .describe(
+        'Name of a TLS Secret whose certificate covers the hostnames of all APIs. By default, each API uses a separate Secret, such as cloud-keystone-tls.',
+      ),
+    waitForAddress: z
+      .boolean()
+      .optional()
+      .describe(
+        'Whether the operator waits for each Ingress to report an address in its status. Set to false if the ingress controller does not publish addresses. Defaults to true.',
+      ),
+    waitForCertificate: z
+      .boolean()
+      .optional()
+      .describe(
+        'Whether the operator waits for the TLS Secret of each Ingress to exist. Set to false if the ingress controller provides the certificate. Defaults to true.',
+      ),
+  })
+  .meta(
+    celValidations({
+      rule: `!has(self.secretName) || !has(self.annotations) || !(${issuerAnnotations.map((name) => `'${name}' in self.annotations`).join(' || ')})`,
+      message:
+        'secretName must not be combined with a cert-manager annotation, because the certificate would cover only one API. Remove secretName, or remove the annotation and create a Certificate for all hosts',
+    }),
+  );
+
+const service = z.strictObject({
+  type: z
+    .enum(['LoadBalancer', 'NodePort'])
+    .describe('Type of the Services that expose the APIs: LoadBalancer or NodePort.'),
+  annotations: annotationsField.describe(
+    'Annotations for each Service, such as settings for the load balancer controller.',
+  ),
+  apiAnnotations: z
+    .record(z.string().max(16), annotationsField.unwrap().meta(annotationsField.meta() ?? {}))
+    .optional()
+    .meta({ maxProperties: 16 })
+    .describe(
+      'Annotations for the Services of individual APIs, keyed by API name, such as keystone. Use this field to set the IP address or DNS name of one API. These annotations override those in the `annotations` field, which applies to all Services.',
+    ),
+  loadBalancerClass: objectNameField('a class', 253)
+    .optional()
+    .describe(
+      'Load balancer class of the Services. Set it if the cluster has more than one load balancer implementation.',
+    ),
+});
+
+/** The fields of `spec.endpoints.public` that each enable one exposure method. */
+export const exposureMethodFields = ['gateway', 'ingress', 'service'] as const;
+
+const routesByHost = '(has(self.gateway) || has(self.ingress))';
+const hasLoadBalancer = "(has(self.service) && self.service.type == 'LoadBalancer')";
+
+/**
+ * Returns the schema of `spec.endpoints.public`. Each of the `apiNames` is both a section of the control plane spec and
+ * the subdomain of that API.
+ */
+export function publicEndpointsSchema(apiNames: readonly string[]) {
+  const apiNameList = `[${apiNames.map((name) => `'${name}'`).join(', ')}]`;
+  const apiAndConsoleNameList = `[${[...apiNames, consoleId].map((name) => `'${name}'`).join(', ')}]`;
+  const isUnique = `self.hosts.all(a, self.hosts[a].all(h, self.hosts.all(b, a == b || !(h in self.hosts[b])) && (!has(self.domains) || self.domains.all(d, ${apiAndConsoleNameList}.all(b, a == b || h != b + '.' + d)))))`;
+  return z
+    .strictObject({
+      domains: hosts
+        .optional()
+        .describe(
+          'Base DNS domains of the APIs. Each API gets a subdomain, such as keystone.cloud.example.org. The first domain is published in the Keystone catalog. The APIs also respond on the other domains, so that you can move clients to a new domain gradually.',
+        ),
+      hosts: z
+        .record(z.string().max(16), hosts)
+        .optional()
+        .meta({ maxProperties: apiNames.length + 1 })
+        .describe(
+          'Hostnames for individual APIs, keyed by API name, such as keystone. These hostnames take precedence over the hostnames that are derived from the `domains` field.',
+        ),
+      scheme: z
+        .enum(['https', 'http'])
+        .optional()
+        .describe(
+          'Scheme of the public API URLs. Defaults to https if the APIs are exposed through a Gateway or Ingresses. Defaults to http if they are exposed through Services, because a Service does not terminate TLS.',
+        ),
+      port: z
+        .int()
+        .min(1)
+        .max(65_535)
+        .optional()
+        .describe(
+          'Port of the public API URLs. Defaults to 443 for https and 80 for http. If the APIs are exposed through Services, each URL uses the port of its Service.',
+        ),
+      consoles: z
+        .boolean()
+        .optional()
+        .describe(
+          'Whether to expose the noVNC proxy, which provides instance consoles in the browser. The proxy uses the subdomain novnc. To choose a different hostname, set hosts.novnc. Defaults to false.',
+        ),
+      gateway: gateway
+        .optional()
+        .describe('Exposes the APIs through an existing Gateway (Gateway API), with one HTTPRoute for each API.'),
+      ingress: ingress.optional().describe('Exposes each API through an Ingress.'),
+      service: service.optional().describe('Exposes each API through a LoadBalancer or NodePort Service.'),
+    })
+    .meta(
+      celValidations(
+        {
+          rule: exposureMethodFields.map((field) => `has(self.${field})`).join(' || '),
+          message: 'at least one of gateway, ingress and service must be set',
+        },
+        {
+          rule: `!has(self.hosts) || !(${routesByHost} || has(self.port)) || ${isUnique}`,
+          message:
+            'hosts must be different for each API when gateway, ingress or port is set, because the APIs share one port',
+        },
+        {
+          rule: `!has(self.port) || ${routesByHost} || ${hasLoadBalancer}`,
+          message: 'port must not be set with service.type NodePort, because Kubernetes allocates the node ports',
+        },
+        {
+          rule: `!has(self.service) || !has(self.service.apiAnnotations) || self.service.apiAnnotations.all(api, api in ${apiAndConsoleNameList})`,
+          message: `the keys of service.apiAnnotations must be among ${[...apiNames, consoleId].join(', ')}`,
+        },
+        {
+          rule: `!has(self.hosts) || self.hosts.all(name, name in ${apiNameList} || name == '${consoleId}')`,
+          message: `the keys of hosts must be among ${[...apiNames, consoleId].join(', ')}`,
+        },
+        {
+          rule: `has(self.domains) || (${hasLoadBalancer} && !${routesByHost}) || (has(self.hosts) && ${apiNameList}.all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || '${consoleId}' in self.hosts))`,
+          message: 'each API must have a hostname. Set domains, or list every API in hosts',
+        },
+        {
+          rule: '!has(oldSelf.domains) || !has(self.domains) || oldSelf.domains[0] in self.domains',
+          message:
+            'domains must still include the current first domain, because clients use it. Add the new domain before it, and remove the old domain after the clients have migrated',
+        },
+        {
+          rule: '!has(oldSelf.hosts) || !has(self.hosts) || oldSelf.hosts.all(name, !(name in self.hosts) || oldSelf.hosts[name][0] in self.hosts[name])',
+          message:
+            'hosts must still include the current first hostname of each API, because clients use it. Add the new hostname before it, and remove the old hostname after the clients have migrated',
+        },
+      ),
+    )
+    .describe(
+      'External access to the OpenStack APIs through a Gateway, Ingresses or Services. If omitted, the APIs are reachable only inside the cluster.',
+    );
+}
+
+export type PublicEndpointsSpec = z.output<ReturnType<typeof publicEndpointsSchema>>;
+
+/** An API or console proxy that the control plane can expose outside the cluster. */
+export interface PublicApi {
+  /** The API's subdomain. It is also the name suffix of the objects that expose the API. */
+  readonly id: string;
+  readonly kind: KindDefinition;
+  /** The name suffix of the custom resource that serves the API, such as `nova` in `cloud-nova`. */
+  readonly componentId: string;
+  /** The workload that serves the API. Its Service has the same name suffix. */
+  readonly workload: string;
+  readonly port: number;
+  /** True if requests must not time out, as for image uploads and console sessions. */
+  readonly hasLongRequests: boolean;
+  /** The spec field of the custom resource that receives the public URL. */
+  readonly field: 'publicEndpoint' | 'consoleEndpoint';
+}
+
+const consoleId = 'novnc';
+
+/**
+ * Returns the API of each service, followed by Nova's console proxy. `services` is keyed by the section in the control
+ * plane spec.
+ */
+export function listPublicApis(
+  services: Readonly<Record<string, KindDefinition>> & { readonly nova: KindDefinition },
+): readonly PublicApi[] {
+  const apis = Object.entries(services).map(([id, kind]): PublicApi => {
+    const { scaleTarget: workload = '', api } = kind.plan;
+    return {
+      id,
+      kind,
+      componentId: id,
+      workload,
+      port: api?.port ?? 0,
+      hasLongRequests: api?.hasLongTransfers === true,
+      field: 'publicEndpoint',
+    };
+  });
+  const proxy = { kind: services.nova, componentId: 'nova', workload: 'novncproxy', port: noVncProxyPort };
+  return [...apis, { id: consoleId, ...proxy, hasLongRequests: true, field: 'consoleEndpoint' }];
+}
+
+/** Returns the APIs that the spec exposes. The console proxy is included only if `consoles` is true. */
+export function filterExposedApis(
+  apis: readonly PublicApi[],
+  desired: PublicEndpointsSpec | undefined,
+): readonly PublicApi[] {
+  return desired === undefined ? [] : apis.filter(({ id }) => id !== consoleId || desired.consoles === true);
+}

@@ -1,0 +1,292 @@
+import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import { Annotation } from '../../engine/annotations.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { isJobRunInvalidated } from '../../engine/checkpoint.ts';
+import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { readStatusCheckpoint } from '../../engine/status/stored-status.ts';
+import { serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
+import { routeBackendWeights } from './backend-tls.ts';
+import { isReadyAtCurrentGeneration, getTlsSpec, type ControlPlaneTlsSpec } from './tls-migration.ts';
+import {
+  listAllExposureSlots,
+  exposureIdentity,
+  isExposureSlotOwned,
+  listExposureSlots,
+  type ExposureSlot,
+} from './exposure-slots.ts';
+import {
+  exposureMethods,
+  getServiceExternalAddress,
+  gatewayExposureMethod,
+  ingressExposureMethod,
+  getIngressTlsSecretName,
+  endpointUpdatePending,
+  type ExposureBackend,
+  type EndpointNotReady,
+} from './exposure.ts';
+import { filterExposedApis, type PublicApi, type PublicEndpointsSpec } from './public-endpoints-spec.ts';
+
+/**
+ * Exposes the APIs of a control plane outside the cluster. Every change follows the same order: the new object becomes
+ * ready, the catalog moves to its URL, and then the old object or host is removed.
+ */
+
+const OPEN = 'Open';
+
+/**
+ * Returns one managed resource for each exposure method. Each expands to the desired and obsolete objects of all APIs.
+ */
+export function publicEndpointResources(apis: readonly PublicApi[]): readonly ManagedResource<ControlPlaneTlsSpec>[] {
+  return exposureMethods.map((method) => ({
+    ...serverSideAppliedResource<ControlPlaneTlsSpec>({
+      id: method.id,
+      type: method.type,
+      desired: () => {
+        throw new Error(`${method.id} is a group of objects and has no desired object itself`);
+      },
+    }),
+    instances: (scope) =>
+      apis
+        .flatMap((api) => listExposureSlots(scope, method, api))
+        .map((slot) => (slot.isDesired ? desiredEndpointResource(slot) : obsoleteEndpointResource(slot))),
+  }));
+}
+
+function desiredEndpointResource(slot: ExposureSlot): ManagedResource<ControlPlaneTlsSpec> {
+  const { id, suffix, method, api } = slot;
+  const endpointResource = serverSideAppliedResource<ControlPlaneTlsSpec>({
+    id,
+    suffix,
+    type: method.type,
+    desired: (scope, self) => {
+      const desired = desiredPublicEndpoints(scope);
+      const object = buildManagedObject(scope, self, id, { [Annotation.exposure]: exposureIdentity(method, desired) });
+      const spec = method.spec(buildExposureBackend(scope, slot), desired);
+      return { object: { ...object, spec }, extraAnnotations: method.annotations?.(desired, api.id) };
+    },
+    // The controller that implements the object may fill in other fields.
+    withDefaults: (_, live) => live,
+    assessHealth: (scope, live): HealthResult => {
+      const objectName = `${live.kind}/${live.metadata.name}`;
+      const problem = checkSlot(scope, slot);
+      if (problem === undefined)
+        return {
+          health: 'ready',
+          completed: true,
+          reason: OPEN,
+          message: `${objectName} is ready`,
+          checkpointPatch: { completed: { [id]: OPEN } },
+        };
+      const wasReady = scope.checkpoint.completed[id] === OPEN;
+      return { ...problem, health: 'progressing', completed: wasReady, message: `${objectName}: ${problem.message}` };
+    },
+  });
+  return {
+    ...endpointResource,
+    watches: (scope) => {
+      const name = requiredSecret(scope, slot);
+      return name === undefined ? [] : [{ type: Builtin.Secret, ref: { namespace: scope.namespace, name } }];
+    },
+  };
+}
+
+/**
+ * Returns the managed resource for an object of an earlier spec. The object stays unchanged until it has been replaced,
+ * and is then deleted.
+ */
+function obsoleteEndpointResource(slot: ExposureSlot): ManagedResource<ControlPlaneTlsSpec> {
+  const endpointResource = desiredEndpointResource(slot);
+  const removed = optionalResource(endpointResource, () => ({
+    reason: 'NotNeeded',
+    message: 'This endpoint is no longer published in the Keystone catalog',
+  }));
+  return {
+    ...endpointResource,
+    watches: () => [],
+    observe: (scope) => {
+      const patch = { completed: { [slot.id]: undefined } };
+      if (!isExposureSlotOwned(scope, slot) || isReplaced(scope, slot.api))
+        return { ...removed.observe(scope), checkpointPatch: patch };
+      const objectRef = { kind: endpointResource.type.kind, name: endpointResource.name(scope) };
+      const message = `${objectRef.kind}/${objectRef.name} is kept until the new public endpoint is ready and registered in the Keystone catalog`;
+      return {
+        health: 'ready',
+        completed: true,
+        reason: 'Waiting',
+        message,
+        involvedObject: objectRef,
+        checkpointPatch: patch,
+      };
+    },
+  };
+}
+
+/** Returns true if all desired objects of an API are ready and the catalog has the desired URL. */
+function isReplaced(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): boolean {
+  const desired = listAllExposureSlots(scope, api).filter(({ isDesired }) => isDesired);
+  if (desired.some((slot) => checkSlot(scope, slot) !== undefined)) return false;
+  const resource = getApiResource(scope, api);
+  // If the resource has been Ready before, it is missing only because it is being recreated, so the old object must
+  // stay.
+  if (resource === undefined) return scope.checkpoint.completed[api.componentId] === undefined;
+  const url = selectPublicUrl(scope, api);
+  if (urlInSpec(resource, api) !== url) return false;
+  // The console URL is part of the configuration of the compute Pods, not of the catalog.
+  if (api.field === 'consoleEndpoint') return isReadyAtCurrentGeneration(resource);
+  const checkpoint = readStatusCheckpoint(resource);
+  const catalogInputs = lastCatalogJobInputs(resource);
+  return (
+    checkpoint !== undefined &&
+    catalogInputs?.['public'] === url &&
+    (catalogInputs === undefined || !isJobRunInvalidated(catalogInputs))
+  );
+}
+
+/** Returns the inputs of the last successful Job that wrote the catalog entry of a resource. */
+function lastCatalogJobInputs(resource: KubeObject | undefined) {
+  const jobs = (resource && readStatusCheckpoint(resource))?.jobs ?? {};
+  return jobs['endpoint-create'] ?? jobs['bootstrap'];
+}
+
+/** Returns why the desired object in a slot cannot serve requests, or undefined if it can. */
+function checkSlot(scope: RenderContext<ControlPlaneTlsSpec>, slot: ExposureSlot): EndpointNotReady | undefined {
+  const { method, api, live } = slot;
+  const desired = desiredPublicEndpoints(scope);
+  if (live === undefined || live.metadata.deletionTimestamp !== undefined || !isExposureSlotOwned(scope, slot))
+    return endpointUpdatePending;
+  const [host = ''] = apiHostnames(api.id, desired);
+  if (method.field !== 'service' && !method.hosts(live).includes(host)) return endpointUpdatePending;
+  return method.check(live, desired) ?? checkCertificate(scope, slot) ?? checkPlainPort(scope, slot);
+}
+
+function checkCertificate(scope: RenderContext<ControlPlaneTlsSpec>, slot: ExposureSlot): EndpointNotReady | undefined {
+  const name = requiredSecret(scope, slot);
+  if (name === undefined) return undefined;
+  if (getIngressTlsSecretName(slot.live) !== name) return endpointUpdatePending;
+  if (scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name }) !== undefined) return undefined;
+  const message =
+    `Secret/${name}, which must contain the TLS certificate of the Ingress, does not exist. Create the Secret, or set ` +
+    'spec.endpoints.public.ingress.waitForCertificate to false if the ingress controller provides the certificate';
+  return { reason: 'IngressCertificateMissing', message };
+}
+
+/**
+ * Returns a reason to wait while the API's plaintext port is closed. An Ingress or a Service connects to that port,
+ * which is closed if TLS is enabled and only a Gateway exposes the APIs.
+ */
+function checkPlainPort(
+  scope: RenderContext<ControlPlaneTlsSpec>,
+  { method, api }: ExposureSlot,
+): EndpointNotReady | undefined {
+  const resource = getApiResource(scope, api);
+  if (method === gatewayExposureMethod || resource === undefined) return undefined;
+  const mode = getTlsSpec(resource).tls?.mode;
+  const isReopening =
+    mode === 'Preferred' &&
+    !isReadyAtCurrentGeneration(resource) &&
+    listExposureSlots(scope, gatewayExposureMethod, api).length > 0;
+  if (mode !== 'Required' && !isReopening) return undefined;
+  const message = `waiting for ${resource.kind}/${resource.metadata.name} to accept connections without TLS`;
+  return { reason: 'BackendUnavailable', message };
+}
+
+function buildExposureBackend(scope: RenderContext<ControlPlaneTlsSpec>, slot: ExposureSlot): ExposureBackend {
+  const { method, api, live } = slot;
+  const resource = { kind: api.kind.declaration.kind, name: managedResourceName(scope, api.componentId) };
+  // The object keeps serving the host and the scheme of a published URL until the catalog has the new URL.
+  const published = publishedUrls(scope, api);
+  const routed = live === undefined ? [] : method.hosts(live);
+  const keptHosts = published.map(({ hostname }) => hostname).filter((host) => routed.includes(host));
+  const keptSecret = published.some(({ protocol }) => protocol === 'https:')
+    ? getIngressTlsSecretName(live)
+    : undefined;
+  return {
+    hosts: [...new Set([...apiHostnames(api.id, desiredPublicEndpoints(scope)), ...keptHosts])],
+    tlsSecret: desiredSecret(scope, api) ?? keptSecret,
+    service: managedResourceName(resource, api.workload),
+    port: api.port,
+    backends: routeBackendWeights(scope, api),
+    hasLongRequests: api.hasLongRequests,
+    selector: selectorLabels(resource, api.workload),
+  };
+}
+
+/** Returns the URLs that the catalog has or is about to have for an API. */
+function publishedUrls(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): readonly URL[] {
+  const resource = getApiResource(scope, api);
+  const inCatalog = api.field === 'publicEndpoint' ? lastCatalogJobInputs(resource)?.['public'] : undefined;
+  return [urlInSpec(resource, api), inCatalog].flatMap((url) => URL.parse(url ?? '') ?? []);
+}
+
+function desiredSecret(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): string | undefined {
+  const { scheme, ingress } = desiredPublicEndpoints(scope);
+  return scheme === 'http' ? undefined : (ingress?.secretName ?? managedResourceName(scope, `${api.id}-tls`));
+}
+
+/** Returns the name of the TLS Secret that must exist before the object in a slot is ready. */
+function requiredSecret(scope: RenderContext<ControlPlaneTlsSpec>, { method, api }: ExposureSlot): string | undefined {
+  const isRequired =
+    method === ingressExposureMethod && desiredPublicEndpoints(scope).ingress?.waitForCertificate !== false;
+  return isRequired ? desiredSecret(scope, api) : undefined;
+}
+
+/** Returns the public URL fields (`publicEndpoint` and `consoleEndpoint`) for the spec of the given component. */
+export function publicEndpointSpecFields(
+  scope: RenderContext<ControlPlaneTlsSpec>,
+  apis: readonly PublicApi[],
+  section: string,
+): object {
+  const sectionApis = filterExposedApis(apis, scope.cr.spec.endpoints?.public).filter(
+    ({ componentId }) => componentId === section,
+  );
+  const fields = sectionApis.map((api) => [api.field, selectPublicUrl(scope, api)]);
+  return Object.fromEntries(fields.filter(([, url]) => url !== undefined));
+}
+
+/**
+ * Returns the URL to publish for an API, such as `https://glance.cloud.example.org`. The published URL is kept while
+ * any enabled method serves it, so adding a method does not move clients. It is also kept until the new endpoint is
+ * ready.
+ */
+function selectPublicUrl(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): string | undefined {
+  const slots = listAllExposureSlots(scope, api).filter(({ isDesired }) => isDesired);
+  const [preferred] = slots;
+  if (preferred === undefined) return undefined;
+  const published = urlInSpec(getApiResource(scope, api), api);
+  const urlIfReady = (slot: ExposureSlot) => (checkSlot(scope, slot) === undefined ? slotUrl(scope, slot) : undefined);
+  if (published !== undefined && slots.some((slot) => slotUrl(scope, slot) === published)) return published;
+  return urlIfReady(preferred) ?? published;
+}
+
+function slotUrl(scope: RenderContext<ControlPlaneTlsSpec>, { method, api, live }: ExposureSlot): string | undefined {
+  const desired = desiredPublicEndpoints(scope);
+  const isService = method.field === 'service';
+  const external = isService && live !== undefined ? getServiceExternalAddress(live) : {};
+  const host = apiHostnames(api.id, desired)[0] ?? external.address;
+  if (host === undefined) return undefined;
+  const url = new URL(`${desired.scheme ?? (isService ? 'http' : 'https')}://${host}`);
+  url.port = String(external.port ?? desired.port ?? '');
+  return url.origin;
+}
+
+/** Returns all hostnames of an API. The first one is published in the catalog. */
+function apiHostnames(id: string, { hosts, domains = [] }: PublicEndpointsSpec): readonly string[] {
+  return [...new Set([...(hosts?.[id] ?? []), ...domains.map((domain) => `${id}.${domain}`)])];
+}
+
+function desiredPublicEndpoints(scope: RenderContext<ControlPlaneTlsSpec>): PublicEndpointsSpec {
+  return scope.cr.spec.endpoints?.public ?? {};
+}
+
+function getApiResource(
+  scope: RenderContext<ControlPlaneTlsSpec>,
+  { kind, componentId }: PublicApi,
+): KubeObject | undefined {
+  return scope.lookup.get(kind.type, { namespace: scope.namespace, name: managedResourceName(scope, componentId) });
+}
+
+function urlInSpec(resource: KubeObject | undefined, { field }: PublicApi): string | undefined {
+  return (resource?.['spec'] as Partial<Record<typeof field, string>> | undefined)?.[field];
+}

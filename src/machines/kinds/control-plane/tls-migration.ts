@@ -1,0 +1,173 @@
+import { z } from 'zod';
+import type { KubeObject } from '../../../kube/object.ts';
+import { CertificateSecretID } from '../../engine/certificates.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import type { CustomResourceStatus } from '../../engine/status/stored-status.ts';
+import type { PublicEndpointsSpec } from './public-endpoints-spec.ts';
+import { caSecretNameField, issuerRefField, tlsModes, type TlsSpec } from '../../openstack/spec-fields.ts';
+import type { CertificateStatus } from '../../tls/api-certificate.ts';
+import { mergePemBundles, subtractPemBundle } from '../../tls/ca-bundle.ts';
+import { selfSignedCASecret } from '../../tls/ca.ts';
+import { certificateOptionsField } from '../../tls/certificate-options.ts';
+
+/** Schema of the control plane's `spec.tls`, which applies to all APIs. */
+export const controlPlaneTlsField = z
+  .strictObject({
+    enabled: z.boolean().default(false).describe('Whether the OpenStack APIs serve TLS. Defaults to false.'),
+    issuerRef: issuerRefField,
+    caSecretName: caSecretNameField,
+    certificate: certificateOptionsField,
+  })
+  .prefault({})
+  .describe(
+    'TLS configuration of all OpenStack APIs. The operator generates a CA unless issuerRef or caSecretName is set. You can change these settings on a running control plane.',
+  );
+
+/** The control plane spec fields that TLS depends on. */
+export interface ControlPlaneTlsSpec {
+  readonly tls: z.output<typeof controlPlaneTlsField>;
+  readonly endpoints?: { readonly public?: PublicEndpointsSpec | undefined } | undefined;
+}
+
+/** The generated CA that signs the API certificates if the spec names neither an issuer nor a CA Secret. */
+export const controlPlaneCASecret: ManagedResource<ControlPlaneTlsSpec> = selfSignedCASecret<ControlPlaneTlsSpec>(
+  CertificateSecretID.authority,
+  'ECDSA-P256',
+  ({ tls }) => !tls.enabled || issuerSpecOf(tls) !== undefined,
+);
+
+/**
+ * Returns the `tls` field for the spec of one service, based on the current state of all APIs. `needsPlainHttp` returns
+ * true if a client connects over plain HTTP regardless of the catalog.
+ */
+export function buildServiceTlsSpec(
+  scope: RenderContext<ControlPlaneTlsSpec>,
+  id: string,
+  getLiveApi: (api: ApiId) => KubeObject | undefined,
+  needsPlainHttp: () => boolean,
+): TlsSpec {
+  const { tls } = scope.cr.spec;
+  const apis = apisInCallerOrder.flatMap((api) => {
+    const live = getLiveApi(api);
+    return live === undefined ? [] : [[api, live] as const];
+  });
+  const targetMode = tls.enabled ? (needsPlainHttp() ? 'Preferred' : 'Required') : undefined;
+  const mode = nextTlsMode(Object.fromEntries(apis), id, targetMode);
+  if (mode === undefined) return {};
+  const currentTls = getTlsSpec(getLiveApi(id as ApiId)).tls;
+  // While TLS is being disabled, keep the current issuer, even if the control plane spec no longer names it.
+  const issuerSpec = issuerSpecOf(tls) ?? (tls.enabled ? undefined : issuerSpecOf(currentTls ?? {}));
+  const trust = planTrustBundles(
+    apis.map(([, live]) => live),
+    currentTls?.caBundle,
+  );
+  const certificate = tls.enabled ? tls.certificate : currentTls?.certificate;
+  const options = certificate === undefined ? {} : { certificate };
+  return {
+    tls: {
+      mode,
+      ...(issuerSpec ?? { caSecretName: managedResourceName(scope, controlPlaneCASecret.id) }),
+      ...options,
+      ...trust,
+    },
+  };
+}
+
+type IssuerSpec = Pick<ControlPlaneTlsSpec['tls'], 'issuerRef' | 'caSecretName'>;
+
+function issuerSpecOf({ issuerRef: issuer, caSecretName: secret }: IssuerSpec): IssuerSpec | undefined {
+  const secretSpec = secret === undefined ? undefined : { caSecretName: secret };
+  return issuer === undefined ? secretSpec : { issuerRef: issuer, ...secretSpec };
+}
+
+/**
+ * Returns the CA bundles for an API during a CA change. All services trust a new CA before it signs any certificate,
+ * and trust the old CA until no API uses it. Each phase starts after all APIs are Ready.
+ *
+ * 1. The new CA is added as `nextCABundle`.
+ * 2. It moves to `caBundle`, next to the old CA.
+ * 3. The old CA is removed from `caBundle`.
+ */
+function planTrustBundles(apis: readonly KubeObject[], currentBundle: string | undefined) {
+  const activeCAs = mergePemBundles(...apis.map((api) => getCertificateStatus(api)?.caBundle));
+  const pendingCAs = mergePemBundles(...apis.map((api) => getCertificateStatus(api)?.nextCABundle));
+  const isTrusted = apis.every((api) => {
+    const { caBundle, nextCABundle } = getTlsSpec(api).tls ?? {};
+    return (
+      isReadyAtCurrentGeneration(api) && subtractPemBundle(pendingCAs, mergePemBundles(caBundle, nextCABundle)) === ''
+    );
+  });
+  const caBundle = mergePemBundles(activeCAs, isTrusted ? pendingCAs : currentBundle);
+  const nextCABundle = subtractPemBundle(pendingCAs, caBundle);
+  return { ...(caBundle === '' ? {} : { caBundle }), ...(nextCABundle === '' ? {} : { nextCABundle }) };
+}
+
+type LiveApis = Readonly<Record<string, KubeObject>>;
+type TlsMode = (typeof tlsModes)[number] | undefined;
+const modeSequence: readonly TlsMode[] = [undefined, ...tlsModes];
+
+/**
+ * The services in caller-first order. Clients cache the catalog that they receive at authentication, so each service
+ * must restart before a port that it calls is closed.
+ */
+const apisInCallerOrder = ['neutron', 'nova', 'placement', 'glance', 'keystone'] as const;
+type ApiId = (typeof apisInCallerOrder)[number];
+
+/**
+ * Returns the next TLS mode of one API on the way to `targetMode`. All APIs first serve both HTTP and HTTPS
+ * (`Optional`), then call each other over HTTPS (`Preferred`), and then close their HTTP ports one at a time
+ * (`Required`). Disabling TLS reverses the order.
+ *
+ * Each transition starts after all APIs are Ready in the previous mode. A new control plane starts directly in
+ * `targetMode`.
+ */
+export function nextTlsMode(apis: LiveApis, id: string, targetMode: TlsMode): TlsMode {
+  const modeIndexOf = (api: KubeObject): number => modeSequence.indexOf(getTlsSpec(api).tls?.mode);
+  const currentIndexes = Object.values(apis).map(modeIndexOf);
+  const [lowest, highest, target] = [
+    Math.min(...currentIndexes),
+    Math.max(...currentIndexes),
+    modeSequence.indexOf(targetMode),
+  ];
+  const liveApi = apis[id];
+  if (liveApi === undefined || currentIndexes.length === 0)
+    return currentIndexes.length === 0 ? targetMode : modeSequence[target > lowest ? highest : lowest];
+  // An API that never received a certificate cannot become Ready, and no client uses its TLS port, so TLS can be
+  // disabled immediately.
+  const withoutCertificateCount = Object.values(apis).filter(
+    (api) => modeIndexOf(api) > 0 && getCertificateStatus(api) === undefined,
+  ).length;
+  if (
+    targetMode === undefined &&
+    withoutCertificateCount >= (modeSequence[highest] === 'Optional' ? 1 : currentIndexes.length)
+  )
+    return undefined;
+  const isTransitioning = lowest !== highest;
+  if (!isTransitioning && !Object.values(apis).every(isReadyAtCurrentGeneration)) return modeSequence[lowest];
+  // If some APIs have already changed mode, complete that transition first.
+  const next = isTransitioning ? (target > lowest ? highest : lowest) : lowest + Math.sign(target - lowest);
+  const closesPort = modeSequence[next] === undefined || modeSequence[next] === 'Required';
+  const isDone = (api: KubeObject | undefined): boolean =>
+    api === undefined || (modeIndexOf(api) === next && isReadyAtCurrentGeneration(api));
+  const isNext = apisInCallerOrder
+    .slice(0, apisInCallerOrder.indexOf(id as ApiId))
+    .every((caller) => isDone(apis[caller]));
+  return modeSequence[!closesPort || isNext ? next : modeIndexOf(liveApi)];
+}
+
+/** Returns the spec of a service's custom resource, typed for access to its `tls` field. */
+export function getTlsSpec(api: KubeObject | undefined): TlsSpec {
+  return api?.['spec'] ?? {};
+}
+
+/** Returns `status.certificate` of a service's custom resource. */
+export function getCertificateStatus(api: KubeObject | undefined): CertificateStatus['certificate'] {
+  return (api?.['status'] as CertificateStatus | undefined)?.certificate;
+}
+
+export function isReadyAtCurrentGeneration(api: KubeObject): boolean {
+  const { observedGeneration, conditions = [] } = (api['status'] ?? {}) as Partial<CustomResourceStatus>;
+  const isReady = conditions.some((condition) => condition.type === 'Ready' && condition.status === 'True');
+  return isReady && observedGeneration === api.metadata.generation;
+}

@@ -1,0 +1,45 @@
+import { z } from 'zod';
+import { Annotation } from '../../engine/annotations.ts';
+import type { ConditionInput } from '../../engine/kind.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+
+/** The spec field that sets when the `BackedUp` condition expires. */
+export const backupMaxAgeHoursField = z
+  .int()
+  .min(1)
+  .max(8760)
+  .default(48)
+  .describe(
+    'Maximum age of the latest recorded backup, in hours. If the latest backup is older than this, the BackedUp condition becomes False. Defaults to 48.',
+  );
+
+const hourMs = 3_600_000;
+
+/** The time of a backup comes from the client's clock, which may be ahead of the operator's clock by this much. */
+const clockSkewMs = 10 * 60_000;
+
+/** Returns the `BackedUp` condition. The client that creates a backup records its time in an annotation. */
+export function backedUpCondition({
+  cr,
+  now,
+  namespace,
+}: RenderContext<{ readonly backupMaxAgeHours: number }>): ConditionInput {
+  const type = 'BackedUp';
+  const advice = `Create a backup: kubectl openstack backup -n ${namespace} --file cloud.sql`;
+  const time = Date.parse(cr.metadata.annotations?.[Annotation.backedUpAt] ?? '');
+  if (Number.isNaN(time)) {
+    return { type, status: 'Unknown', reason: 'NoBackupRecorded', message: `No backup is recorded. ${advice}` };
+  }
+  const latest = `The latest recorded backup is dated ${new Date(time).toISOString().slice(0, 16)}Z`;
+  if (time > now + clockSkewMs) {
+    const message = `${latest}, which is in the future. Correct the clock of the machine that ran the backup command. ${advice}`;
+    return { type, status: 'Unknown', reason: 'BackupTimeInvalid', message };
+  }
+  const expiresAt = time + cr.spec.backupMaxAgeHours * hourMs;
+  if (now >= expiresAt) {
+    const message = `${latest}, more than ${cr.spec.backupMaxAgeHours} hours ago. ${advice}`;
+    return { type, status: 'False', reason: 'BackupExpired', message };
+  }
+  const requeueAt = Math.min(expiresAt, now + 24 * hourMs);
+  return { type, status: 'True', reason: 'BackupRecorded', message: `${latest}.`, requeueAt };
+}

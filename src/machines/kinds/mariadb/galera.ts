@@ -1,0 +1,317 @@
+import type { V1Probe } from '@kubernetes/client-node';
+import { Builtin } from '../../../kube/object.ts';
+import { Annotation, Label } from '../../engine/annotations.ts';
+import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import type { IniSections } from '../../engine/secret-template.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
+import { podDisruptionBudget } from '../../resources/pdb.ts';
+import { deferUpdatesDuringMigrations } from '../../resources/migration-job.ts';
+import {
+  auxiliaryImage,
+  restrictedPodSpec,
+  minimalResourceRequests,
+  type ContainerMount,
+  type ContainerOptions,
+} from '../../resources/pod-spec.ts';
+import { serviceResource } from '../../resources/service.ts';
+import { deploymentResource } from '../../resources/workload.ts';
+import { configSecret } from '../../resources/config.ts';
+import { galeraAgentScript } from './galera-agent.ts';
+import { mariadbSocketUser } from './accounts.ts';
+import { memberCountSecret } from '../../resources/member-count.ts';
+import type { ImageSpec } from '../../openstack/releases.ts';
+import { diskSpaceProbeScript } from '../../resources/disk-space-probe.ts';
+import { transportSecretName, clusterMutualTlsSecrets } from '../../tls/transport-certificate.ts';
+
+/** The spec fields that configure Galera clustering. */
+export interface GaleraSpec extends ImageSpec {
+  readonly replicas: number;
+  readonly galeraEnabled: boolean;
+  readonly nodeSelector?: Record<string, string> | undefined;
+  readonly tolerations?: readonly object[] | undefined;
+}
+
+type GaleraScope = RenderContext<GaleraSpec>;
+
+export function isGaleraEnabled(spec: GaleraSpec): boolean {
+  return spec.galeraEnabled;
+}
+
+/** The StatefulSet options that the server, its volumes and the member count share. */
+export const mariadbStatefulSetOptions = { id: 'server', suffix: '', replicas: (cr: GaleraSpec) => cr.replicas };
+
+const certificateDirectory = '/etc/mariadb-transport';
+const agentPort = 4569;
+
+const clusteringDisabled = { reason: 'NotNeeded', message: 'Galera clustering is disabled' };
+
+/** Passes the cluster UUID in the `discard-cluster-data` annotation to the agents. */
+function discardFile({ cr }: GaleraScope): FileTemplates {
+  return { discard: [cr.metadata.annotations?.[Annotation.discardClusterData] ?? ''] };
+}
+
+/** Makes a resource exist only while Galera is enabled. */
+function onlyWithGalera(resource: ManagedResource<GaleraSpec>): ManagedResource<GaleraSpec> {
+  return optionalResource(resource, (scope) => (isGaleraEnabled(scope.cr.spec) ? undefined : clusteringDisabled));
+}
+
+/**
+ * The Secrets that must exist before the first member starts: the replication certificate, the member count and the
+ * HAProxy configuration.
+ */
+export const galeraSecrets: readonly ManagedResource<GaleraSpec>[] = [
+  ...clusterMutualTlsSecrets<GaleraSpec>(isGaleraEnabled),
+  memberCountSecret<GaleraSpec>({
+    id: 'members',
+    statefulSet: mariadbStatefulSetOptions,
+    isClustered: isGaleraEnabled,
+    whenStandalone: clusteringDisabled,
+    files: discardFile,
+  }),
+  onlyWithGalera(configSecret<GaleraSpec>({ id: 'proxy-config', files: proxyFiles })),
+];
+
+/**
+ * The headless Service, the PodDisruptionBudgets and the HAProxy Deployment of a Galera cluster. All clients write to
+ * one member, because Galera detects lock conflicts between members only at commit time. The members elect that writer
+ * and HAProxy polls each of them, so failover does not depend on the operator.
+ */
+export const galeraProxyResources: readonly ManagedResource<GaleraSpec>[] = [
+  onlyWithGalera(
+    serviceResource<GaleraSpec>({
+      id: 'members-service',
+      suffix: 'members',
+      workloadId: mariadbStatefulSetOptions.id,
+      ports: { mysql: 3306, copy: 4444, galera: 4567, catchup: 4568, state: agentPort },
+      headless: true,
+    }),
+  ),
+  podDisruptionBudget<GaleraSpec>({
+    workloadId: mariadbStatefulSetOptions.id,
+    replicas: mariadbStatefulSetOptions.replicas,
+    isQuorumCluster: true,
+  }),
+  podDisruptionBudget<GaleraSpec>({ workloadId: 'proxy', replicas: proxyReplicas }),
+  onlyWithGalera(
+    deferUpdatesDuringMigrations(
+      deploymentResource<GaleraSpec>({
+        id: 'proxy',
+        replicas: proxyReplicas,
+        image: proxyImage,
+        pod: (scope) =>
+          restrictedPodSpec(scope, {
+            name: 'haproxy',
+            image: proxyImage(scope),
+            user: 42454,
+            command: ['sh', '-ec', proxyScript],
+            ports: { mysql: 3306, health: 8404 },
+            mounts: [
+              { path: '/etc/haproxy', secret: managedResourceName(scope, 'proxy-config') },
+              { path: '/etc/members.crt', secret: transportSecretName(scope), file: 'ca.crt' },
+            ],
+            startup: { ...proxyHttpProbe('/'), periodSeconds: 1, failureThreshold: 60 },
+            // Stay ready during a writer failover. Otherwise the Service name could resolve to no address, and clients
+            // would cache that result.
+            readiness: { ...proxyHttpProbe('/ready'), periodSeconds: 2, failureThreshold: 15 },
+            liveness: { ...proxyHttpProbe('/'), periodSeconds: 10, failureThreshold: 3 },
+            gracePeriodSeconds: 40,
+            // Every query passes through the proxy, so it needs more than the minimal CPU request.
+            requests: { ...minimalResourceRequests, cpu: '100m' },
+            scheduling: scope.cr.spec,
+          }),
+      }),
+    ),
+  ),
+];
+
+/**
+ * Returns the component that the MariaDB Service selects. When Galera is enabled on an existing server, the Service
+ * keeps selecting the server until the first proxy is ready.
+ */
+export function selectMariadbServiceTarget(scope: GaleraScope): string {
+  if (!isGaleraEnabled(scope.cr.spec)) return mariadbStatefulSetOptions.id;
+  const { namespace, name } = scope;
+  const live = scope.lookup.get(Builtin.Service, { namespace, name });
+  // A new Service has no traffic to preserve. Selecting the members would send writes to all of them.
+  if (live === undefined) return 'proxy';
+  const { selector } = (live['spec'] ?? {}) as { selector?: Record<string, string> };
+  const proxyDeployment = scope.lookup.get(Builtin.Deployment, {
+    namespace,
+    name: managedResourceName(scope, 'proxy'),
+  });
+  const { readyReplicas = 0 } = (proxyDeployment?.['status'] ?? {}) as { readyReplicas?: number };
+  return selector?.[Label.component] === 'proxy' || readyReplicas > 0 ? 'proxy' : mariadbStatefulSetOptions.id;
+}
+
+/** Returns the `my.cnf` options that a Galera member needs in addition to those of a standalone server. */
+export function galeraConfigSections(): IniSections {
+  const provider = {
+    'socket.ssl_cert': `${certificateDirectory}/tls.crt`,
+    'socket.ssl_key': `${certificateDirectory}/tls.key`,
+    'socket.ssl_ca': `${certificateDirectory}/ca.crt`,
+    'gcache.size': '128M',
+    // The agents choose the bootstrap member by comparing data positions, so Galera must not recover the last saved
+    // cluster view.
+    'pc.recovery': 'false',
+    // All writes stall for this long when a member fails.
+    'evs.suspect_timeout': 'PT3S',
+    'evs.inactive_timeout': 'PT10S',
+  };
+  const options = Object.entries(provider).map((option) => option.join('='));
+  return {
+    mariadbd: {
+      binlog_format: 'ROW',
+      innodb_autoinc_lock_mode: 2,
+      wsrep_on: 'ON',
+      wsrep_cluster_name: 'openstack',
+      wsrep_provider_options: [`"${options.join(';')}"`],
+      wsrep_sst_method: 'mariabackup',
+      wsrep_sst_auth: `${mariadbSocketUser}:`,
+    },
+    // Mode 4 authenticates both sides with the shared certificate. Mode 3 would also require the certificate to contain
+    // the peer's address.
+    sst: {
+      encrypt: 4,
+      tcert: `${certificateDirectory}/tls.crt`,
+      tkey: `${certificateDirectory}/tls.key`,
+      tca: `${certificateDirectory}/ca.crt`,
+    },
+  };
+}
+
+/** The Galera agent, as a file for the configuration Secret. */
+export const galeraAgentFiles: FileTemplates = { 'member.py': [galeraAgentScript] };
+
+const agentCommand = ['python3', '/etc/mariadb/member.py'];
+/**
+ * Checks the server version, and then runs the system table upgrade and the root password watcher in the background.
+ * Each member upgrades its own system tables.
+ */
+const startupWrapper = [
+  'bash',
+  '-c',
+  'bash /etc/mariadb/check-version.sh || exit; (bash /etc/mariadb/upgrade.sh & bash /etc/mariadb/root-password.sh &); exec "$@"',
+  'bash',
+];
+
+/** Returns the container options that a Galera member needs in addition to those of a standalone server. */
+export function galeraMemberContainer(
+  scope: GaleraScope,
+): Pick<ContainerOptions, 'command' | 'env' | 'ports' | 'startup' | 'readiness' | 'liveness'> {
+  return {
+    command: ['dumb-init', '--single-child', '--', ...startupWrapper, ...agentCommand],
+    env: { MEMBERS: managedResourceName(scope, 'members') },
+    ports: { mysql: 3306, galera: 4567, state: agentPort },
+    // Allow up to a day, because a member may have to wait for the other members or for a full state transfer (SST).
+    startup: { ...agentStatusProbe(''), periodSeconds: 1, failureThreshold: 86_400 },
+    readiness: { ...agentStatusProbe(diskSpaceProbeScript('/var/lib/mysql')), periodSeconds: 5, failureThreshold: 1 },
+    // The agent supervises MariaDB, so this probe checks only that the agent is still updating its status file.
+    liveness: {
+      exec: { command: ['sh', '-c', `[ $(($(date +%s) - $(stat -c %Y ${agentStatusPath}))) -lt 60 ]`] },
+      periodSeconds: 20,
+      failureThreshold: 3,
+      timeoutSeconds: 10,
+    },
+  };
+}
+
+/** Mounts the member count and the replication certificate. */
+export function galeraMemberMounts(scope: GaleraScope): readonly ContainerMount[] {
+  return [
+    { path: '/etc/mariadb-members', secret: managedResourceName(scope, 'members') },
+    { path: certificateDirectory, secret: transportSecretName(scope) },
+  ];
+}
+
+const agentStatusPath = '/run/mysqld/state';
+
+/** After a burst of 25 Events for a Pod, the kubelet emits only one Event per this interval. */
+const eventIntervalSeconds = 300;
+
+/**
+ * Returns a probe that fails with the agent's status message unless that message is `Ready`. The message is visible
+ * outside the Pod only through probe failure Events, which are rate-limited. The probe therefore waits for a new
+ * message instead of failing repeatedly with the same one.
+ */
+function agentStatusProbe(extraCheck: string): V1Probe {
+  const script = `before=$(cat ${agentStatusPath}.probed 2>/dev/null || true) waited=0
+while said=$(cat ${agentStatusPath} 2>/dev/null || echo 'The Galera agent has not started yet'); [ "$said" = "$before" ] && [ $((waited += 1)) -le ${eventIntervalSeconds} ]; do sleep 1; done
+[ "$said" = Ready ] || { echo "$said" | tee ${agentStatusPath}.probed; exit 1; }
+: >${agentStatusPath}.probed
+${extraCheck}`;
+  return { exec: { command: ['sh', '-ec', script] }, timeoutSeconds: 2 * eventIntervalSeconds };
+}
+
+/**
+ * Returns the number of proxies. With three, one remains in the Service's endpoints even if two nodes lose their
+ * connection to the API server.
+ */
+function proxyReplicas(cr: GaleraSpec): number {
+  return isGaleraEnabled(cr) ? Math.min(cr.replicas, 3) : 0;
+}
+
+function proxyImage(scope: GaleraScope): string {
+  return auxiliaryImage(scope, 'mariadb-server', 'haproxy');
+}
+
+function proxyHttpProbe(path: string): V1Probe {
+  return { httpGet: { path, port: 8404, scheme: 'HTTP' }, timeoutSeconds: 3 };
+}
+
+/**
+ * Starts HAProxy. HAProxy resolves only fully qualified names, so the script exports the DNS search domain. On SIGTERM
+ * it triggers a soft stop, which lets open sessions finish.
+ */
+const proxyScript = `DOMAIN=$(awk '/^search/ {print $2}' /etc/resolv.conf)
+export DOMAIN
+haproxy -db -f /etc/haproxy/haproxy.cfg &
+trap 'kill -USR1 $!' TERM
+wait $! || true
+wait $!
+`;
+
+function proxyFiles(scope: GaleraScope): FileTemplates {
+  const members = managedResourceName(scope, 'members');
+  const maxMembers = 5;
+  const servers = Array.from({ length: maxMembers }, (_, ordinal) => `${scope.name}-${ordinal}`).map(
+    (name) => `    server ${name} "${name}.${members}.\${DOMAIN}:3306"`,
+  );
+  return {
+    'haproxy.cfg': [
+      `global
+    maxconn 4000
+    hard-stop-after 20s
+defaults
+    timeout connect 3s
+    timeout client 1h
+    timeout server 1h
+    # A member whose name is known again counts as up until its first check, and does not listen yet.
+    retries 1
+    option redispatch 1
+resolvers cluster
+    parse-resolv-conf
+    accepted_payload_size 8192
+    hold valid 1s
+frontend health
+    mode http
+    timeout client 5s
+    bind :8404
+    http-request return status 503 if { path /ready } { nbsrv(mariadb) eq 0 }
+    http-request return status 200
+listen mariadb
+    mode tcp
+    bind :3306
+    # Who comes while another member takes over is kept waiting, not turned away.
+    tcp-request inspect-delay 3s
+    tcp-request content accept if { nbsrv(mariadb) gt 0 } || WAIT_END
+    option clitcpka
+    option srvtcpka
+    option httpchk GET /writer
+    http-check expect status 200
+    default-server resolvers cluster init-addr none check port ${agentPort} check-ssl verify required ca-file /etc/members.crt inter 1s fastinter 300ms fall 2 rise 1 on-marked-down shutdown-sessions
+${servers.join('\n')}
+`,
+    ],
+  };
+}

@@ -1,0 +1,157 @@
+import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import { iniTemplate } from '../../engine/secret-template.ts';
+import { tlsPort } from '../../engine/ingress-rules.ts';
+import type { UndeterminedState } from '../../resources/applied-resource.ts';
+import { configSourceDigest } from '../../resources/config.ts';
+import { caFilePath, caFilesByMountPath } from '../../tls/server-tls.ts';
+import { shouldClientsUseTls } from '../../tls/api-tls.ts';
+import { metadataProxySecret } from '../../openstack/metadata-secret.ts';
+import {
+  getOvnConnectionInfo,
+  ovnClientLivenessProbe,
+  ovnClientCertificatePaths,
+  ovnConfigSection,
+} from '../../openstack/ovn-client.ts';
+import { kollaConfigFiles, kollaPodSpec, type KollaContainer } from '../../openstack/kolla-pod.ts';
+import type { TlsSpec } from '../../openstack/spec-fields.ts';
+import type { ImageSpec } from '../../openstack/releases.ts';
+import { relatedServiceImage } from '../../resources/pod-spec.ts';
+import { daemonSetResource } from '../../resources/daemon-set.ts';
+import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/node-agent.ts';
+import {
+  readDatapathTypeScript,
+  openVSwitchDbAddresses,
+  openVSwitchRunMount,
+  ovsVsctlCommand,
+} from '../ovn/node-agents.ts';
+
+/** The fields of the Neutron spec that the metadata agent depends on. */
+export interface MetadataAgentSpec extends ImageSpec, TlsSpec {
+  readonly tolerations?: readonly object[] | undefined;
+  readonly externalBridge: string;
+  readonly novaMetadataHost: string;
+}
+
+/** The component name of the metadata agent, and the suffix of its DaemonSet. */
+export const metadataAgentId = 'metadata-agent';
+
+const agentConfigKey = 'neutron_ovn_metadata_agent.ini';
+const agentConfigPath = `/etc/neutron/${agentConfigKey}`;
+const rootwrap = 'sudo neutron-rootwrap /etc/neutron/rootwrap.conf';
+
+/**
+ * Options for calling Nova's metadata API over TLS. The agent uses them whenever Neutron's own API is called over TLS.
+ */
+const novaMetadataTlsOptions = {
+  nova_metadata_protocol: 'https',
+  nova_metadata_port: tlsPort(8775),
+  auth_ca_cert: caFilePath('apis'),
+};
+
+/**
+ * Returns the metadata agent's files for the `-config` Secret. The agent has a separate configuration file, so that the
+ * database password never reaches a node.
+ */
+export function metadataAgentConfigFiles<Spec extends MetadataAgentSpec>(scope: RenderContext<Spec>): FileTemplates {
+  return {
+    ...kollaConfigFiles([agentContainer(scope)]),
+    [agentConfigKey]: iniTemplate({
+      DEFAULT: {
+        use_stderr: true,
+        nova_metadata_host: scope.cr.spec.novaMetadataHost,
+        ...(shouldClientsUseTls(scope.cr.spec) ? novaMetadataTlsOptions : {}),
+        metadata_proxy_shared_secret: [
+          { secret: metadataProxySecret.nameFor(scope.name), key: metadataProxySecret.key, encoding: 'ini' },
+        ],
+        state_path: '/var/lib/neutron',
+      },
+      agent: { root_helper: rootwrap },
+      privsep: { helper_command: `${rootwrap} privsep-helper` },
+      ovs: { ovsdb_connection: openVSwitchDbAddresses.loopback },
+      ovn: ovnConfigSection(getOvnConnectionInfo(scope), 'sb'),
+      oslo_concurrency: { lock_path: '/tmp/locks' },
+    }),
+  };
+}
+
+/**
+ * Returns the DaemonSet of the Neutron metadata agent, which serves the requests that instances send to
+ * 169.254.169.254. It runs on the nodes of the OVNNetwork that Neutron uses. An init container first maps the external
+ * bridge to the provider network physnet1.
+ */
+export function metadataAgentDaemonSet<Spec extends MetadataAgentSpec>(options: {
+  readonly files: (scope: RenderContext<Spec>) => FileTemplates;
+  readonly unless: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
+}): ManagedResource<Spec> {
+  return privilegedNodeAgent(
+    daemonSetResource<Spec>({
+      id: metadataAgentId,
+      image: agentImage,
+      blockedBy: options.unless,
+      config: (scope) => configSourceDigest(scope, options.files, agentConfigKey, `${agentContainer(scope).name}.json`),
+      pod: (scope) =>
+        kollaPodSpec(scope, {
+          nodeSelector: networkNodeSelector(scope),
+          tolerations: scope.cr.spec.tolerations,
+          initContainers: [
+            {
+              name: 'external-bridge',
+              image: agentImage(scope),
+              script: externalBridgeScript,
+              env: { BRIDGE: scope.cr.spec.externalBridge },
+              mounts: [openVSwitchRunMount],
+            },
+          ],
+          containers: [agentContainer(scope)],
+        }),
+    }),
+    { displayName: 'The Neutron metadata agent', nodeSelector: networkNodeSelector },
+  );
+}
+
+const externalBridgeScript =
+  readDatapathTypeScript +
+  ovsVsctlCommand(
+    '--may-exist add-br "$BRIDGE"',
+    '-- set Bridge "$BRIDGE" datapath_type="$datapath"',
+    '-- set Open_vSwitch . external_ids:ovn-bridge-mappings=physnet1:"$BRIDGE"',
+  );
+
+function networkNodeSelector<Spec>(scope: RenderContext<Spec>): Record<string, string> {
+  return nodeRoleLabel('network', scope.namespace, scope.dependency('network').name);
+}
+
+function agentImage<Spec extends MetadataAgentSpec>(scope: RenderContext<Spec>): string {
+  return relatedServiceImage(scope, 'neutron-server', 'neutron-metadata-agent');
+}
+
+function agentContainer<Spec extends MetadataAgentSpec>(scope: RenderContext<Spec>): KollaContainer {
+  const { liveness } = ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['sb']);
+  return {
+    name: 'neutron-ovn-metadata-agent',
+    image: agentImage(scope),
+    command: ['neutron-ovn-metadata-agent', '--config-file', agentConfigPath],
+    files: Object.entries({
+      [agentConfigPath]: agentConfigKey,
+      ...ovnClientCertificatePaths(getOvnConnectionInfo(scope)),
+      ...caFilesByMountPath(scope, 'apis'),
+    }).map(([dest, secretKey]) => ({
+      key: secretKey,
+      dest,
+      owner: 'neutron',
+    })),
+    directoryOwners: { '/var/lib/neutron': 'neutron:neutron' },
+    // The agent creates network namespaces and starts processes in them.
+    privileged: true,
+    mounts: [openVSwitchRunMount, { path: '/run/netns', shared: true }],
+    // The Pod sees the connections of the whole node, so the probe checks only those of the agent's process.
+    readiness: {
+      exec: { command: ['healthcheck_port', 'neutron-ovn-metadata-agent', '6642'] },
+      periodSeconds: 5,
+      timeoutSeconds: 5,
+    },
+    // The agent has no startup probe, and it connects only after it has loaded.
+    ...(liveness === undefined ? {} : { liveness: { ...liveness, initialDelaySeconds: 120 } }),
+  };
+}

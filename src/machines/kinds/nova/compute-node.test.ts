@@ -1,0 +1,229 @@
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import type { V1PodSpec } from '@kubernetes/client-node';
+import { describe, expect, it } from 'vitest';
+import {
+  buildLiveObject,
+  readyMariaDbWithStatus,
+  ownershipAnnotationsFor,
+  createRenderContext,
+} from '../../../../test/support/render-context.ts';
+import { ShellScriptRunner } from '../../../../test/support/shell.ts';
+import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import type { Observation } from '../../engine/managed-resource.ts';
+import type { SecretTemplate } from '../../engine/secret-template.ts';
+import { nova } from './index.ts';
+import { checkNodeOwnershipScript } from './compute-node.ts';
+
+const namespace = buildLiveObject(Builtin.Namespace, 'ns', {
+  metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } },
+});
+
+function observeResource(
+  id: string,
+  spec: object,
+  objects: readonly KubeObject[] = [],
+  checkpoint: object = {},
+): Observation {
+  const resource = nova.managedResources.find((candidate) => candidate.id === id);
+  if (resource === undefined) throw new Error(`no managed resource ${id}`);
+  return resource.observe(
+    createRenderContext<unknown>({
+      kind: 'Nova',
+      spec: nova.declaration.spec.parse(spec),
+      objects: [namespace, ...objects],
+      checkpoint,
+      dependencies: { database: readyMariaDbWithStatus({ dataID: 'd1' }), identity: readyMariaDbWithStatus({}) },
+      settings: { allowPrivileged: true },
+    }),
+  );
+}
+
+function renderPodSpec(spec: object): V1PodSpec {
+  const { action } = observeResource('compute-node', spec);
+  if (action?.verb !== 'create') throw new Error('not created');
+  return (action.object['spec'] as { template: { spec: V1PodSpec } }).template.spec;
+}
+
+function computePodOn(nodeName: string, ready = true, metadata: object = {}): KubeObject {
+  const labels = {
+    'app.kubernetes.io/name': 'nova',
+    'app.kubernetes.io/instance': 'a',
+    'app.kubernetes.io/component': 'compute-node',
+  };
+  const containerStatuses = [
+    { name: 'nova-libvirt', ready: true },
+    { name: 'nova-compute', ready },
+  ];
+  return buildLiveObject(Builtin.Pod, `a-compute-${nodeName}`, {
+    metadata: { labels, ...metadata },
+    nodeName,
+    status: { containerStatuses },
+  });
+}
+
+/** Renders Nova's configuration and returns a function that reads one file by name. Secret references are omitted. */
+function renderConfig(virtType: string): (name: string) => string {
+  const secrets = ['db-password', 'service-password'].map((name) =>
+    buildLiveObject(Builtin.Secret, `a-${name}`, { digests: { password: 'd', 'cache-key': 'd' } }),
+  );
+  const dependencySecrets = ['RabbitMQ credentials', 'Neutron metadata-secret'].map((description) => {
+    const [kind = '', id = ''] = description.split(' ');
+    const name = `mariadb-${id}`;
+    const annotations = ownershipAnnotationsFor(Builtin.Secret, name, `${kind}/mariadb`);
+    return buildLiveObject(Builtin.Secret, name, {
+      metadata: { annotations },
+      digests: { username: 'd', password: 'd', secret: 'd' },
+    });
+  });
+  const { action } = observeResource('config', { virtType }, [...secrets, ...dependencySecrets]);
+  if (action?.verb !== 'create') throw new Error('not written');
+  return (name) => ((action.files?.[name] ?? []) as SecretTemplate).filter((part) => typeof part === 'string').join('');
+}
+
+describe('libvirt compute node', () => {
+  it('runs libvirt and nova-compute privileged, in the host namespaces', () => {
+    const pod = renderPodSpec({ virtType: 'kvm' });
+    expect(pod).toMatchObject({ hostNetwork: true, hostPID: true, hostIPC: true });
+    expect(pod.nodeSelector).toEqual({ 'openstack.k8s.io/compute': 'ns.a' });
+    expect(pod.containers.map(({ name, securityContext }) => [name, securityContext?.privileged])).toEqual([
+      ['nova-libvirt', true],
+      ['nova-compute', true],
+    ]);
+  });
+
+  it('uses the node name as its host name and stores its state on the node', () => {
+    const [, compute] = renderPodSpec({ virtType: 'kvm' }).containers;
+    const env = Object.fromEntries(
+      (compute?.env ?? []).map(({ name, valueFrom }) => [name, valueFrom?.fieldRef?.fieldPath]),
+    );
+    expect(env).toMatchObject({ OS_DEFAULT__HOST: 'spec.nodeName', OS_DEFAULT__MY_IP: 'status.hostIP' });
+    expect(compute?.volumeMounts).toContainEqual({
+      name: 'var-lib-nova',
+      mountPath: '/var/lib/nova',
+      mountPropagation: 'Bidirectional',
+    });
+  });
+
+  it('creates the instances directory, owned by nova, in an init container', () => {
+    const [instances] = renderPodSpec({ virtType: 'kvm' }).initContainers ?? [];
+    expect(instances?.command?.[2]).toContain('\ninstall -d -o nova -g nova /var/lib/nova /var/lib/nova/instances\n');
+    // The init container does not need mount propagation, which only privileged containers may use.
+    expect(instances?.volumeMounts).toEqual([{ name: 'var-lib-nova', mountPath: '/var/lib/nova' }]);
+  });
+
+  it('mounts no file that contains a database password', () => {
+    const keys = renderPodSpec({ virtType: 'kvm' }).volumes?.flatMap(({ secret }) => secret?.items ?? []);
+    expect(keys?.map(({ key }) => key)).toEqual([
+      'nova-libvirt.json',
+      'libvirtd.conf',
+      'qemu.conf',
+      'nova-compute.json',
+      'nova-compute.conf',
+      'sitecustomize.py',
+    ]);
+  });
+
+  it.each(['kvm', 'qemu'])('configures virtType %s, and libvirtd does not listen on the network', (virtType) => {
+    const text = renderConfig(virtType);
+    expect(text('nova-compute.conf')).toContain('compute_driver = libvirt.LibvirtDriver\n');
+    expect(text('nova-compute.conf')).toContain(`virt_type = ${virtType}\n`);
+    expect(text('libvirtd.conf')).toContain('listen_tcp = 0\n');
+    expect(text('libvirtd.conf')).toContain('listen_tls = 0\n');
+  });
+
+  // detects-mutation: compute-has-database-access
+  it.each(['kvm', 'qemu', 'fake'])(
+    'has no database credentials with virtType %s, so a VM escape cannot reach the database',
+    (virtType) => {
+      expect(renderConfig(virtType)('nova-compute.conf')).not.toMatch(/database\]|mysql/);
+      expect(renderConfig(virtType)('nova.conf')).toMatch(/^\[database\]\nconnection = mysql/m);
+    },
+  );
+
+  it('does not run with the fake driver, and fake computes do not run with libvirt', () => {
+    expect(observeResource('compute-node', { virtType: 'fake' })).toMatchObject({
+      completed: true,
+      reason: 'NotNeeded',
+    });
+    expect(observeResource('compute', { virtType: 'kvm' })).toMatchObject({ completed: true, reason: 'NotNeeded' });
+  });
+});
+
+describe('host discovery Job', () => {
+  const cellCheckpoint = { jobOutputs: { 'cell-setup': 'cell' } };
+  /** The checkpoint after the DaemonSet has rolled out to every labeled node. */
+  const rolledOutCheckpoint = {
+    ...cellCheckpoint,
+    completed: { 'compute-node': renderPodSpec({}).containers[0]?.image },
+  };
+  const computeDaemonSet = (): KubeObject => {
+    const { action } = observeResource('compute-node', {});
+    if (action?.verb !== 'create') throw new Error('not created');
+    return buildLiveObject(Builtin.DaemonSet, 'a-compute', action.object as unknown as Record<string, unknown>);
+  };
+
+  // detects-mutation: host-discovery-job-skipped
+  it('covers only the nodes whose compute Pod is ready', () => {
+    const pods = [
+      computePodOn('two'),
+      computePodOn('one'),
+      computePodOn('ill', false),
+      computePodOn('going', true, { deletionTimestamp: 'now', labels: computePodOn('x').metadata.labels }),
+    ];
+    const { jobInputs } = observeResource('discover-hosts', {}, [computeDaemonSet(), ...pods], rolledOutCheckpoint);
+    expect(JSON.parse(jobInputs ?? '{}')).toEqual({ cell: 'cell', hosts: 'one,two' });
+  });
+
+  it('does not run again when hosts are removed', () => {
+    const jobs = { 'discover-hosts': { cell: 'cell', hosts: 'one,two' } };
+    for (const pods of [[computePodOn('one')], []]) {
+      expect(
+        observeResource('discover-hosts', {}, [computeDaemonSet(), ...pods], { ...rolledOutCheckpoint, jobs }),
+      ).toMatchObject({
+        health: 'ready',
+        reason: 'Succeeded',
+      });
+    }
+  });
+
+  it('is not needed if no compute host has ever existed', () => {
+    expect(observeResource('discover-hosts', {}, [computeDaemonSet()], rolledOutCheckpoint)).toMatchObject({
+      completed: true,
+      reason: 'NotNeeded',
+    });
+  });
+});
+
+describe('node that is relabeled for another cloud', () => {
+  const pathMappings = { '/var/lib/nova': 'nova' };
+  const run = (shell: ShellScriptRunner, cloud: string) =>
+    shell.run(checkNodeOwnershipScript, pathMappings, { CLOUD: cloud });
+  const computeIdPath = (shell: ShellScriptRunner): string => shell.path('nova/compute_id');
+
+  /** Creates a simulated node that has a compute ID and the given instances, but no marker file yet. */
+  function createNode(...instanceIds: readonly string[]): ShellScriptRunner {
+    const shell = new ShellScriptRunner({});
+    for (const instanceId of ['', ...instanceIds])
+      mkdirSync(shell.path(`nova/instances/${instanceId}`), { recursive: true });
+    writeFileSync(computeIdPath(shell), 'id');
+    return shell;
+  }
+
+  it('refuses to start while it has instance disks of the previous cloud, and names that cloud', () => {
+    const shell = createNode('7d2c4a0e-5a3b-4f7e-9a51-0d0f3c1b2a44');
+    expect([run(shell, 'a/nova').status, run(shell, 'a/nova').status]).toEqual([0, 0]);
+    const rejected = run(shell, 'b/nova');
+    expect(rejected).toMatchObject({
+      status: 1,
+      stdout: expect.stringContaining('a/nova') as string,
+    });
+    expect(run(shell, 'a/nova').status).toBe(0);
+    expect(existsSync(computeIdPath(shell))).toBe(true);
+  });
+
+  it('joins the new cloud with a new compute ID if it has no instances', () => {
+    const shell = createNode();
+    run(shell, 'a/nova');
+    expect([run(shell, 'b/nova').status, existsSync(computeIdPath(shell))]).toEqual([0, false]);
+  });
+});

@@ -1,0 +1,224 @@
+import { Builtin } from '../../../kube/object.ts';
+import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import type { IniSections } from '../../engine/secret-template.ts';
+import { configSourceDigest } from '../../resources/config.ts';
+import { caFilesByMountPath } from '../../tls/server-tls.ts';
+import { qemuVncTlsConfig, computeVncEnv, type VncConsoleSpec } from './consoles.ts';
+import {
+  kollaConfigFiles,
+  kollaPodSpec,
+  type KollaFile,
+  type KollaContainer,
+  type HostMount,
+} from '../../openstack/kolla-pod.ts';
+import type { ImageSpec } from '../../openstack/releases.ts';
+import { relatedServiceImage } from '../../resources/pod-spec.ts';
+import { nodesWithReadyPods, listComponentPods } from '../../resources/pods.ts';
+import { opensslErrorWorkaround } from './openssl-workaround.ts';
+import { getDaemonSetPods, daemonSetResource, isPodNodeDown } from '../../resources/daemon-set.ts';
+import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/node-agent.ts';
+import { openVSwitchRunMount } from '../ovn/node-agents.ts';
+
+/** The fields of the Nova spec that the compute nodes depend on. */
+export interface ComputeNodeSpec extends ImageSpec, VncConsoleSpec {
+  readonly tolerations?: readonly object[] | undefined;
+}
+
+const computeNodeId = 'compute-node';
+const daemonSetSuffix = 'compute';
+
+/** Returns the `nova.conf` sections for a compute host that runs instances with libvirt. */
+export function libvirtConfigSections(virtType: string): IniSections {
+  return {
+    libvirt: { virt_type: virtType },
+    privsep_entrypoint: {
+      helper_command: 'sudo nova-rootwrap /etc/nova/rootwrap.conf privsep-helper --config-file /etc/nova/nova.conf',
+    },
+  };
+}
+
+/** Returns the files that the compute nodes read from the `-config` Secret. */
+export function computeNodeConfigFiles<Spec extends ComputeNodeSpec>(scope: RenderContext<Spec>): FileTemplates {
+  const { qemuConfLines, files } = qemuVncTlsConfig(scope);
+  return {
+    ...kollaConfigFiles(computeContainers(scope)),
+    'libvirtd.conf': [libvirtdConf],
+    'qemu.conf': [qemuConf + qemuConfLines],
+    ...files,
+  };
+}
+
+/** Returns the DaemonSet that runs libvirt and nova-compute on each node that is labeled for this Nova. */
+export function computeNodeDaemonSet<Spec extends ComputeNodeSpec>(options: {
+  readonly files: (scope: RenderContext<Spec>) => FileTemplates;
+  /** Returns the message queue ports. The readiness probe checks that nova-compute is connected to the first one. */
+  readonly ports: (scope: RenderContext<Spec>) => readonly number[];
+}): ManagedResource<Spec> {
+  return privilegedNodeAgent(
+    daemonSetResource<Spec>({
+      id: computeNodeId,
+      suffix: daemonSetSuffix,
+      image: (scope) => relatedServiceImage(scope, 'nova-api', 'nova-libvirt'),
+      config: (scope) =>
+        configSourceDigest(scope, options.files, 'nova-compute.conf', ...Object.keys(computeNodeConfigFiles(scope))),
+      pod: (scope) =>
+        kollaPodSpec(scope, {
+          nodeSelector: computeNodeSelector(scope),
+          tolerations: scope.cr.spec.tolerations,
+          hostNamespaces: 'everything',
+          initContainers: [
+            {
+              name: 'instances',
+              image: relatedServiceImage(scope, 'nova-api', 'nova-compute'),
+              script: checkNodeOwnershipScript + createInstancesDirScript,
+              env: { CLOUD: `${scope.namespace}/${scope.name}` },
+              mounts: [{ path: novaStateMount.path }],
+            },
+          ],
+          containers: computeContainers(scope, options.ports(scope)),
+        }),
+    }),
+    { displayName: 'nova-compute with libvirt', nodeSelector: computeNodeSelector },
+  );
+}
+
+/** Returns the reachable nodes whose compute Pod is ready. Nova uses the node name as the host name. */
+export function listReadyComputeHosts<Spec>(scope: RenderContext<Spec>): string[] {
+  return nodesWithReadyPods(listComponentPods(scope, computeNodeId).filter((pod) => !isPodNodeDown(scope, pod)));
+}
+
+/** Returns the nodes that have a compute Pod in any state. */
+export function listNodesWithComputePod<Spec>(scope: RenderContext<Spec>): string[] {
+  return listComponentPods(scope, computeNodeId).flatMap((pod) =>
+    typeof pod['nodeName'] === 'string' ? pod['nodeName'] : [],
+  );
+}
+
+/** Returns true if the cache has a ready or unreachable Pod for every node. The Pod cache can lag behind the DaemonSet. */
+export function hasComputePodOnEveryNode<Spec>(scope: RenderContext<Spec>): boolean {
+  const liveDaemonSet = scope.lookup.get(Builtin.DaemonSet, {
+    namespace: scope.namespace,
+    name: managedResourceName(scope, daemonSetSuffix),
+  });
+  const { total, unreachableNodes } = getDaemonSetPods(scope, computeNodeId, liveDaemonSet);
+  return liveDaemonSet !== undefined && total === listReadyComputeHosts(scope).length + unreachableNodes.length;
+}
+
+function computeNodeSelector<Spec>(scope: RenderContext<Spec>): Record<string, string> {
+  return nodeRoleLabel('compute', scope.namespace, scope.name);
+}
+
+function computeContainers<Spec extends ComputeNodeSpec>(
+  scope: RenderContext<Spec>,
+  ports: readonly number[] = [],
+): KollaContainer[] {
+  return [
+    libvirtContainer(relatedServiceImage(scope, 'nova-api', 'nova-libvirt'), qemuVncTlsConfig(scope).kollaFileMappings),
+    novaComputeContainer(scope, ports),
+  ];
+}
+
+/**
+ * The host directory that holds the compute node's UUID, the instance disks and the volumes that are mounted for
+ * instances.
+ */
+const novaStateMount: HostMount = { path: '/var/lib/nova', shared: true };
+
+/**
+ * Init script that refuses to start on a node that has instances of another cloud.
+ *
+ * A node that is relabeled for another cloud still has the instance disks and the compute ID of the previous cloud. A
+ * marker file names that cloud. A node without the marker is assigned to this cloud.
+ */
+export const checkNodeOwnershipScript = `mark=/var/lib/nova/.openstack-cloud
+last=$(cat "$mark" 2>/dev/null || echo "$CLOUD")
+if [ "$last" != "$CLOUD" ]; then
+  if ls -d /var/lib/nova/instances/*-*-*-*-* >/dev/null 2>&1; then
+    echo "This node has instances that belong to another Nova ($last). Delete those instances, and then remove /var/lib/nova, /var/lib/libvirt and /etc/libvirt/qemu from the node. Alternatively, remove the compute label from the node."
+    exit 1
+  fi
+  rm -f /var/lib/nova/compute_id
+fi
+echo "$CLOUD" >"$mark"
+`;
+
+/** Creates the instances directory, because nova-compute checks its free space before the first instance is created. */
+const createInstancesDirScript = 'install -d -o nova -g nova /var/lib/nova /var/lib/nova/instances\n';
+
+/**
+ * Host directories that libvirt and nova-compute share. Instances outlive the Pod, so their state must be stored on the
+ * node.
+ */
+const sharedMounts: readonly HostMount[] = [
+  { path: '/dev' },
+  { path: '/lib/modules', readOnly: true },
+  { path: '/run/libvirt' },
+  openVSwitchRunMount,
+  { path: '/var/lib/libvirt' },
+  novaStateMount,
+];
+
+function libvirtContainer(image: string, extraFiles: readonly KollaFile[]): KollaContainer {
+  return {
+    name: 'nova-libvirt',
+    image,
+    command: ['/usr/local/bin/kolla_nova_libvirt_start'],
+    files: [
+      { key: 'libvirtd.conf', dest: '/etc/libvirt/libvirtd.conf', owner: 'root' },
+      { key: 'qemu.conf', dest: '/etc/libvirt/qemu.conf', owner: 'root' },
+      ...extraFiles,
+    ],
+    privileged: true,
+    mounts: [...sharedMounts, { path: '/sys/fs/cgroup' }, { path: '/etc/libvirt/qemu' }],
+    readiness: { exec: { command: ['virsh', 'version', '--daemon'] }, periodSeconds: 10, timeoutSeconds: 10 },
+  };
+}
+
+function novaComputeContainer(scope: RenderContext<ComputeNodeSpec>, [port]: readonly number[]): KollaContainer {
+  const caPaths = caFilesByMountPath(scope, 'messaging', 'apis');
+  const sslWorkaround = opensslErrorWorkaround(scope, 'nova');
+  return {
+    name: 'nova-compute',
+    image: relatedServiceImage(scope, 'nova-api', 'nova-compute'),
+    command: ['nova-compute', '--config-file', '/etc/nova/nova.conf'],
+    files: [
+      { key: 'nova-compute.conf', dest: '/etc/nova/nova.conf', owner: 'nova' },
+      ...Object.entries(caPaths).map(([dest, key]) => ({ key, dest, owner: 'nova' })),
+      ...sslWorkaround.files,
+    ],
+    env: {
+      // The host name must equal the OVN chassis name, which is the node name. Otherwise, Neutron cannot bind ports on
+      // this host.
+      OS_DEFAULT__HOST: { fieldPath: 'spec.nodeName' },
+      OS_DEFAULT__MY_IP: { fieldPath: 'status.hostIP' },
+      ...computeVncEnv(scope.cr.spec),
+      ...sslWorkaround.env,
+    },
+    privileged: true,
+    mounts: sharedMounts,
+    ...(port === undefined
+      ? {}
+      : {
+          readiness: {
+            exec: { command: ['healthcheck_port', 'nova-compute', String(port)] },
+            periodSeconds: 5,
+            timeoutSeconds: 5,
+          },
+        }),
+  };
+}
+
+/** libvirtd does not listen on the network. Only root and nova-compute can connect, through the Unix socket. */
+const libvirtdConf = `listen_tls = 0
+listen_tcp = 0
+unix_sock_group = "nova"
+unix_sock_rw_perms = "0770"
+auth_unix_rw = "none"
+log_outputs = "3:stderr"
+`;
+
+const qemuConf = `stdio_handler = "logd"
+user = "nova"
+group = "nova"
+`;

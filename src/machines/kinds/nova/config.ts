@@ -1,0 +1,152 @@
+import type { FileTemplates } from '../../engine/managed-resource.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import type { IniSections, SecretTemplate } from '../../engine/secret-template.ts';
+import { databaseSqlFiles, getServiceDatabase } from '../../openstack/database.ts';
+import { deregisterComputeHostsScript } from './host-jobs.ts';
+import { computeNodeConfigFiles, libvirtConfigSections, type ComputeNodeSpec } from './compute-node.ts';
+import { uwsgiConfigFiles } from '../../openstack/uwsgi.ts';
+import { apiCallTimeoutOptions } from '../../openstack/timeouts.ts';
+import { dependencyApiRef, neutronApiUrl, type ApiEndpointSpec } from '../../openstack/api.ts';
+import { apiCAFileOption } from '../../tls/api-tls.ts';
+import { opensslErrorWorkaroundFiles } from './openssl-workaround.ts';
+import { type CatalogEntry, catalogJobFiles } from '../../openstack/catalog.ts';
+import { createCellScript, discoverComputeHostsScript, novaSchemaScript } from './cell-scripts.ts';
+import { proxyVncConfigSection, computeVncConfigSection } from './consoles.ts';
+import { keystoneAuthtokenSection, keystoneAuthOptions, getKeystoneRegion } from '../../openstack/identity.ts';
+import { fakeChassisCertificateFiles } from './fake-chassis.ts';
+import { messagingConfigSections, type MessagingSpec, messagingTransportUrl } from '../../openstack/messaging.ts';
+import { metadataProxySecret } from '../../openstack/metadata-secret.ts';
+import {
+  cacheConfigSection,
+  commonOsloSections,
+  databaseConfigSection,
+  type ExtraConfigEntry,
+  renderOsloConfig,
+} from '../../openstack/oslo-config.ts';
+
+/** The fields of the Nova spec that the configuration files depend on. */
+interface NovaConfigSpec extends MessagingSpec, ComputeNodeSpec, ApiEndpointSpec {
+  readonly extraConfig: readonly ExtraConfigEntry[];
+  readonly virtType: 'kvm' | 'qemu' | 'fake';
+  readonly database: { readonly secretName?: string | undefined };
+}
+
+export const novaConfigPath = '/etc/nova/nova.conf';
+export const novaApiPorts = { api: 8774, metadata: 8775 };
+const databases = { api: 'nova_api', cell0: 'nova_cell0', cell: 'nova' };
+export const novaDatabaseNames = [databases.api, databases.cell, databases.cell0];
+
+/** Returns the name of the uWSGI configuration file of the compute API or the metadata API. */
+export function novaUwsgiFileName(id: 'api' | 'metadata'): string {
+  return `${id}-uwsgi.ini`;
+}
+
+/**
+ * Pins the Neutron URL instead of reading it from the catalog.
+ *
+ * Neutron, Cinder, Cyborg and Manila determine which host devices and mounts a compute node attaches to an instance. If
+ * Nova took their URLs from the catalog, any user who can edit the catalog could access the devices of all nodes.
+ */
+function pinnedNeutronEndpoint<Spec extends NovaConfigSpec>(scope: RenderContext<Spec>): IniSections[string] {
+  return { endpoint_override: neutronApiUrl(dependencyApiRef(scope, 'network')) };
+}
+
+/**
+ * Points Cinder, Cyborg and Manila, which the operator does not deploy, at an unreachable URL. See
+ * `pinnedNeutronEndpoint` for the reason. The Cinder URL needs a path, because Nova reads the API version from it.
+ */
+function disabledServiceSections(): IniSections {
+  const unreachableUrl = 'http://127.0.0.1:9';
+  return {
+    cinder: { endpoint_template: `${unreachableUrl}/v3` },
+    cyborg: { endpoint_override: unreachableUrl },
+    manila: { endpoint_override: unreachableUrl },
+  };
+}
+
+/** Returns all files that Nova's services and Jobs read from the `-config` Secret. */
+export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(
+  scope: RenderContext<Spec>,
+  entry: CatalogEntry<Spec>,
+): FileTemplates {
+  const database = getServiceDatabase(scope, novaDatabaseNames);
+  const actualDatabaseName = (name: string): string => database.names[novaDatabaseNames.indexOf(name)] ?? name;
+  const { extraConfig: extra, virtType } = scope.cr.spec;
+  const neutron = scope.dependency('network').name;
+  const metadataSecret: SecretTemplate = [
+    {
+      secret: metadataProxySecret.nameFor(neutron),
+      key: metadataProxySecret.key,
+      owner: `Neutron/${neutron}`,
+      encoding: 'ini',
+    },
+  ];
+  const authOptions = { ...keystoneAuthOptions(scope, entry.name), ...apiCallTimeoutOptions(scope, 15) };
+  const internalInterface = { valid_interfaces: 'internal' };
+  const neutronOptions = { ...authOptions, ...internalInterface, ...pinnedNeutronEndpoint(scope) };
+  const sharedSections: IniSections = {
+    service_user: { ...authOptions, send_service_user_token: true },
+    // Nova calls other services with its own service user, so it does not have to wait until their users exist.
+    placement: { ...authOptions, ...internalInterface },
+    glance: {
+      region_name: getKeystoneRegion(scope),
+      ...internalInterface,
+      ...apiCAFileOption(scope),
+      ...apiCallTimeoutOptions(scope, 15),
+    },
+    upgrade_levels: { compute: 'auto' },
+    ...disabledServiceSections(),
+    ...messagingConfigSections(scope),
+    ...commonOsloSections,
+  };
+  const defaultSection = { use_stderr: true, state_path: '/var/lib/nova', transport_url: messagingTransportUrl(scope) };
+  return {
+    'nova.conf': renderOsloConfig('nova.conf', extra, {
+      DEFAULT: defaultSection,
+      api_database: databaseConfigSection(database, actualDatabaseName(databases.api)),
+      database: databaseConfigSection(database, actualDatabaseName(databases.cell)),
+      cache: cacheConfigSection(scope),
+      keystone_authtoken: keystoneAuthtokenSection(scope, entry.name, entry.type),
+      neutron: { ...neutronOptions, service_metadata_proxy: true, metadata_proxy_shared_secret: metadataSecret },
+      wsgi: { api_paste_config: '/etc/nova/api-paste.ini' },
+      // Periodic discovery is disabled, because the `-discover-hosts` Job maps new compute hosts.
+      scheduler: { workers: 1, discover_hosts_in_cells_interval: -1 },
+      conductor: { workers: 1 },
+      vnc: proxyVncConfigSection(scope.cr.spec),
+      ...sharedSections,
+    }),
+    // The compute configuration must not contain database credentials.
+    'nova-compute.conf': renderOsloConfig('nova.conf', extra, {
+      DEFAULT: {
+        ...defaultSection,
+        transport_url: messagingTransportUrl(scope, 'compute'),
+        compute_driver: virtType === 'fake' ? 'fake.FakeDriverWithoutFakeNodes' : 'libvirt.LibvirtDriver',
+      },
+      ...(virtType === 'fake' ? {} : libvirtConfigSections(virtType)),
+      // nova-compute gets a longer timeout, because creating and binding ports can be slow and does not block other
+      // requests.
+      neutron: { ...neutronOptions, ...apiCallTimeoutOptions(scope, 120) },
+      vnc: computeVncConfigSection(scope.cr.spec),
+      ...sharedSections,
+      glance: { ...sharedSections['glance'], ...apiCallTimeoutOptions(scope, 600) },
+    }),
+    ...(virtType === 'fake' ? fakeChassisCertificateFiles(scope) : computeNodeConfigFiles(scope)),
+    ...uwsgiConfigFiles(
+      scope,
+      { module: 'nova.wsgi.osapi_compute:application', port: novaApiPorts.api, conf: novaConfigPath },
+      novaUwsgiFileName('api'),
+    ),
+    ...uwsgiConfigFiles(
+      scope,
+      { module: 'nova.wsgi.metadata:application', port: novaApiPorts.metadata, conf: novaConfigPath },
+      novaUwsgiFileName('metadata'),
+    ),
+    'schema.sh': [novaSchemaScript(actualDatabaseName(databases.cell0))],
+    'cell.sh': [createCellScript],
+    'discover.sh': [discoverComputeHostsScript],
+    'forget.py': [deregisterComputeHostsScript],
+    ...opensslErrorWorkaroundFiles,
+    ...catalogJobFiles(scope, entry),
+    ...databaseSqlFiles(database),
+  };
+}

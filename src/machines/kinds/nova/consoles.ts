@@ -1,0 +1,163 @@
+import { CertificateSecretID } from '../../engine/certificates.ts';
+import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
+import { tlsPort } from '../../engine/ingress-rules.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import type { IniSections } from '../../engine/secret-template.ts';
+import { secretDigest } from '../../resources/secret.ts';
+import { transportSecretName } from '../../tls/transport-certificate.ts';
+import type { KollaFile } from '../../openstack/kolla-pod.ts';
+import { httpProbes, type ContainerOptions } from '../../resources/pod-spec.ts';
+import { kollaVenvBinary } from '../../openstack/service-container.ts';
+import { serviceResource } from '../../resources/service.ts';
+import { publicEndpointField, type TlsSpec } from '../../openstack/spec-fields.ts';
+import { isPlainHttpServed, apiCertificateDirectory } from '../../tls/api-tls.ts';
+import { certificateWithDedicatedCA } from '../../tls/internal-certificate.ts';
+import { dayMs } from '../../tls/lifetime.ts';
+import { apiCertificateSecretName } from '../../tls/served-certificate.ts';
+
+/**
+ * VNC consoles for instances. QEMU listens on the host network, where NetworkPolicies do not apply, so it accepts only
+ * clients that present this Nova's certificate.
+ *
+ * The browser connects to the noVNC proxy with a WebSocket and a token. The proxy connects to QEMU with VeNCrypt and
+ * the client certificate.
+ */
+
+export const consoleEndpointField = publicEndpointField.describe(
+  'External URL of the noVNC console proxy. You must provide a proxy or load balancer that forwards this URL to the Service NAME-novncproxy, where NAME is the name of the Nova resource. If omitted, instances have no VNC console.',
+);
+
+/** The fields of the Nova spec that determine whether and how VNC consoles are served. */
+export interface VncConsoleSpec extends TlsSpec {
+  readonly consoleEndpoint?: string | undefined;
+  readonly virtType: string;
+}
+
+export const noVncProxyPort = 6080;
+
+/** Returns true if instances get a VNC console. That requires a console endpoint and a real hypervisor. */
+export function hasVncConsoles(spec: VncConsoleSpec): boolean {
+  return spec.consoleEndpoint !== undefined && spec.virtType !== 'fake';
+}
+
+/**
+ * QEMU loads its certificate when the instance starts, and a renewal does not reach a running instance. The certificate
+ * is therefore valid for three years and renewed after one, so every instance starts with at least two years left.
+ */
+export const consoleCertificateSecrets: readonly ManagedResource<VncConsoleSpec>[] =
+  certificateWithDedicatedCA<VncConsoleSpec>({
+    id: CertificateSecretID.transport,
+    usage: 'console',
+    lifetime: { duration: 1095 * dayMs, renewBefore: 730 * dayMs },
+    isUnused: (spec) => !hasVncConsoles(spec),
+  });
+
+/**
+ * The Service of the noVNC proxy. The plain port and the TLS port have the same target port, because the proxy detects
+ * TLS from the client's first byte.
+ */
+export const consoleProxyService: ManagedResource<VncConsoleSpec> = serviceResource({
+  id: 'vnc-service',
+  suffix: 'novncproxy',
+  workloadId: 'novncproxy',
+  ports: ({ cr }) => ({
+    vnc: noVncProxyPort,
+    ...(cr.spec.tls === undefined ? {} : { 'api-tls': tlsPort(noVncProxyPort) }),
+  }),
+  targetPort: noVncProxyPort,
+});
+
+const clientCertificateDirectory = '/etc/nova-transport';
+
+/**
+ * Returns the container settings of the noVNC proxy, without the mounts for its configuration. The proxy reloads its
+ * certificates for each connection.
+ */
+export function consoleProxyContainer(
+  scope: RenderContext<VncConsoleSpec>,
+  configPath: string,
+): Omit<ContainerOptions, 'name' | 'image' | 'user'> {
+  const { spec } = scope.cr;
+  const tlsArguments =
+    spec.tls === undefined
+      ? []
+      : [`--cert=${apiCertificateDirectory}/tls.crt`, `--key=${apiCertificateDirectory}/tls.key`];
+  return {
+    command: [
+      kollaVenvBinary('nova-novncproxy'),
+      '--config-file',
+      configPath,
+      ...tlsArguments,
+      ...(isPlainHttpServed(spec) ? [] : ['--ssl_only']),
+    ],
+    ports: { vnc: noVncProxyPort },
+    ...httpProbes(noVncProxyPort, '/vnc_lite.html', undefined, isPlainHttpServed(spec) ? 'HTTP' : 'HTTPS'),
+    mounts: [
+      ...(spec.tls === undefined ? [] : [{ path: apiCertificateDirectory, secret: apiCertificateSecretName(scope) }]),
+      ...(hasVncConsoles(spec) ? [{ path: clientCertificateDirectory, secret: transportSecretName(scope) }] : []),
+    ],
+  };
+}
+
+/** Returns the `[vnc]` configuration section for the noVNC proxy. */
+export function proxyVncConfigSection(spec: VncConsoleSpec): IniSections[string] {
+  const listenOptions = { novncproxy_host: '0.0.0.0', novncproxy_port: noVncProxyPort };
+  if (!hasVncConsoles(spec)) return listenOptions;
+  return {
+    ...listenOptions,
+    auth_schemes: 'vencrypt',
+    vencrypt_ca_certs: `${clientCertificateDirectory}/ca.crt`,
+    vencrypt_client_cert: `${clientCertificateDirectory}/tls.crt`,
+    vencrypt_client_key: `${clientCertificateDirectory}/tls.key`,
+  };
+}
+
+/**
+ * Returns the environment variable that enables VNC in nova-compute.
+ *
+ * The setting is in the Pod spec and not in the configuration file. A restarted nova-compute container reads the latest
+ * file, while the libvirt container in the same Pod could still serve consoles without authentication.
+ */
+export function computeVncEnv(spec: VncConsoleSpec): Readonly<Record<string, string>> {
+  return hasVncConsoles(spec) ? { OS_VNC__ENABLED: 'true' } : {};
+}
+
+/** Returns the `[vnc]` configuration section for nova-compute. */
+export function computeVncConfigSection(spec: VncConsoleSpec): IniSections[string] {
+  if (!hasVncConsoles(spec)) return { enabled: false };
+  return {
+    enabled: false,
+    server_listen: ['$my_ip'],
+    server_proxyclient_address: ['$my_ip'],
+    novncproxy_base_url: `${spec.consoleEndpoint}/vnc_lite.html`,
+  };
+}
+
+/** Maps the file names that QEMU expects to the keys of the certificate Secret. */
+const qemuCertificateFileNames = { 'ca-cert.pem': 'ca.crt', 'server-cert.pem': 'tls.crt', 'server-key.pem': 'tls.key' };
+
+/**
+ * Returns the settings that make QEMU require TLS for VNC: lines for `qemu.conf`, files for the `-config` Secret, and
+ * their paths in the libvirt container.
+ */
+export function qemuVncTlsConfig(scope: RenderContext<VncConsoleSpec>): {
+  qemuConfLines: string;
+  files: FileTemplates;
+  kollaFileMappings: KollaFile[];
+} {
+  const secret = transportSecretName(scope);
+  // Keep the settings after consoles are disabled, because an instance keeps its VNC console across a soft reboot.
+  const hasCertificate = secretDigest(scope, { secret, key: 'tls.key' }) !== undefined;
+  if (!hasVncConsoles(scope.cr.spec) && !hasCertificate) return { qemuConfLines: '', files: {}, kollaFileMappings: [] };
+  return {
+    qemuConfLines: 'vnc_tls = 1\nvnc_tls_x509_verify = 1\nvnc_tls_x509_cert_dir = "/etc/pki/libvirt-vnc"\n',
+    files: Object.fromEntries(
+      Object.entries(qemuCertificateFileNames).map(([name, key]) => [name, [{ secret, key, encoding: 'pem' }]]),
+    ),
+    kollaFileMappings: Object.keys(qemuCertificateFileNames).map((key) => ({
+      key,
+      dest: `/etc/pki/libvirt-vnc/${key}`,
+      owner: 'nova',
+    })),
+  };
+}

@@ -1,0 +1,333 @@
+import { Builtin } from '../../../kube/object.ts';
+import { Annotation } from '../../engine/annotations.ts';
+import { jobOutputPatterns } from '../../engine/job-outputs.ts';
+import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import { isJobRunInvalidated, invalidateJobRun, parseJobInputs, type JobInputs } from '../../engine/checkpoint.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { databaseJobMutex } from '../../openstack/database.ts';
+import { buildDeleteAction } from '../../resources/delete-action.ts';
+import { apiCABundleEnv } from '../../tls/api-tls.ts';
+import { keystoneClientPrelude } from '../../openstack/keystone-client-script.ts';
+import { keystoneDependencyUrl } from '../../openstack/identity.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
+import { jobResource, getLiveJob } from '../../resources/job.ts';
+import type { ContainerOptions } from '../../resources/pod-spec.ts';
+import { kollaVenvBinary, configFileMounts } from '../../openstack/service-container.ts';
+
+/** Options for the Jobs that map and deregister compute hosts. Hosts are identified by their Nova host names. */
+interface ComputeHostJobOptions<Spec> {
+  /** Returns the hosts that must be mapped to the cell. */
+  readonly desiredHosts: (scope: RenderContext<Spec>) => readonly string[];
+  /** Returns the hosts that have a Pod in any state, or are expected to get one. */
+  readonly presentHosts: (scope: RenderContext<Spec>) => readonly string[];
+  /**
+   * Returns true if every expected compute Pod is ready. Only then does a missing Pod mean that its host was
+   * permanently removed.
+   */
+  readonly isComplete: (scope: RenderContext<Spec>) => boolean;
+  /** The workload that runs the compute Pods. */
+  readonly computes: ManagedResource<Spec>;
+  readonly buildContainer: (
+    scope: RenderContext<Spec>,
+    name: string,
+    script: string,
+    env: Record<string, string>,
+  ) => ContainerOptions;
+  readonly apiUrl: (scope: RenderContext<Spec>) => string;
+}
+
+/**
+ * Returns two Jobs: `-discover-hosts` maps new compute hosts to the cell, and `-forget-hosts` deregisters permanently
+ * removed hosts.
+ */
+export function computeHostJobs<Spec>(options: ComputeHostJobOptions<Spec>): readonly ManagedResource<Spec>[] {
+  const discoveryJob = optionalResource(
+    jobResource<Spec>({
+      id: 'discover-hosts',
+      mutex: databaseJobMutex,
+      after: options.computes,
+      inputs: (scope) => discoveryJobInputs(scope, options.desiredHosts(scope)),
+      container: (scope) =>
+        options.buildContainer(scope, 'discover-hosts', 'discover.sh', {
+          CELL_UUID: getCellUuid(scope),
+          HOSTS: options.desiredHosts(scope).join(' '),
+        }),
+    }),
+    (scope) =>
+      // mutation-site: host-discovery-job-skipped
+      discoveryJobInputs(scope, options.desiredHosts(scope))['hosts'] === ''
+        ? { reason: 'NotNeeded', message: 'There are no compute hosts to map to the Nova cell' }
+        : undefined,
+  );
+  return [discoveryJob, deregistrationJob(options, discoveryJob)];
+}
+
+function getCellUuid<Spec>(scope: RenderContext<Spec>): string {
+  return scope.checkpoint.jobOutputs['cell-setup'] ?? '';
+}
+
+/** The state of the compute hosts according to the checkpoint. */
+interface HostMappingState {
+  /** All hosts that the last discovery Job mapped. */
+  readonly mapped: readonly string[];
+  /** The mapped hosts for which a deregistration has started since. Nova may or may not have deleted them. */
+  readonly deregistrationRequested: readonly string[];
+  /** The hosts in `deregistrationRequested` that Nova has definitely deleted. */
+  readonly deregistered: readonly string[];
+  /** The hosts that could not be deregistered, each with the reason (`servers` or `up`). */
+  readonly retained: ReadonlyMap<string, string>;
+  /**
+   * Increases with each discovery that follows a deregistration, so that the Job runs again even for the same hosts.
+   */
+  readonly round: number;
+  /** The inputs of the last deregistration Job in this round. */
+  readonly lastDeregistration: JobInputs | undefined;
+}
+
+function readHostMappingState<Spec>(scope: RenderContext<Spec>): HostMappingState {
+  const { checkpoint } = scope;
+  const cell = getCellUuid(scope);
+  const [discoveryInputs = {}, deregistrationInputs = {}] = [
+    checkpoint.jobs['discover-hosts'],
+    checkpoint.jobs['forget-hosts'],
+  ];
+  const isSameCell = discoveryInputs['cell'] === cell;
+  const isSameRound =
+    isSameCell && deregistrationInputs['cell'] === cell && deregistrationInputs['round'] === discoveryInputs['round'];
+  const deregistrationRequested = isSameRound ? splitHostList(deregistrationInputs['hosts']) : [];
+  const isResultValid = isSameRound && !isJobRunInvalidated(deregistrationInputs);
+  const retained = isResultValid
+    ? parseRetainedHosts(checkpoint.jobOutputs['forget-hosts'])
+    : new Map<string, string>();
+  return {
+    mapped: isSameCell ? splitHostList(discoveryInputs['hosts']) : [],
+    deregistrationRequested,
+    deregistered: isResultValid ? deregistrationRequested.filter((host) => !retained.has(host)) : [],
+    retained,
+    round: isSameCell ? Number(discoveryInputs['round'] ?? 0) : 0,
+    lastDeregistration: isSameRound ? deregistrationInputs : undefined,
+  };
+}
+
+function splitHostList(text = ''): string[] {
+  return text.split(',').filter((name) => name !== '');
+}
+
+function buildJobInputs(cell: string, hosts: readonly string[], round: number): JobInputs {
+  return { cell, hosts: [...new Set(hosts)].sort().join(','), ...(round === 0 ? {} : { round: String(round) }) };
+}
+
+/**
+ * Returns the inputs of the discovery Job. They stay unchanged while all desired hosts are mapped and none of them was
+ * deregistered since, so removing a host does not rerun the Job.
+ */
+function discoveryJobInputs<Spec>(scope: RenderContext<Spec>, desiredHosts: readonly string[]): JobInputs {
+  const cell = getCellUuid(scope);
+  const { mapped, deregistrationRequested, deregistered, round } = readHostMappingState(scope);
+  if (desiredHosts.every((host) => mapped.includes(host) && !deregistrationRequested.includes(host)))
+    return buildJobInputs(cell, mapped, round);
+  const stillMapped = mapped.filter((host) => !deregistered.includes(host));
+  return buildJobInputs(
+    cell,
+    [...stillMapped, ...desiredHosts],
+    deregistrationRequested.length === 0 ? round : round + 1,
+  );
+}
+
+/**
+ * Returns the Job `-forget-hosts`, which removes permanently deleted compute hosts from Nova's service list, the cell
+ * and Placement. The Job does not block readiness.
+ *
+ * The run is written to the checkpoint before the Job is created. A host that returns is therefore mapped again,
+ * whatever the outcome of the Job.
+ */
+function deregistrationJob<Spec>(
+  options: ComputeHostJobOptions<Spec>,
+  discoveryJob: ManagedResource<Spec>,
+): ManagedResource<Spec> {
+  const removedHosts = (scope: RenderContext<Spec>): readonly string[] => {
+    const presentHosts = options.presentHosts(scope);
+    return readHostMappingState(scope).mapped.filter((host) => !presentHosts.includes(host));
+  };
+  const baseJob = jobResource<Spec>({
+    id: 'forget-hosts',
+    mutex: databaseJobMutex,
+    after: discoveryJob,
+    inputs: (scope) => {
+      const { retained, round, lastDeregistration } = readHostMappingState(scope);
+      // After moving the instances off a host, the administrator requests another attempt with the retry annotation.
+      const canRetry = lastDeregistration === undefined || retained.size > 0;
+      const retry = canRetry ? scope.cr.metadata.annotations?.[Annotation.retry] : lastDeregistration['retry'];
+      return {
+        ...buildJobInputs(getCellUuid(scope), removedHosts(scope), round),
+        ...(retry === undefined ? {} : { retry }),
+      };
+    },
+    output: { description: 'the list of compute services that could not be deleted', pattern: jobOutputPatterns.hosts },
+    container: (scope) => deregistrationContainer(scope, options, removedHosts(scope)),
+  });
+  const observeJob = (scope: RenderContext<Spec>): Observation => {
+    const jobRef = { kind: Builtin.Job.kind, name: baseJob.name(scope) };
+    const notNeeded = {
+      health: 'ready',
+      completed: true,
+      reason: 'NotNeeded',
+      message: 'No compute service needs to be deregistered',
+      involvedObject: jobRef,
+    } as const;
+    const live = getLiveJob(scope, baseJob.id);
+    const runningJobHosts = parseJobInputs(live?.metadata.annotations?.[Annotation.key])?.['hosts'];
+    const { deregistrationRequested, lastDeregistration } = readHostMappingState(scope);
+    const returnedHost = [...deregistrationRequested, ...splitHostList(runningJobHosts)].find((host) =>
+      options.presentHosts(scope).includes(host),
+    );
+    if (returnedHost !== undefined) {
+      const invalidation =
+        lastDeregistration === undefined
+          ? {}
+          : { checkpointPatch: { jobs: { [baseJob.id]: invalidateJobRun(lastDeregistration) } } };
+      if (live === undefined || live.metadata.deletionTimestamp !== undefined) return { ...notNeeded, ...invalidation };
+      // Delete the Job. It would otherwise delete the service record of a compute host that has just started.
+      return {
+        ...notNeeded,
+        ...invalidation,
+        action: buildDeleteAction(
+          Builtin.Job,
+          live,
+          'Foreground',
+          `canceling the deregistration because compute host ${returnedHost} has returned`,
+        ),
+      };
+    }
+    // mutation-site: compute-removed-during-rollout
+    if (removedHosts(scope).length === 0 || !options.isComplete(scope)) return notNeeded;
+    const observation = baseJob.observe(scope);
+    if (observation.action?.verb === 'create') {
+      const inputs = parseJobInputs(observation.jobInputs) ?? {};
+      return {
+        ...observation,
+        action: { ...observation.action, writeAhead: { jobs: { [baseJob.id]: invalidateJobRun(inputs) } } },
+      };
+    }
+    const jobOutput = observation.checkpointPatch?.jobOutputs?.[baseJob.id] ?? scope.checkpoint.jobOutputs[baseJob.id];
+    return observation.health === 'ready'
+      ? { ...observation, ...describeRetainedHosts(scope, parseRetainedHosts(jobOutput)) }
+      : observation;
+  };
+  return { ...baseJob, observe: (scope) => ({ ...observeJob(scope), nonBlocking: true }) };
+}
+
+/**
+ * Returns the message and the Warning Event for the hosts that could not be deregistered, or undefined if there are
+ * none.
+ */
+function describeRetainedHosts<Spec>(
+  scope: RenderContext<Spec>,
+  retained: ReadonlyMap<string, string>,
+): Pick<Observation, 'message' | 'events'> | undefined {
+  if (retained.size === 0) return undefined;
+  const hostsWithReason = (reason: string): string =>
+    [...retained].flatMap(([host, hostReason]) => (hostReason === reason ? [host] : [])).join(', ');
+  const [withInstances, stillUp] = [hostsWithReason('servers'), hostsWithReason('up')];
+  const message = [
+    ...(withInstances === ''
+      ? []
+      : [
+          `Cannot deregister removed compute hosts that still have instances: ${withInstances}. Evacuate or delete the instances`,
+        ]),
+    ...(stillUp === ''
+      ? []
+      : [
+          `Cannot deregister compute hosts that have no Pod but are still up in Nova: ${stillUp}. Stop nova-compute on these hosts`,
+        ]),
+    `To retry the deregistration afterward, run 'kubectl openstack retry nova/${scope.name}'`,
+  ].join('. ');
+  return { message, events: [{ type: 'Warning', reason: 'ComputeRemovalBlocked', message }] };
+}
+
+function parseRetainedHosts(jobOutput = ''): ReadonlyMap<string, string> {
+  return new Map(
+    splitHostList(jobOutput).flatMap((entry): [string, string][] => {
+      const [host = '', reason] = entry.split('=');
+      return reason === undefined ? [] : [[host, reason]];
+    }),
+  );
+}
+
+function deregistrationContainer<Spec>(
+  scope: RenderContext<Spec>,
+  options: ComputeHostJobOptions<Spec>,
+  hosts: readonly string[],
+): ContainerOptions {
+  const container = options.buildContainer(scope, 'forget-hosts', 'forget.py', {
+    AUTH_URL: `${keystoneDependencyUrl(scope)}/v3`,
+    NOVA_URL: options.apiUrl(scope),
+    HOSTS: hosts.join(' '),
+    ...apiCABundleEnv(scope),
+  });
+  const secret = managedResourceName(scope, 'service-password');
+  return {
+    ...container,
+    command: [kollaVenvBinary('python3'), '/etc/nova/forget.py'],
+    mounts: [
+      ...configFileMounts(scope, { '/etc/nova/forget.py': 'forget.py' }),
+      { path: '/etc/nova/service-password', secret, file: 'password' },
+    ],
+  };
+}
+
+/**
+ * Python script that deletes the compute services of the hosts in `$HOSTS`.
+ *
+ * Nova deletes the service together with its cell mapping, aggregate memberships and Placement resource provider. It
+ * rejects the request while the host has instances. The script skips a service that is still up, because its process
+ * would keep running without a service record until it restarts.
+ */
+export const deregisterComputeHostsScript = `${keystoneClientPrelude}
+import os
+import signal
+
+hosts = os.environ["HOSTS"].split()
+url = os.environ["NOVA_URL"] + "/os-services"
+session = login(os.environ["AUTH_URL"], "nova", read("/etc/nova/service-password"), "service")
+signal.signal(signal.SIGTERM, lambda *_: sys.exit("Terminated before all compute services were deregistered"))
+
+
+def ask(method, url):
+    return session.request(url, method, connect_retries=6, timeout=60, headers={"OpenStack-API-Version": "compute 2.69"})
+
+
+kept = {}
+# A compute that has ended counts as up for a minute.
+deadline = time.monotonic() + 120
+while hosts:
+    services = {each["host"]: each for each in ask("GET", url + "?binary=nova-compute").json()["services"]}
+    for host in list(hosts):
+        service = services.get(host, {"state": "gone"})
+        if "state" not in service:
+            sys.exit(f"Nova cannot report the state of compute host {host}, because its cell database does not respond")
+        if service["state"] == "up":
+            if time.monotonic() < deadline:
+                continue
+            kept[host] = "up"
+        elif service["state"] == "down":
+            try:
+                ask("DELETE", f"{url}/{service['id']}")
+                print("Deleted the compute service of host", host)
+            except exceptions.NotFound:
+                pass
+            except exceptions.Conflict as error:
+                print(f"Cannot delete the compute service of host {host}: {error}")
+                kept[host] = "servers"
+        hosts.remove(host)
+    if hosts:
+        time.sleep(2)
+
+said = ""
+for host, why in kept.items():
+    # Kubernetes cuts what is longer than 4096 bytes.
+    if len(said) < 3800:
+        said += f",{host}={why}"
+with open("/dev/termination-log", "w", encoding="utf-8") as file:
+    file.write(said[1:] or "none")
+`;

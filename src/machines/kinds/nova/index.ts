@@ -1,0 +1,476 @@
+import type { z } from 'zod';
+import { jobOutputPatterns } from '../../engine/job-outputs.ts';
+import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
+import { defineKind } from '../../engine/kind.ts';
+import { tlsPort } from '../../engine/ingress-rules.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { applicationCredential } from '../../openstack/credentials/application-credential.ts';
+import { rabbitmqUserCredential, rabbitmqUserRemovalJob } from '../../openstack/credentials/rabbitmq-user.ts';
+import {
+  withGrantJobs,
+  revokeJobs,
+  credentialSecret,
+  type RotatableCredential,
+} from '../../openstack/credentials/credential.ts';
+import { consoleProxyContainer, consoleCertificateSecrets, consoleProxyService, noVncProxyPort } from './consoles.ts';
+import { novaValidationRules, novaSpecSchema as spec, novaStatusSchema } from './spec.ts';
+import { checkpointPatchForAcceptedData, databaseJobMutex, verifyDatabaseDataID } from '../../openstack/database.ts';
+import { novaUpgradeCheckScript } from './cell-scripts.ts';
+import { databasePasswordSecrets } from '../../resources/secret.ts';
+import { configSecret, configSourceDigest } from '../../resources/config.ts';
+import { perReplicaVolumes } from '../../resources/volume.ts';
+import { countReadyNodes, nodeAvailabilityCondition, toNodesStatus } from '../../openstack/node-availability.ts';
+import { findComputesWithoutNetwork } from './network-label.ts';
+import { computeHostJobs } from './host-jobs.ts';
+import {
+  listReadyComputeHosts,
+  computeNodeDaemonSet,
+  listNodesWithComputePod,
+  hasComputePodOnEveryNode,
+} from './compute-node.ts';
+import { apiEndpointColumn, buildApiStatus, ownServiceUrl } from '../../openstack/api.ts';
+import { onKeystoneDataReplaced, type CatalogEntry } from '../../openstack/catalog.ts';
+import { apiCertificateResources, certificateExpiryConditions } from '../../tls/api-certificate.ts';
+import { apiPortsForTlsMode } from '../../tls/api-tls.ts';
+import { checkKeystoneExists, servicePasswordSecret } from '../../openstack/identity.ts';
+import { messagingProbePorts, externalMessageQueueSecret, messagingDependency } from '../../openstack/messaging.ts';
+import { novaConfigPath, novaDatabaseNames, renderNovaConfigFiles, novaApiPorts, novaUwsgiFileName } from './config.ts';
+import {
+  computeVersionCheckJob,
+  hasRunLaterRelease,
+  onlineDataMigrationResources,
+  rpcPinEnv,
+  checkPreviousUpgradeFinished,
+  upgradedAfter,
+  withReleaseRecorded,
+} from './upgrade.ts';
+import { checkFakeChassisAddress, withFakeChassisSidecar } from './fake-chassis.ts';
+import {
+  catalogRegistrationStep,
+  serviceCleanUpJobs,
+  databaseCreationStep,
+  schemaMigrationStep,
+} from '../../openstack/steps.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
+import { ingressNetworkPolicy } from '../../resources/network-policy.ts';
+import { podDisruptionBudget } from '../../resources/pdb.ts';
+import { jobResource } from '../../resources/job.ts';
+import {
+  restrictedPodSpec,
+  relatedServiceImage,
+  type ContainerMount,
+  type ContainerOptions,
+} from '../../resources/pod-spec.ts';
+import { listComponentPods } from '../../resources/pods.ts';
+import { kollaVenvBinary, configFileMounts, tcpConnectedProbes } from '../../openstack/service-container.ts';
+import { serviceResource } from '../../resources/service.ts';
+import { uwsgiContainerOptions } from '../../openstack/uwsgi.ts';
+import { statefulSetResource } from '../../resources/stateful-set.ts';
+import { deploymentResource } from '../../resources/workload.ts';
+import { opensslErrorWorkaround } from './openssl-workaround.ts';
+import { commonServiceDependencies } from '../../openstack/spec-fields.ts';
+
+type Spec = z.output<typeof spec>;
+
+const serviceUid = 42436;
+
+/** Maps each Nova control service (every service except nova-compute) to the name of its image. */
+const controlServiceImages = {
+  conductor: 'nova-conductor',
+  scheduler: 'nova-scheduler',
+  api: 'nova-api',
+  metadata: 'nova-api',
+  novncproxy: 'nova-novncproxy',
+} as const;
+
+const novaImage = (scope: RenderContext<Spec>, name: string): string => relatedServiceImage(scope, 'nova-api', name);
+const image = (scope: RenderContext<Spec>): string => novaImage(scope, 'nova-api');
+
+const catalogEntry: CatalogEntry<Spec> = {
+  type: 'compute',
+  name: 'nova',
+  roles: ['admin', 'service'],
+  url: internalEndpoint,
+};
+
+const cellSetupJob: ManagedResource<Spec> = jobResource<Spec>({
+  id: 'cell-setup',
+  mutex: databaseJobMutex,
+  inputs: (scope) => {
+    const database = verifyDatabaseDataID(scope);
+    return typeof database === 'string' ? { database, cell: scope.cr.spec.cellName } : database;
+  },
+  output: { description: 'the UUID of the Nova cell', pattern: jobOutputPatterns.uuid },
+  container: (scope) => novaManageContainer(scope, 'cell-setup', 'cell.sh', { CELL: scope.cr.spec.cellName }),
+});
+
+const fakeComputes: ManagedResource<Spec> = statefulSetResource<Spec>({
+  id: 'compute',
+  service: (scope) => managedResourceName(scope, 'compute'),
+  replicas: fakeComputeReplicas,
+  image: (scope) => novaImage(scope, 'nova-compute'),
+  storage: () => ({ size: '1Gi' }),
+  isAuxiliary: true,
+  config: (scope) => configSourceDigest(scope, renderConfigFiles, 'nova-compute.conf'),
+  pod: (scope) => {
+    const baseContainer = { image: novaImage(scope, 'nova-compute'), user: serviceUid };
+    const pod = restrictedPodSpec(scope, {
+      ...baseContainer,
+      name: 'compute',
+      ...rpcServerContainer(scope, 'compute', [
+        ...configFileMounts(scope, { [novaConfigPath]: 'nova-compute.conf' }),
+        // nova-compute stores its node UUID in this directory, and that UUID must never change.
+        { path: '/var/lib/nova', volume: 'data' },
+      ]),
+      scheduling: scope.cr.spec,
+    });
+    return withFakeChassisSidecar(scope, pod, baseContainer);
+  },
+});
+
+const libvirtComputes: ManagedResource<Spec> = computeNodeDaemonSet<Spec>({
+  files: renderConfigFiles,
+  ports: messagingProbePorts,
+});
+
+/** Observes whichever compute workload `spec.virtType` selects: the fake computes or the libvirt DaemonSet. */
+const activeComputes: ManagedResource<Spec> = {
+  ...fakeComputes,
+  observe: (scope) => (usesFakeDriver(scope) ? fakeComputes : libvirtComputes).observe(scope),
+};
+
+const computeWorkloads = [
+  optionalResource(fakeComputes, (scope) => skipForOtherDriver(scope, true)),
+  optionalResource(libvirtComputes, (scope) => skipForOtherDriver(scope, false)),
+];
+
+const rpcServers = [rpcServerDeployment('conductor'), rpcServerDeployment('scheduler')];
+
+const frontends = [
+  apiDeployment('api', novaApiPorts.api),
+  apiDeployment('metadata', novaApiPorts.metadata),
+  controlServiceDeployment('novncproxy', (scope) => {
+    const proxy = consoleProxyContainer(scope, novaConfigPath);
+    return { ...proxy, mounts: [...serviceMounts(scope), ...proxy.mounts] };
+  }),
+];
+
+const controlServiceWorkloads = [
+  ...rpcServers,
+  ...frontends.map((frontend) => upgradedAfter(rpcServers, frontend)),
+].map(withReleaseRecorded);
+
+const upgradeOptions = {
+  controlServices: controlServiceWorkloads,
+  computes: activeComputes,
+  container: (scope: RenderContext<Spec>) => ({ image: image(scope), user: serviceUid, mounts: serviceMounts(scope) }),
+};
+
+const credentials: readonly RotatableCredential<Spec>[] = [
+  applicationCredential,
+  rabbitmqUserCredential('service', 'compute'),
+];
+
+/** The Nova kind. Nova is the OpenStack Compute service, which schedules instances and runs them on compute nodes. */
+export const nova = defineKind(
+  {
+    kind: 'Nova',
+    plural: 'novas',
+    description: 'Nova deploys the OpenStack Compute service, which schedules and runs instances on compute nodes.',
+    spec,
+    status: novaStatusSchema,
+    columns: [{ name: 'Compute-Nodes', jsonPath: '.status.computes' }, apiEndpointColumn],
+    rules: novaValidationRules,
+  },
+  {
+    version: 1,
+    scaleTarget: 'api',
+    api: { port: novaApiPorts.api },
+    checkpointSecret: 'db-password',
+    dependencies: {
+      ...commonServiceDependencies,
+      messaging: messagingDependency,
+      placement: { kind: 'Placement', ref: (cr: Spec) => cr.placementRef },
+      images: { kind: 'Glance', ref: (cr: Spec) => cr.glanceRef },
+      network: { kind: 'Neutron', ref: (cr: Spec) => cr.neutronRef },
+    },
+    allowFrom: {
+      publicPorts: [novaApiPorts.api, tlsPort(novaApiPorts.api), noVncProxyPort],
+      nodes: [novaApiPorts.metadata, tlsPort(novaApiPorts.metadata)],
+    },
+    steps: {
+      SecretsReady: {
+        description: 'The Secrets that contain the passwords and configuration files of the service exist.',
+        resources: [
+          ingressNetworkPolicy<Spec>(),
+          ...databasePasswordSecrets<Spec>(),
+          externalMessageQueueSecret<Spec>(),
+          servicePasswordSecret<Spec>(),
+          ...credentials.map(credentialSecret),
+          ...consoleCertificateSecrets,
+          ...apiCertificateResources('api', 'metadata', 'novncproxy'),
+          configSecret<Spec>({
+            id: 'config',
+            files: renderConfigFiles,
+            blocker: (scope) =>
+              checkKeystoneExists(scope) ??
+              (scope.cr.spec.virtType === 'fake' ? checkFakeChassisAddress(scope) : undefined),
+          }),
+        ],
+      },
+      DBCreated: databaseCreationStep<Spec>(novaDatabaseNames),
+      DBSynced: schemaMigrationStep<Spec>({
+        image,
+        baseNames: novaDatabaseNames,
+        statusCommand: () => [
+          kollaVenvBinary('python3'),
+          '-c',
+          novaUpgradeCheckScript,
+          kollaVenvBinary('nova-status'),
+          '--config-file',
+          novaConfigPath,
+        ],
+        upgradeBlocker: checkPreviousUpgradeFinished,
+        hasRunLaterRelease,
+        container: (scope) => novaManageContainer(scope, 'db-sync', 'schema.sh'),
+        rollbackGuardImages: (scope) =>
+          Object.fromEntries(Object.entries(controlServiceImages).map(([id, name]) => [id, novaImage(scope, name)])),
+      }),
+      CellReady: {
+        description:
+          'The Nova cell (a group of compute hosts that share a database and a message queue) is registered in the Nova API database.',
+        dependsOn: ['database'],
+        resources: [cellSetupJob],
+      },
+      Deployed: {
+        description: 'The Nova APIs, the scheduler and the conductor are running and ready.',
+        dependsOn: ['database', 'cache', 'identity', 'messaging'],
+        resources: [
+          serviceResource<Spec>({
+            id: 'api-service',
+            suffix: 'api',
+            workloadId: 'api',
+            ports: ({ cr }) => apiPortsForTlsMode(cr.spec, novaApiPorts.api),
+          }),
+          serviceResource<Spec>({
+            id: 'metadata-service',
+            suffix: 'metadata',
+            workloadId: 'metadata',
+            ports: ({ cr }) => apiPortsForTlsMode(cr.spec, novaApiPorts.metadata),
+          }),
+          consoleProxyService,
+          ...Object.keys(controlServiceImages).map((of) =>
+            podDisruptionBudget<Spec>({ workloadId: of, replicas: (cr) => cr.replicas }),
+          ),
+          ...withGrantJobs(credentials, controlServiceWorkloads),
+        ],
+      },
+      Bootstrapped: catalogRegistrationStep<Spec>(catalogEntry),
+      ComputesReady: {
+        description: 'All compute hosts are mapped to the Nova cell, and the online data migrations have completed.',
+        dependsOn: ['database', 'identity', 'messaging', 'placement'],
+        resources: [
+          ...onlineDataMigrationResources<Spec>(upgradeOptions),
+          serviceResource<Spec>({
+            id: 'compute-service',
+            suffix: 'compute',
+            workloadId: 'compute',
+            ports: { none: 8888 },
+            headless: true,
+          }),
+          ...computeWorkloads,
+          perReplicaVolumes<Spec>({
+            id: 'compute-data',
+            component: 'compute',
+            statefulSetName: (scope) => managedResourceName(scope, 'compute'),
+            replicas: fakeComputeReplicas,
+            storage: () => ({ size: '1Gi' }),
+          }),
+          ...computeHostJobs<Spec>({
+            computes: activeComputes,
+            desiredHosts: desiredComputeHosts,
+            presentHosts: presentComputeHosts,
+            isComplete: areAllComputesReady,
+            buildContainer: novaManageContainer,
+            apiUrl: internalEndpoint,
+          }),
+          computeVersionCheckJob<Spec>(upgradeOptions),
+          ...revokeJobs(credentials, [...controlServiceWorkloads, ...computeWorkloads]),
+        ],
+      },
+    },
+    cleanUp: [...serviceCleanUpJobs<Spec>(), rabbitmqUserRemovalJob()],
+    onDataReplaced: [checkpointPatchForAcceptedData, onKeystoneDataReplaced],
+    conditions: (scope) => [computesAvailableCondition(scope), ...certificateExpiryConditions(scope)],
+    status: (scope) => ({
+      ...computeStatus(scope),
+      ...buildApiStatus(scope, internalEndpoint(scope)),
+      ...(scope.checkpoint.jobOutputs['cell-setup'] === undefined
+        ? {}
+        : { cellUUID: scope.checkpoint.jobOutputs['cell-setup'] }),
+    }),
+  },
+);
+
+const computesAvailableCondition = nodeAvailabilityCondition<Spec>({
+  type: 'ComputesAvailable',
+  pluralNoun: 'compute hosts',
+  impact: 'Instances cannot be started',
+  workload: (scope) => (usesFakeDriver(scope) ? fakeComputes : libvirtComputes),
+  unusable: findComputesWithoutNetwork,
+});
+
+function computeStatus(scope: RenderContext<Spec>) {
+  const count = countReadyNodes(
+    scope,
+    usesFakeDriver(scope) ? fakeComputes : libvirtComputes,
+    findComputesWithoutNetwork(scope)?.nodes,
+  );
+  return {
+    computes: `${count.ready}/${count.total}`,
+    ...(usesFakeDriver(scope) ? {} : { nodes: toNodesStatus(count) }),
+  };
+}
+
+function internalEndpoint(scope: RenderContext<Spec>): string {
+  return `${ownServiceUrl(scope, 'api', novaApiPorts.api)}/v2.1`;
+}
+
+function fakeComputeReplicas(cr: Spec): number {
+  return cr.virtType === 'fake' ? (cr.computeReplicas ?? 1) : 0;
+}
+
+function usesFakeDriver(scope: RenderContext<Spec>): boolean {
+  return scope.cr.spec.virtType === 'fake';
+}
+
+function skipForOtherDriver(scope: RenderContext<Spec>, requiresFakeDriver: boolean) {
+  if (usesFakeDriver(scope) === requiresFakeDriver) return undefined;
+  return {
+    reason: 'NotNeeded',
+    message: requiresFakeDriver
+      ? 'Simulated compute hosts are not needed, because spec.virtType selects a real hypervisor'
+      : "Compute Pods on nodes are not needed, because spec.virtType is 'fake', which simulates the compute hosts",
+  };
+}
+
+/** Returns the Nova host names of the compute services that must be mapped to the cell. */
+function desiredComputeHosts(scope: RenderContext<Spec>): string[] {
+  if (!usesFakeDriver(scope)) return listReadyComputeHosts(scope);
+  return Array.from(
+    { length: fakeComputeReplicas(scope.cr.spec) },
+    (_, ordinal) => `${managedResourceName(scope, 'compute')}-${ordinal}`,
+  );
+}
+
+/** Returns the compute hosts that have a Pod or are expected to get one. */
+function presentComputeHosts(scope: RenderContext<Spec>): string[] {
+  if (!usesFakeDriver(scope)) return listNodesWithComputePod(scope);
+  return [...desiredComputeHosts(scope), ...listComponentPods(scope, 'compute').map(({ metadata }) => metadata.name)];
+}
+
+function areAllComputesReady(scope: RenderContext<Spec>): boolean {
+  const { health, reason } = activeComputes.observe(scope);
+  return health === 'ready' && reason === 'Available' && (usesFakeDriver(scope) || hasComputePodOnEveryNode(scope));
+}
+
+function serviceMounts(scope: RenderContext<Spec>): ContainerMount[] {
+  return [...configFileMounts(scope, { [novaConfigPath]: 'nova.conf' }), { path: '/var/lib/nova', empty: true }];
+}
+
+/** Returns the container of a Job that runs a `nova-manage` wrapper script from the config Secret. */
+function novaManageContainer(
+  scope: RenderContext<Spec>,
+  name: string,
+  script: string,
+  env: Record<string, string> = {},
+): ContainerOptions {
+  return {
+    name,
+    image: image(scope),
+    user: serviceUid,
+    command: ['sh', `/etc/nova/${script}`],
+    env,
+    mounts: [
+      ...serviceMounts(scope),
+      { path: `/etc/nova/${script}`, secret: managedResourceName(scope, 'config'), file: script },
+    ],
+  };
+}
+
+function controlServiceDeployment(
+  id: keyof typeof controlServiceImages,
+  buildContainer: (scope: RenderContext<Spec>) => Omit<ContainerOptions, 'name' | 'image' | 'user'>,
+  ...extraConfigFiles: readonly string[]
+): ManagedResource<Spec> {
+  return deploymentResource<Spec>({
+    id,
+    drainsConnections: true,
+    replicas: (cr) => cr.replicas,
+    image: (scope) => novaImage(scope, controlServiceImages[id]),
+    ...(id === 'novncproxy' ? { isAuxiliary: true } : {}),
+    config: (scope) => configSourceDigest(scope, renderConfigFiles, 'nova.conf', ...extraConfigFiles),
+    pod: (scope) => {
+      const container = buildContainer(scope);
+      return restrictedPodSpec(scope, {
+        name: id,
+        image: novaImage(scope, controlServiceImages[id]),
+        user: serviceUid,
+        scheduling: scope.cr.spec,
+        ...container,
+        env: { ...container.env, ...rpcPinEnv(scope) },
+      });
+    },
+  });
+}
+
+/**
+ * Returns the container settings of a Nova service that receives RPC calls: the conductor, the scheduler or a compute
+ * service.
+ */
+function rpcServerContainer(
+  scope: RenderContext<Spec>,
+  id: string,
+  serviceVolumeMounts: readonly ContainerMount[],
+  extraEnv: ContainerOptions['env'] = {},
+) {
+  const sslWorkaround = opensslErrorWorkaround(scope, 'nova');
+  return {
+    command: [kollaVenvBinary(`nova-${id}`), '--config-file', novaConfigPath],
+    env: { ...extraEnv, ...sslWorkaround.env },
+    ...tcpConnectedProbes(...messagingProbePorts(scope)),
+    mounts: [...serviceVolumeMounts, ...sslWorkaround.mounts],
+  };
+}
+
+function rpcServerDeployment(id: 'conductor' | 'scheduler'): ManagedResource<Spec> {
+  return controlServiceDeployment(id, (scope) => {
+    // Use a fixed host name. With the Pod name, each rollout would leave another permanently down entry in Nova's
+    // service list.
+    const env = { OS_DEFAULT__HOST: managedResourceName(scope, id) };
+    return { ...rpcServerContainer(scope, id, serviceMounts(scope), env), requests: { memory: '256Mi' } };
+  });
+}
+
+function apiDeployment(id: 'api' | 'metadata', port: number): ManagedResource<Spec> {
+  const buildContainer = (scope: RenderContext<Spec>) => {
+    const server = uwsgiContainerOptions(scope, {
+      directory: '/etc/nova',
+      port,
+      healthPaths: { startupPath: '/' },
+      ini: novaUwsgiFileName(id),
+    });
+    // Only the compute API gets the larger CPU request of a highly available control plane.
+    const { cpu: _, ...withoutCpu } = server.requests ?? {};
+    return {
+      ...server,
+      ...(id === 'api' ? {} : { requests: withoutCpu }),
+      mounts: [...serviceMounts(scope), ...server.mounts],
+    };
+  };
+  return controlServiceDeployment(id, buildContainer, novaUwsgiFileName(id));
+}
+
+function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
+  return renderNovaConfigFiles(scope, catalogEntry);
+}

@@ -1,0 +1,32 @@
+import { Builtin } from '../../../kube/object.ts';
+import { API_GROUP } from '../../engine/custom-resource.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { formatNodeList } from '../../resources/daemon-set-rollout.ts';
+import type { UnusableNodes } from '../../openstack/node-availability.ts';
+import { metadataAgentId } from '../neutron/metadata-agent.ts';
+import { listReadyComputeHosts } from './compute-node.ts';
+
+/**
+ * Returns the ready compute hosts that are not network nodes. Neutron cannot bind a port on such a host.
+ *
+ * Neutron's metadata agent runs on every network node, so its Pods identify those nodes. A change of Neutron's
+ * `status.nodes` triggers a reconcile of Nova. Returns undefined while the agent is disabled or one of its Pods is
+ * missing.
+ */
+export function findComputesWithoutNetwork<Spec>(scope: RenderContext<Spec>): UnusableNodes | undefined {
+  const { namespace, lookup } = scope;
+  const neutron = scope.dependency('network');
+  const agent = lookup.get(Builtin.DaemonSet, { namespace, name: managedResourceName(neutron, metadataAgentId) });
+  const status = (agent?.['status'] ?? {}) as { observedGeneration?: number; desiredNumberScheduled?: number };
+  const networkNodes = new Set(lookup.nodesRunning(neutron, metadataAgentId));
+  if (status.observedGeneration === undefined || networkNodes.size < (status.desiredNumberScheduled ?? 0))
+    return undefined;
+
+  const nodes = listReadyComputeHosts(scope).filter((node) => !networkNodes.has(node));
+  if (nodes.length === 0) return undefined;
+  const { ovnRef = 'ovn' } = (neutron.object?.['spec'] ?? {}) as { ovnRef?: string };
+  const message =
+    `instances on ${formatNodeList(nodes)} cannot get a network port, because these nodes do not run the OVN node agents. ` +
+    `Add the label ${API_GROUP}/network=${namespace}.${ovnRef} to these nodes, and check the tolerations of Neutron and OVN`;
+  return { nodes, reason: 'NetworkLabelMissing', message };
+}

@@ -1,0 +1,94 @@
+import { z } from 'zod';
+import type { CelValidationRule } from '../../engine/kind.ts';
+import { nodesStatusSchema } from '../../engine/status/nodes.ts';
+import { nodeRolloutField } from '../../openstack/node-rollout.ts';
+import { imageTagRequiredRules } from '../../resources/pod-spec.ts';
+import {
+  databaseServiceRules,
+  dependencyRefField,
+  commonServiceFields,
+  patternStringField,
+} from '../../openstack/spec-fields.ts';
+import { apiStatusFields } from '../../openstack/api.ts';
+import { consoleEndpointField } from './consoles.ts';
+import { extraConfigField } from '../../openstack/extra-config.ts';
+import { messagingSpecFields } from '../../openstack/messaging.ts';
+
+/** The schema of a Nova resource's spec. */
+export const novaSpecSchema = z.strictObject({
+  ...commonServiceFields,
+  ...messagingSpecFields,
+  placementRef: dependencyRefField('Placement', 'placement'),
+  glanceRef: dependencyRefField('Glance', 'glance'),
+  neutronRef: dependencyRefField('Neutron', 'neutron'),
+  virtType: z
+    .enum(['kvm', 'qemu', 'fake'])
+    .default('kvm')
+    .describe(
+      "Virtualization type for instances. kvm uses hardware virtualization, and qemu uses software emulation. fake uses Nova's fake driver, which runs no virtual machines and is intended for testing. Defaults to kvm.",
+    ),
+  cellName: patternStringField(
+    32,
+    /^[a-z]([-a-z0-9]*[a-z0-9])?$/,
+    'cellName must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as cell1',
+  )
+    .default('cell1')
+    .describe('Name of the Nova cell. Immutable. Defaults to cell1.'),
+  computeReplicas: z
+    .int()
+    .min(0)
+    .max(32)
+    .optional()
+    .describe(
+      'Number of simulated compute nodes. You can set this field only if virtType is fake. If virtType is kvm or qemu, nova-compute runs on every node that is labeled as a compute node. Defaults to 1.',
+    ),
+  ephemeralStorage: z
+    .enum(['local', 'ceph'])
+    .default('local')
+    .describe(
+      'Storage backend for the ephemeral disks of instances. The only supported value is local (the default), which stores the disks on the compute node.',
+    ),
+  nodeRollout: nodeRolloutField,
+  consoleEndpoint: consoleEndpointField,
+  extraConfig: extraConfigField(['nova.conf']),
+});
+
+/** The schema of the status fields that are specific to Nova. */
+export const novaStatusSchema = z.object({
+  ...apiStatusFields,
+  cellUUID: z.string().max(36).optional().describe('UUID of the cell in the Nova API database.'),
+  computes: z
+    .string()
+    .max(16)
+    .optional()
+    .describe('Number of ready compute nodes and total number of compute nodes, such as 2/3.'),
+  nodes: nodesStatusSchema.optional(),
+});
+
+export const novaValidationRules: readonly CelValidationRule[] = [
+  ...databaseServiceRules,
+  {
+    rule: 'self.cellName == oldSelf.cellName',
+    message:
+      'cellName must not be changed, because the cell is registered under this name in the Nova database. Restore the previous value',
+  },
+  {
+    rule: "self.cellName != 'cell0'",
+    message:
+      'cellName must not be cell0, which Nova reserves for instances that could not be scheduled. Use a different name, such as cell1',
+  },
+  {
+    rule: "self.virtType == 'fake' || !has(self.computeReplicas)",
+    message:
+      'computeReplicas must not be set unless virtType is fake. Remove computeReplicas, and label the compute nodes instead',
+  },
+  {
+    rule: "self.virtType != 'fake' || !has(self.nodeRollout)",
+    message: 'nodeRollout must not be set when virtType is fake, because no Pods run on labeled nodes',
+  },
+  {
+    rule: "self.ephemeralStorage == 'local'",
+    message: 'ephemeralStorage must be local, because ceph is not supported yet',
+  },
+  ...imageTagRequiredRules('nova-api'),
+];

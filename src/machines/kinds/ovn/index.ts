@@ -1,0 +1,382 @@
+import { z } from 'zod';
+import { Builtin } from '../../../kube/object.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { defineKind } from '../../engine/kind.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { nodesStatusSchema } from '../../engine/status/nodes.ts';
+import type { UndeterminedState } from '../../resources/applied-resource.ts';
+import { replicatedVolumes, rejectStandaloneOnClusterData } from '../../resources/replicated-volumes.ts';
+import {
+  schemaNotNewerShellTest,
+  raftScaleDownMode,
+  ovnCertificateMount,
+  raftMemberContainer,
+  raftMemberMounts,
+  raftClusterResources,
+  ovnTlsArgs,
+  type OvnDatabase,
+} from './raft.ts';
+import { northdLivenessCommand } from '../../openstack/ovn-liveness-probes.ts';
+import { clusterMutualTlsSecrets } from '../../tls/transport-certificate.ts';
+import { singleReplicaVolume } from '../../resources/volume.ts';
+import { nodeAvailabilityCondition, countReadyNodes, toNodesStatus } from '../../openstack/node-availability.ts';
+import { nodeAgentsStep } from '../../openstack/node-agent.ts';
+import { ovnNodeAgentResources } from './node-agents.ts';
+import { ovnNetworkValidationRules, ovnNetworkSpecSchema as spec } from './spec.ts';
+import { ingressNetworkPolicy } from '../../resources/network-policy.ts';
+import { podDisruptionBudget } from '../../resources/pdb.ts';
+import {
+  podAntiAffinityFor,
+  restrictedPodSpec,
+  minimalResourceRequests,
+  relatedServiceImage,
+} from '../../resources/pod-spec.ts';
+import { serviceResource } from '../../resources/service.ts';
+import { statefulSetResource } from '../../resources/stateful-set.ts';
+import { orderWorkloadUpgrades } from '../../openstack/workload-upgrade-order.ts';
+import { deploymentResource } from '../../resources/workload.ts';
+import { resourcePerName, singleOrClusteredResource } from '../../resources/for-each.ts';
+
+type Spec = z.output<typeof spec>;
+
+const serviceUid = 42476;
+
+/** Settings for the OVN northbound or southbound database. */
+interface OvnDatabaseServer extends OvnDatabase<Spec> {
+  readonly id: 'nb-db' | 'sb-db';
+  readonly image: string;
+}
+
+function isRaftCluster(cr: Spec): boolean {
+  return cr.enableRaftClustering;
+}
+
+const northboundDb: OvnDatabaseServer = {
+  id: 'nb-db',
+  port: 6641,
+  image: 'ovn-nb-db-server',
+  schema: '/usr/share/ovn/ovn-nb.ovsschema',
+  filePrefix: 'ovnnb',
+  name: 'OVN_Northbound',
+  replicas: (cr) => cr.northboundDBReplicas,
+};
+
+const southboundDb: OvnDatabaseServer = {
+  id: 'sb-db',
+  port: 6642,
+  image: 'ovn-sb-db-server',
+  schema: '/usr/share/ovn/ovn-sb.ovsschema',
+  filePrefix: 'ovnsb',
+  name: 'OVN_Southbound',
+  replicas: (cr) => cr.southboundDBReplicas,
+};
+
+// mutation-site: ovn-without-node-agents
+const nodeResources = ovnNodeAgentResources<Spec>({
+  baseImageName: northboundDb.image,
+  southbound: (scope) => databaseAddresses(scope, southboundDb),
+  unless: (scope) => checkDatabaseAddresses(scope, southboundDb),
+});
+
+/**
+ * Follows OVN's rolling upgrade order: https://docs.ovn.org/en/latest/intro/install/ovn-upgrades.html. A rollback uses
+ * the reverse order, so ovn-controller is always at least as new as ovn-northd. ovn-controller becomes ready only if
+ * Open vSwitch and a database are running.
+ */
+const inUpgradeOrder = orderWorkloadUpgrades<Spec>(
+  [
+    { ids: ['ovs'], skipsWait: () => true },
+    { ids: ['controller'] },
+    { ids: [northboundDb.id, southboundDb.id], skipsWait: ({ available }) => available === false },
+    { ids: ['northd'] },
+  ],
+  'reverse',
+);
+
+const ovnController = (): ManagedResource<Spec> => nodeResources.find(({ id }) => id === 'controller')!;
+
+const chassisAvailableCondition = nodeAvailabilityCondition<Spec>({
+  type: 'ChassisAvailable',
+  pluralNoun: 'OVN chassis',
+  impact: 'Instance networking is unavailable',
+  workload: ovnController,
+});
+
+/**
+ * The OVNNetwork kind, which deploys OVN. The northbound database holds the logical network configuration, and
+ * ovn-northd translates it into the southbound database, which the nodes read.
+ */
+export const ovnNetwork = defineKind(
+  {
+    kind: 'OVNNetwork',
+    plural: 'ovnnetworks',
+    description:
+      'OVNNetwork deploys OVN for Neutron: the northbound and southbound databases, ovn-northd, and ovn-controller and Open vSwitch on the labeled nodes.',
+    spec,
+    status: z.object({
+      northboundDBEndpoint: z
+        .string()
+        .max(255)
+        .optional()
+        .describe('Connection string of the OVN northbound database. The string identifies the servers by DNS name.'),
+      southboundDBEndpoint: z
+        .string()
+        .max(255)
+        .optional()
+        .describe('Connection string of the OVN southbound database. The string identifies the servers by DNS name.'),
+      northboundDBAddresses: z
+        .string()
+        .max(255)
+        .optional()
+        .describe(
+          'Connection string of the OVN northbound database for clients that cannot resolve DNS names. The string identifies the servers by IP address.',
+        ),
+      southboundDBAddresses: z
+        .string()
+        .max(255)
+        .optional()
+        .describe(
+          'Connection string of the OVN southbound database for clients that cannot resolve DNS names. The string identifies the servers by IP address.',
+        ),
+      dataID: z
+        .string()
+        .max(64)
+        .optional()
+        .describe(
+          'Identifier of the data in the northbound database, derived from the UID of its PersistentVolumeClaim. Neutron uses this identifier to detect that the data was replaced.',
+        ),
+      nodes: nodesStatusSchema.optional(),
+    }),
+    columns: [{ name: 'Northbound-DB', jsonPath: '.status.northboundDBEndpoint', priority: 1 }],
+    rules: ovnNetworkValidationRules,
+  },
+  {
+    version: 1,
+    // Nova needs the southbound port because its fake computes register themselves as OVN chassis.
+    allowFrom: {
+      dependents: [northboundDb.port, southboundDb.port],
+      otherKinds: { Nova: [southboundDb.port] },
+      nodes: [southboundDb.port],
+    },
+    steps: {
+      Deployed: {
+        description:
+          'The OVN northbound and southbound databases accept connections, and ovn-northd is connected to both.',
+        resources: [
+          ingressNetworkPolicy<Spec>(),
+          ...clusterMutualTlsSecrets<Spec>(() => true),
+          ...databaseResources(northboundDb),
+          ...databaseResources(southboundDb),
+          podDisruptionBudget<Spec>({ workloadId: 'northd', replicas: (cr) => cr.northdReplicas }),
+          deploymentResource<Spec>({
+            id: 'northd',
+            replicas: (cr) => cr.northdReplicas,
+            image: (scope) => relatedServiceImage(scope, northboundDb.image, 'ovn-northd'),
+            blockedBy: (scope) =>
+              checkDatabaseAddresses(scope, northboundDb) ?? checkDatabaseAddresses(scope, southboundDb),
+            pod: (scope) =>
+              restrictedPodSpec(scope, {
+                name: 'northd',
+                image: relatedServiceImage(scope, northboundDb.image, 'ovn-northd'),
+                user: serviceUid,
+                command: [
+                  'ovn-northd',
+                  '-vconsole:info',
+                  '--pidfile=/run/ovn/ovn-northd.pid',
+                  '--unixctl=/run/ovn/ovn-northd.ctl',
+                  `--ovnnb-db=${databaseAddresses(scope, northboundDb) ?? ''}`,
+                  `--ovnsb-db=${databaseAddresses(scope, southboundDb) ?? ''}`,
+                  ...ovnTlsArgs(),
+                ],
+                env: { OVS_RUNDIR: '/run/ovn' },
+                mounts: [{ path: '/run/ovn', empty: true }, { path: '/tmp', empty: true }, ovnCertificateMount(scope)],
+                startup: {
+                  exec: { command: northdReadinessCommand },
+                  periodSeconds: 1,
+                  failureThreshold: 600,
+                  timeoutSeconds: 5,
+                },
+                readiness: { exec: { command: northdReadinessCommand }, periodSeconds: 10, timeoutSeconds: 5 },
+                liveness: {
+                  exec: { command: northdLivenessCommand('/run/ovn/ovn-northd.ctl') },
+                  periodSeconds: 15,
+                  failureThreshold: 6,
+                  timeoutSeconds: 10,
+                },
+                requests: minimalResourceRequests,
+                scheduling: scope.cr.spec,
+              }),
+          }),
+        ].map(inUpgradeOrder),
+      },
+      NodesReady: nodeAgentsStep(nodeResources.map(inUpgradeOrder)),
+    },
+    conditions: (scope) => [chassisAvailableCondition(scope)],
+    status: (scope) => ({
+      northboundDBEndpoint: `ssl:${managedResourceName(scope, northboundDb.id)}.${scope.namespace}.svc:${northboundDb.port}`,
+      southboundDBEndpoint: `ssl:${managedResourceName(scope, southboundDb.id)}.${scope.namespace}.svc:${southboundDb.port}`,
+      ...optionalField('northboundDBAddresses', databaseAddresses(scope, northboundDb)),
+      ...optionalField('southboundDBAddresses', databaseAddresses(scope, southboundDb)),
+      // When this value changes, Neutron resynchronizes its networks into the northbound database.
+      ...optionalField('dataID', scope.checkpoint.volumes[`${northboundDb.id}-data`]),
+      nodes: toNodesStatus(countReadyNodes(scope, ovnController())),
+    }),
+  },
+);
+
+/** Succeeds if ovn-northd is active or on standby, and is connected to both databases. */
+const northdReadinessCommand = [
+  'sh',
+  '-c',
+  'ctl="ovn-appctl -t /run/ovn/ovn-northd.ctl"; $ctl status | grep -Eq "active|standby" && $ctl nb-connection-status | grep -qx connected && $ctl sb-connection-status | grep -qx connected',
+];
+
+function optionalField(name: string, value: string | undefined): Record<string, string> {
+  return value === undefined ? {} : { [name]: value };
+}
+
+function databaseResources(database: OvnDatabaseServer): ManagedResource<Spec>[] {
+  const { id, port } = database;
+  const controlSocket = `/run/ovn/${database.filePrefix}_db.ctl`;
+  const image = (scope: RenderContext<Spec>): string => relatedServiceImage(scope, northboundDb.image, database.image);
+  const dataVolumeOptions = {
+    id: `${id}-data`,
+    component: id,
+    statefulSet: { id, replicas: database.replicas },
+    statefulSetName: (scope: RenderContext<Spec>) => managedResourceName(scope, id),
+    replicas: database.replicas,
+    storage: (cr: Spec) => cr.dbStorage,
+  };
+  return [
+    serviceResource<Spec>({ id: `${id}-service`, suffix: id, workloadId: id, ports: { ovsdb: port }, headless: true }),
+    memberServices(database),
+    statefulSetResource<Spec>({
+      id,
+      service: (scope) => managedResourceName(scope, id),
+      replicas: database.replicas,
+      isQuorumCluster: isRaftCluster,
+      blockedBy: (scope) =>
+        isRaftCluster(scope.cr.spec)
+          ? undefined
+          : rejectStandaloneOnClusterData(scope, dataVolumeOptions, 'enableRaftClustering: true'),
+      scaleDownMode: raftScaleDownMode,
+      image,
+      storage: (cr) => cr.dbStorage,
+      pod: (scope) => ({
+        ...(isRaftCluster(scope.cr.spec) ? podAntiAffinityFor(scope, id, scope.cr.spec.spread) : {}),
+        ...restrictedPodSpec(scope, {
+          name: 'ovsdb',
+          image: image(scope),
+          user: serviceUid,
+          command: ['sh', '-ec', startScript(database)],
+          env: { OVS_RUNDIR: '/run/ovn' },
+          ports: { ovsdb: port },
+          mounts: [
+            { path: '/var/lib/openvswitch', volume: 'data' },
+            { path: '/run/ovn', empty: true },
+            { path: '/tmp', empty: true },
+            ...(isRaftCluster(scope.cr.spec) ? raftMemberMounts(scope, database) : [ovnCertificateMount(scope)]),
+          ],
+          startup: { ...listDatabasesProbe(port), periodSeconds: 1, failureThreshold: 300 },
+          readiness: { ...listDatabasesProbe(port), periodSeconds: 10 },
+          liveness: {
+            exec: { command: ['ovs-appctl', '-t', controlSocket, 'version'] },
+            periodSeconds: 30,
+            failureThreshold: 3,
+            timeoutSeconds: 10,
+          },
+          requests: minimalResourceRequests,
+          scheduling: scope.cr.spec,
+          ...(isRaftCluster(scope.cr.spec) ? raftMemberContainer(database) : {}),
+        }),
+      }),
+    }),
+    singleOrClusteredResource(
+      singleReplicaVolume<Spec>(dataVolumeOptions),
+      replicatedVolumes<Spec>({ ...dataVolumeOptions, isRebuildable: true }),
+      isRaftCluster,
+    ),
+    ...raftClusterResources(database, isRaftCluster),
+  ];
+}
+
+/**
+ * Returns one Service per database member, so that each member has a stable IP address. Neutron uses the Open vSwitch
+ * Python library, which does not resolve DNS names.
+ */
+function memberServices({ id, port, replicas }: OvnDatabaseServer): ManagedResource<Spec> {
+  const common = { workloadId: id, ports: { ovsdb: port }, alsoRoutesTo: 'not ready' } as const;
+  const single = serviceResource<Spec>({ ...common, id: `${id}-member`, suffix: `${id}-0` });
+  const perMember = resourcePerName<Spec>({
+    id: `${id}-member`,
+    // Create at least three Services, the usual cluster size, so that scaling between one and three members does not
+    // change the address list of the clients.
+    names: (cr) => [...Array(Math.max(replicas(cr), 3)).keys()].map(String),
+    resourceFor: (childId, name) =>
+      serviceResource({ ...common, id: childId, suffix: `${id}-${name}`, podIndex: name }),
+  });
+  return singleOrClusteredResource(single, perMember, isRaftCluster);
+}
+
+/**
+ * Returns a probe that queries the database on its client port. A probe on the local Unix socket would not prove that
+ * clients can connect.
+ */
+function listDatabasesProbe(port: number) {
+  const clientArguments = [...ovnTlsArgs(), 'list-dbs', `ssl:127.0.0.1:${port}`];
+  return { exec: { command: ['ovsdb-client', '--timeout=3', ...clientArguments] }, timeoutSeconds: 5 };
+}
+
+/**
+ * Returns the start script of a standalone database. The script creates the database file atomically, or converts an
+ * existing file to the schema of the image.
+ */
+function startScript({ filePrefix, port, schema }: OvnDatabaseServer): string {
+  const remote = [`pssl:${port}:0.0.0.0`, ...ovnTlsArgs()].join(' ');
+  const db = `/var/lib/openvswitch/${filePrefix}.db`;
+  return `if [ ! -f ${db} ]; then
+  rm -f ${db}.new; ovsdb-tool create ${db}.new ${schema}; mv ${db}.new ${db}
+elif [ "$(ovsdb-tool needs-conversion ${db} ${schema})" = yes ] &&
+  ${schemaNotNewerShellTest(schema, `ovsdb-tool db-version ${db}`)}; then
+  ovsdb-tool convert ${db} ${schema}
+fi
+exec ovsdb-server -vconsole:info --pidfile=/run/ovn/${filePrefix}_db.pid --unixctl=/run/ovn/${filePrefix}_db.ctl \\
+  --remote=punix:/run/ovn/${filePrefix}_db.sock --remote=${remote} ${db}
+`;
+}
+
+/**
+ * Returns the connection string of a database, such as `ssl:10.96.0.7:6641`. For a cluster, the member addresses are
+ * separated by commas.
+ *
+ * Returns undefined until every member Service has a cluster IP and is owned by this resource. A Service left by an
+ * earlier resource of the same name does not count.
+ */
+function databaseAddresses(scope: RenderContext<Spec>, { id, port, replicas }: OvnDatabaseServer): string | undefined {
+  const { spec } = scope.cr;
+  const count = isRaftCluster(spec) ? Math.max(replicas(spec), 3) : 1;
+  const addresses = Array.from({ length: count }, (_, ordinal) => {
+    const name = managedResourceName(scope, `${id}-${ordinal}`);
+    const live = scope.lookup.get(Builtin.Service, { namespace: scope.namespace, name });
+    const isOwnedService = live?.metadata.ownerReferences?.some(({ uid }) => uid === scope.cr.metadata.uid);
+    const ip = (live?.['spec'] as { clusterIP?: string } | undefined)?.clusterIP;
+    if (isOwnedService !== true || ip === undefined || ip === '') return undefined;
+    return `ssl:${ip.includes(':') ? `[${ip}]` : ip}:${port}`;
+  });
+  return addresses.includes(undefined) ? undefined : addresses.join(',');
+}
+
+function checkDatabaseAddresses(
+  scope: RenderContext<Spec>,
+  database: OvnDatabaseServer,
+): UndeterminedState | undefined {
+  if (databaseAddresses(scope, database) !== undefined) return undefined;
+  const serviceRef = { kind: 'Service', name: managedResourceName(scope, `${database.id}-0`) };
+  return {
+    unknown: {
+      reason: 'NoAddress',
+      message: `Service/${serviceRef.name} has no cluster IP yet`,
+      involvedObject: serviceRef,
+    },
+  };
+}

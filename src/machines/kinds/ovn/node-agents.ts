@@ -1,0 +1,263 @@
+import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import type { UndeterminedState } from '../../resources/applied-resource.ts';
+import { configSecret, configSourceDigest } from '../../resources/config.ts';
+import { ovnTlsArgs } from './raft.ts';
+import { ovnControllerLivenessCommand } from '../../openstack/ovn-liveness-probes.ts';
+import { transportSecretName } from '../../tls/transport-certificate.ts';
+import { kollaConfigFiles, kollaPodSpec, type KollaContainer, type HostMount } from '../../openstack/kolla-pod.ts';
+import type { ImageSpec } from '../../openstack/releases.ts';
+import { relatedServiceImage } from '../../resources/pod-spec.ts';
+import { daemonSetResource } from '../../resources/daemon-set.ts';
+import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/node-agent.ts';
+
+/** The fields of the OVNNetwork spec that the node agents depend on. */
+export interface OvnNodeAgentSpec extends ImageSpec {
+  readonly tolerations?: readonly object[] | undefined;
+  readonly openVSwitchUpdateStrategy: 'RollingUpdate' | 'OnDelete';
+}
+
+/** The host directory with the Open vSwitch sockets, which all agents on a node share. */
+export const openVSwitchRunMount: HostMount = { path: '/run/openvswitch' };
+
+/** The addresses of a node's Open vSwitch database: a Unix socket for root, and a loopback TCP port for other users. */
+export const openVSwitchDbAddresses = { socket: 'unix:/run/openvswitch/db.sock', loopback: 'tcp:127.0.0.1:6640' };
+
+const kernelModules: HostMount = { path: '/lib/modules', readOnly: true };
+
+const controlSocketPath = (daemon: string): string => `/run/openvswitch/${daemon}.ctl`;
+
+/** The file that stores the node's datapath type. An init container writes it before Open vSwitch starts. */
+const datapathFile = '/run/openvswitch/datapath';
+
+/** Shell fragment that waits for Open vSwitch and sets `$datapath` to the datapath type for all bridges on the node. */
+export const readDatapathTypeScript = `${ovsVsctlCommand('--no-wait init')}datapath=$(cat ${datapathFile})\n`;
+
+/**
+ * Returns a shell line that runs `ovs-vsctl` with the given arguments. It waits up to 120 seconds for the database to
+ * start.
+ */
+export function ovsVsctlCommand(...args: readonly string[]): string {
+  return `ovs-vsctl --db=${openVSwitchDbAddresses.socket} --retry --timeout=120 ${args.join(' ')}\n`;
+}
+
+/**
+ * Returns the node-level resources of an OVNNetwork: the config Secret, the Open vSwitch DaemonSet and the
+ * ovn-controller DaemonSet.
+ */
+export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
+  /** The name of the image that `spec.image` refers to. The other image names are derived from it. */
+  readonly baseImageName: string;
+  readonly southbound: (scope: RenderContext<Spec>) => string | undefined;
+  readonly unless: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
+}): ManagedResource<Spec>[] {
+  const { baseImageName, southbound, unless } = options;
+  const image = (scope: RenderContext<Spec>, name: string): string => relatedServiceImage(scope, baseImageName, name);
+  const openVSwitchContainers = (scope: RenderContext<Spec>): KollaContainer[] => [
+    ovsdbServerContainer(image(scope, 'openvswitch-db-server')),
+    vswitchdContainer(image(scope, 'openvswitch-vswitchd')),
+  ];
+  const controllerContainers = (scope: RenderContext<Spec>): KollaContainer[] => [
+    ovnControllerContainer(image(scope, 'ovn-controller')),
+  ];
+  const files = (scope: RenderContext<Spec>): FileTemplates => ({
+    ...kollaConfigFiles([...openVSwitchContainers(scope), ...controllerContainers(scope)]),
+    ...clientCertificateFiles(scope),
+  });
+  const configSourceFor =
+    (programs: (scope: RenderContext<Spec>) => KollaContainer[]) => (scope: RenderContext<Spec>) =>
+      configSourceDigest(scope, () => kollaConfigFiles(programs(scope)));
+  return [
+    configSecret<Spec>({ id: 'config', files }),
+    privilegedNodeAgent(
+      daemonSetResource<Spec>({
+        id: 'ovs',
+        isNodeLocal: true,
+        updateStrategy: (spec) => spec.openVSwitchUpdateStrategy,
+        image: (scope) => image(scope, 'openvswitch-db-server'),
+        config: configSourceFor(openVSwitchContainers),
+        pod: (scope) =>
+          kollaPodSpec(scope, {
+            nodeSelector: networkNodeSelector(scope),
+            tolerations: scope.cr.spec.tolerations,
+            initContainers: [
+              {
+                name: 'alone',
+                image: image(scope, 'openvswitch-db-server'),
+                script: checkNoOtherSwitchScript,
+                mounts: [openVSwitchRunMount],
+              },
+              {
+                name: 'datapath',
+                image: image(scope, 'openvswitch-vswitchd'),
+                script: detectDatapathScript,
+                privileged: true,
+                mounts: [openVSwitchRunMount, kernelModules],
+              },
+            ],
+            containers: openVSwitchContainers(scope),
+          }),
+      }),
+      { displayName: 'Open vSwitch', nodeSelector: networkNodeSelector },
+    ),
+    privilegedNodeAgent(
+      daemonSetResource<Spec>({
+        id: 'controller',
+        image: (scope) => image(scope, 'ovn-controller'),
+        config: configSourceFor(controllerContainers),
+        blockedBy: unless,
+        pod: (scope) =>
+          kollaPodSpec(scope, {
+            nodeSelector: networkNodeSelector(scope),
+            tolerations: scope.cr.spec.tolerations,
+            initContainers: [
+              {
+                name: 'external-ids',
+                image: image(scope, 'ovn-controller'),
+                script: setExternalIdsScript,
+                env: {
+                  NODE: { fieldPath: 'spec.nodeName' },
+                  HOST_IP: { fieldPath: 'status.hostIP' },
+                  SOUTHBOUND: southbound(scope) ?? '',
+                },
+                mounts: [openVSwitchRunMount],
+              },
+            ],
+            containers: controllerContainers(scope),
+          }),
+      }),
+      { displayName: 'ovn-controller', nodeSelector: networkNodeSelector },
+    ),
+  ];
+}
+
+function networkNodeSelector<Spec>(scope: RenderContext<Spec>): Record<string, string> {
+  return nodeRoleLabel('network', scope.namespace, scope.name);
+}
+
+/**
+ * Fails if Open vSwitch already runs on the node, for another cloud or for the cluster's own network. A second instance
+ * would take over its bridges.
+ */
+const checkNoOtherSwitchScript = `if ovsdb-client --timeout=3 list-dbs ${openVSwitchDbAddresses.socket} >/dev/null 2>&1; then
+  echo "Another Open vSwitch is already running on this node. Stop it, or remove the network label from the node."
+  exit 1
+fi
+`;
+
+/**
+ * Shell script that selects the kernel datapath if it is available, and the userspace datapath otherwise. It loads the
+ * kernel module before ovs-vswitchd starts, because the daemon checks for the module only once.
+ */
+export const detectDatapathScript = `modprobe -q openvswitch || true
+if ovs-dpctl dump-dps >/dev/null 2>&1; then
+  echo "The openvswitch kernel module is available. Using the kernel datapath (datapath system)."
+  datapath=system
+else
+  echo "The openvswitch kernel module is not available. Using the slower userspace datapath (datapath netdev)."
+  datapath=netdev
+fi
+echo "$datapath" >${datapathFile}
+`;
+
+/**
+ * Writes the `external_ids` that configure ovn-controller. The chassis is named after the node, because that name
+ * survives the loss of the local database and matches the Nova compute host name.
+ */
+const setExternalIdsScript =
+  readDatapathTypeScript +
+  ovsVsctlCommand(
+    '--no-wait set Open_vSwitch .',
+    'external_ids:system-id="$NODE"',
+    'external_ids:hostname="$NODE"',
+    'external_ids:ovn-remote="$SOUTHBOUND"',
+    'external_ids:ovn-encap-type=geneve',
+    'external_ids:ovn-encap-ip="$HOST_IP"',
+    'external_ids:ovn-bridge=br-int',
+    'external_ids:ovn-bridge-datapath-type="$datapath"',
+  );
+
+function ovsdbServerContainer(image: string): KollaContainer {
+  return {
+    name: 'openvswitch-db-server',
+    image,
+    command: [
+      'ovsdb-server',
+      '/var/lib/openvswitch/conf.db',
+      '-vconsole:info',
+      '--pidfile=/run/openvswitch/ovsdb-server.pid',
+      `--unixctl=${controlSocketPath('ovsdb-server')}`,
+      '--remote=punix:/run/openvswitch/db.sock',
+      '--remote=ptcp:6640:127.0.0.1',
+      '--remote=db:Open_vSwitch,Open_vSwitch,manager_options',
+    ],
+    // The database in this host directory persists the bridges and their ports.
+    mounts: [openVSwitchRunMount, { path: '/var/lib/openvswitch' }],
+    readiness: execProbe(['ovsdb-client', '--timeout=3', 'list-dbs', openVSwitchDbAddresses.socket], 5),
+    liveness: livenessProbe(['ovs-appctl', '-t', controlSocketPath('ovsdb-server'), 'version']),
+  };
+}
+
+function vswitchdContainer(image: string): KollaContainer {
+  return {
+    name: 'openvswitch-vswitchd',
+    image,
+    command: [
+      'ovs-vswitchd',
+      openVSwitchDbAddresses.socket,
+      '-vconsole:info',
+      '--mlockall',
+      '--pidfile=/run/openvswitch/ovs-vswitchd.pid',
+      `--unixctl=${controlSocketPath('ovs-vswitchd')}`,
+    ],
+    // Kolla's start script would load the kernel module again, and exit on a node that does not have it.
+    env: { KOLLA_SKIP_EXTEND_START: 'true' },
+    // ovs-vswitchd creates network devices.
+    privileged: true,
+    mounts: [openVSwitchRunMount],
+    readiness: execProbe(['ovs-appctl', '-t', controlSocketPath('ovs-vswitchd'), 'version'], 5),
+    liveness: livenessProbe(['ovs-appctl', '-t', controlSocketPath('ovs-vswitchd'), 'version']),
+  };
+}
+
+const tlsFileNames = ['tls.key', 'tls.crt', 'ca.crt'];
+
+function clientCertificateFiles<Spec>(scope: RenderContext<Spec>): FileTemplates {
+  return Object.fromEntries(
+    tlsFileNames.map((key) => [key, [{ secret: transportSecretName(scope), key, encoding: 'pem' }]]),
+  );
+}
+
+function ovnControllerContainer(image: string): KollaContainer {
+  const tlsDirectory = '/etc/ovn';
+  const addresses = `$(ovs-vsctl --db=${openVSwitchDbAddresses.socket} --timeout=3 get Open_vSwitch . external_ids:ovn-remote | tr -d '"')`;
+  return {
+    name: 'ovn-controller',
+    image,
+    command: [
+      'ovn-controller',
+      '-vconsole:info',
+      '--pidfile=/run/ovn/ovn-controller.pid',
+      ...ovnTlsArgs(tlsDirectory),
+      openVSwitchDbAddresses.socket,
+    ],
+    files: tlsFileNames.map((key) => ({ key, dest: `${tlsDirectory}/${key}`, owner: 'root' })),
+    env: { OVN_RUNDIR: '/run/ovn' },
+    mounts: [openVSwitchRunMount, { path: '/run/ovn', empty: true }],
+    readiness: execProbe(['sh', '-c', 'ovn-appctl -t ovn-controller connection-status | grep -qx connected'], 5),
+    liveness: {
+      ...livenessProbe(
+        ovnControllerLivenessCommand({ database: 'sb', addresses, tlsOptions: ovnTlsArgs(tlsDirectory) }),
+      ),
+      timeoutSeconds: 10,
+    },
+  };
+}
+
+function execProbe(command: string[], periodSeconds: number) {
+  return { exec: { command }, periodSeconds, timeoutSeconds: 5 };
+}
+
+function livenessProbe(command: string[]) {
+  return { ...execProbe(command, 10), failureThreshold: 6 };
+}

@@ -1,0 +1,99 @@
+import { z } from 'zod';
+import type { CelValidationRule } from '../../engine/kind.ts';
+import { nodeRolloutField } from '../../openstack/node-rollout.ts';
+import { imageTagRequiredRules } from '../../resources/pod-spec.ts';
+import {
+  deletionPolicyField,
+  imageField,
+  networkPolicyField,
+  schedulingFields,
+  releaseField,
+  releaseMatchesImageRules,
+  spreadField,
+  storageField,
+  storageRulesFor,
+  patternStringField,
+} from '../../openstack/spec-fields.ts';
+
+const databaseReplicasField = (databaseName: string) =>
+  z
+    .int()
+    .min(0)
+    .max(5)
+    .default(1)
+    .describe(
+      `Number of members of the OVN ${databaseName} database. To run more than 1 member, set enableRaftClustering to true. Set to 0 to stop the database and keep its data. Defaults to 1.`,
+    );
+
+/** The spec of an OVNNetwork. */
+export const ovnNetworkSpecSchema = z.strictObject({
+  image: imageField,
+  release: releaseField,
+  ...schedulingFields,
+  northboundDBReplicas: databaseReplicasField('northbound'),
+  southboundDBReplicas: databaseReplicasField('southbound'),
+  northdReplicas: z
+    .int()
+    .min(0)
+    .max(9)
+    .default(1)
+    .describe('Number of ovn-northd Pods. One Pod is active, and the others are on standby. Defaults to 1.'),
+  dbStorage: storageField,
+  enableRaftClustering: z
+    .boolean()
+    .default(false)
+    .describe(
+      'Whether to run the OVN databases as Raft clusters. A cluster of 3 members tolerates the loss of one member. Cannot be disabled after it is enabled. Defaults to false.',
+    ),
+  spread: spreadField,
+  nodeRollout: nodeRolloutField,
+  openVSwitchUpdateStrategy: z
+    .enum(['RollingUpdate', 'OnDelete'])
+    .default('RollingUpdate')
+    .describe(
+      'Update strategy of the Open vSwitch Pods. Restarting one of these Pods interrupts the network traffic of the instances on its node. RollingUpdate restarts the Pods automatically. OnDelete updates a Pod only when you delete that Pod. Defaults to RollingUpdate.',
+    ),
+  sharedWithCNI: z
+    .boolean()
+    .default(false)
+    .describe("Whether to share the OVN deployment of the cluster's CNI plugin. Not supported yet, and must be false."),
+  externalNorthboundDB: patternStringField(
+    255,
+    /^(tcp|ssl):[A-Za-z0-9.:-]+$/,
+    'externalNorthboundDB must have the form tcp:HOST:PORT or ssl:HOST:PORT, such as tcp:ovn.example.com:6641',
+  )
+    .optional()
+    .describe('Address of an externally managed OVN northbound database. Not supported yet, and must not be set.'),
+  networkPolicy: networkPolicyField,
+  deletionPolicy: deletionPolicyField,
+});
+
+export const ovnNetworkValidationRules: readonly CelValidationRule[] = [
+  ...releaseMatchesImageRules,
+  {
+    rule: 'self.enableRaftClustering || (self.northboundDBReplicas <= 1 && self.southboundDBReplicas <= 1)',
+    message: 'northboundDBReplicas and southboundDBReplicas must be 0 or 1 unless enableRaftClustering is true',
+  },
+  {
+    rule: ['self.northboundDBReplicas', 'self.southboundDBReplicas']
+      .map((field) => `(!has(${field}) || ${field} in [0, 1, 3, 5])`)
+      .join(' && '),
+    message:
+      'northboundDBReplicas and southboundDBReplicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance',
+  },
+  {
+    rule: 'self.enableRaftClustering || !oldSelf.enableRaftClustering',
+    message:
+      'enableRaftClustering must remain true, because clustered databases cannot be converted to standalone databases. To run one member, set northboundDBReplicas and southboundDBReplicas to 1',
+  },
+  {
+    rule: '!self.sharedWithCNI',
+    message: 'sharedWithCNI must be false, because sharing OVN with the CNI plugin is not supported yet',
+  },
+  {
+    rule: '!has(self.externalNorthboundDB)',
+    message: 'externalNorthboundDB must not be set, because external OVN databases are not supported yet',
+  },
+  ...imageTagRequiredRules('ovn-nb-db-server'),
+  ...storageRulesFor('dbStorage'),
+];

@@ -1,0 +1,319 @@
+import { z } from 'zod';
+import { Builtin } from '../../../kube/object.ts';
+import { parseQuantity } from '../../../kube/quantity.ts';
+import type { FileTemplates } from '../../engine/managed-resource.ts';
+import { defineKind } from '../../engine/kind.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import {
+  rabbitmqClusterFiles,
+  rabbitmqMemberContainer,
+  rabbitmqMemberMounts,
+  rabbitmqMemberResources,
+  rabbitmqStatefulSetOptions,
+  rabbitmqClusterSecrets,
+  queuesReplicatedProbeScript,
+  isRabbitmqClustered,
+} from './cluster.ts';
+import { isLeastPrivilegeEnabled, leastPrivilegeField } from '../../openstack/credentials/least-privilege.ts';
+import { clusterMemberVolumes, rejectStandaloneOnClusterData } from '../../resources/replicated-volumes.ts';
+import { preventDowngrade } from '../../openstack/downgrade-guard.ts';
+import { diskSpaceProbeScript } from '../../resources/disk-space-probe.ts';
+import { generatedSecret, passwordGenerator } from '../../resources/secret.ts';
+import { configSecret, configSourceDigest } from '../../resources/config.ts';
+import { serverCertificateFiles, serverCertificateSecrets } from '../../tls/server-tls.ts';
+import { singleReplicaVolume } from '../../resources/volume.ts';
+import {
+  rabbitmqCredentialsSecretName,
+  amqpPort,
+  amqpsPort,
+  rabbitmqManagementTlsPort,
+} from '../../openstack/messaging.ts';
+import { ingressNetworkPolicy } from '../../resources/network-policy.ts';
+import { podAntiAffinityFor, restrictedPodSpec, imageFor, type ContainerOptions } from '../../resources/pod-spec.ts';
+import { serviceResource } from '../../resources/service.ts';
+import { statefulSetResource } from '../../resources/stateful-set.ts';
+import { singleOrClusteredResource } from '../../resources/for-each.ts';
+import {
+  clusterReplicaRules,
+  deletionPolicyField,
+  imageField,
+  networkPolicyField,
+  schedulingFields,
+  releaseField,
+  releaseMatchesImageRules,
+  replicasField,
+  spreadField,
+  storageField,
+  storageRules,
+} from '../../openstack/spec-fields.ts';
+
+const spec = z.strictObject({
+  replicas: replicasField(5),
+  image: imageField,
+  release: releaseField,
+  ...schedulingFields,
+  storage: storageField,
+  clusterEnabled: z
+    .boolean()
+    .default(false)
+    .describe(
+      'Whether to run RabbitMQ as a cluster. A cluster of 3 members tolerates the loss of one member. Cannot be disabled after it is enabled. Defaults to false.',
+    ),
+  spread: spreadField,
+  networkPolicy: networkPolicyField,
+  leastPrivilege: leastPrivilegeField.describe(
+    'Whether each OpenStack service can have its own RabbitMQ user instead of sharing the administrator account. If true, the RabbitMQ management API accepts only TLS connections, on port 15671. If false, the management API also accepts plain HTTP on port 15672. Defaults to false.',
+  ),
+  deletionPolicy: deletionPolicyField,
+});
+
+type Spec = z.output<typeof spec>;
+
+const serviceUid = 42439;
+
+const dataVolumeOptions = {
+  id: 'data',
+  component: 'server',
+  statefulSet: rabbitmqStatefulSetOptions,
+  statefulSetName: (scope: RenderContext<Spec>) => scope.name,
+  replicas: (cr: Spec) => cr.replicas,
+  storage: (cr: Spec) => cr.storage,
+};
+const dataVolumes = singleOrClusteredResource(
+  singleReplicaVolume<Spec>(dataVolumeOptions),
+  clusterMemberVolumes<Spec>(dataVolumeOptions),
+  isRabbitmqClustered,
+);
+
+/**
+ * The RabbitMQ kind: a standalone broker with one volume, or a cluster. The Nova and Neutron services use it for RPC.
+ */
+export const rabbitmq = defineKind(
+  {
+    kind: 'RabbitMQ',
+    plural: 'rabbitmqs',
+    description: 'RabbitMQ deploys the message broker for Nova and Neutron, as a single server or a cluster.',
+    spec,
+    status: z.object({
+      dataID: z
+        .string()
+        .max(64)
+        .optional()
+        .describe(
+          'Identifier that changes when a RabbitMQ volume is replaced. After a change, the OpenStack services recreate their RabbitMQ users. Present only if spec.leastPrivilege is true.',
+        ),
+    }),
+    rules: [
+      ...releaseMatchesImageRules,
+      ...clusterReplicaRules('clusterEnabled', 'a RabbitMQ cluster'),
+      ...storageRules,
+    ],
+  },
+  {
+    version: 1,
+    scaleTarget: 'server',
+    checkpointSecret: 'credentials',
+    allowFrom: { dependents: [amqpPort, amqpsPort, rabbitmqManagementTlsPort], nodes: [amqpPort, amqpsPort] },
+    steps: {
+      SecretsReady: {
+        description:
+          'The Secrets that contain the credentials, the Erlang cookie, the TLS certificate and the configuration exist.',
+        resources: [
+          ingressNetworkPolicy<Spec>(),
+          generatedSecret<Spec>({
+            id: 'credentials',
+            keys: { username: passwordGenerator(16), password: passwordGenerator(32), cookie: passwordGenerator(32) },
+            findDependentData: (scope) => {
+              const name = firstClaimName(scope);
+              const claim = scope.lookup.get(Builtin.PersistentVolumeClaim, { namespace: scope.namespace, name });
+              return claim === undefined
+                ? undefined
+                : `the RabbitMQ data on PersistentVolumeClaim/${name} was initialized with the credentials from that Secret`;
+            },
+            rotate: { target: 'password', restarts: 'dependents', keys: ['password'] },
+          }),
+          ...serverCertificateSecrets<Spec>(),
+          configSecret<Spec>({ id: 'config', files: renderConfigFiles }),
+          ...rabbitmqClusterSecrets,
+        ],
+      },
+      Deployed: {
+        description: 'RabbitMQ is running and accepts messages, and its data volumes are bound.',
+        resources: [
+          serviceResource<Spec>({
+            id: 'service',
+            suffix: '',
+            workloadId: 'server',
+            ports: { amqp: amqpPort, amqps: amqpsPort, prometheus: 15692 },
+            headless: true,
+          }),
+          preventDowngrade(
+            statefulSetResource<Spec>({
+              id: 'server',
+              suffix: '',
+              service: (scope) => scope.name,
+              replicas: (cr) => cr.replicas,
+              isQuorumCluster: isRabbitmqClustered,
+              blockedBy: (scope) =>
+                isRabbitmqClustered(scope.cr.spec)
+                  ? undefined
+                  : rejectStandaloneOnClusterData(scope, dataVolumeOptions, 'clusterEnabled: true'),
+              scaleDownMode: rabbitmqStatefulSetOptions.scaleDownMode,
+              image: (scope) => imageFor(scope, 'rabbitmq'),
+              storage: (cr) => cr.storage,
+              config: (scope) => configSourceDigest(scope, renderConfigFiles),
+              pod: (scope) => ({
+                ...(isRabbitmqClustered(scope.cr.spec)
+                  ? podAntiAffinityFor(scope, 'server', scope.cr.spec.spread)
+                  : {}),
+                ...restrictedPodSpec(scope, {
+                  name: 'rabbitmq',
+                  image: imageFor(scope, 'rabbitmq'),
+                  user: serviceUid,
+                  // Bypass the wrapper script on the PATH, which redirects the broker's output to a file.
+                  command: ['/usr/lib/rabbitmq/bin/rabbitmq-server'],
+                  env: brokerEnv(scope),
+                  ports: {
+                    amqp: amqpPort,
+                    management: isLeastPrivilegeEnabled(scope.cr.spec) ? rabbitmqManagementTlsPort : 15672,
+                    prometheus: 15692,
+                  },
+                  mounts: [
+                    { path: '/etc/rabbitmq', secret: managedResourceName(scope, 'config') },
+                    { path: '/var/lib/rabbitmq', volume: 'data' },
+                    { path: '/var/log/rabbitmq', empty: true },
+                    { path: '/tmp', empty: true },
+                    ...(isRabbitmqClustered(scope.cr.spec) ? rabbitmqMemberMounts(scope) : []),
+                  ],
+                  // A TCP probe is sufficient. RabbitMQ opens the port last during startup, and does not log
+                  // connections that send no data.
+                  startup: { ...amqpPortProbe, periodSeconds: 1, failureThreshold: 300 },
+                  readiness: brokerReadinessProbe(scope.cr.spec),
+                  // This command starts a separate Erlang VM, which is slow when CPU is scarce, so the probe runs
+                  // infrequently.
+                  liveness: {
+                    exec: { command: ['rabbitmq-diagnostics', '--quiet', 'ping'] },
+                    periodSeconds: 60,
+                    failureThreshold: 5,
+                    timeoutSeconds: 60,
+                  },
+                  gracePeriodSeconds: 60,
+                  requests: { cpu: '100m' },
+                  scheduling: scope.cr.spec,
+                  ...(isRabbitmqClustered(scope.cr.spec) ? rabbitmqMemberContainer(brokerEnv(scope)) : {}),
+                }),
+              }),
+            }),
+            { image: (scope) => imageFor(scope, 'rabbitmq') },
+          ),
+          dataVolumes,
+          ...rabbitmqMemberResources,
+        ],
+      },
+    },
+    status: dataIDStatus,
+  },
+);
+
+/**
+ * Returns a readiness probe that fails during a resource alarm, which blocks all publishers. The probe reads the alarms
+ * from the metrics endpoint, because the RabbitMQ CLI tools start an Erlang VM on every call.
+ */
+const brokerReadinessProbe = (cr: Spec) => ({
+  exec: {
+    command: [
+      'bash',
+      '-ec',
+      `${isRabbitmqClustered(cr) ? queuesReplicatedProbeScript : ''}exec 3<>/dev/tcp/127.0.0.1/${amqpPort}
+exec 4<>/dev/tcp/127.0.0.1/15692
+printf 'GET /metrics HTTP/1.0\\r\\n\\r\\n' >&4
+alarms=$(timeout 4 grep -oE '^rabbitmq_alarms_[a-z_]+ 1' <&4 || [ $? = 1 ])
+if [ -n "$alarms" ]; then
+  echo "RabbitMQ is blocking publishers because of a resource alarm: $alarms"
+  exit 1
+fi
+${diskSpaceProbeScript('/var/lib/rabbitmq')}`,
+    ],
+  },
+  periodSeconds: 10,
+  timeoutSeconds: 5,
+});
+
+function brokerEnv(scope: RenderContext<Spec>): NonNullable<ContainerOptions['env']> {
+  return {
+    HOME: '/var/lib/rabbitmq',
+    RABBITMQ_LOGS: '-',
+    RABBITMQ_ERLANG_COOKIE: { secret: rabbitmqCredentialsSecretName(scope.name), key: 'cookie' },
+    // Disable busy-waiting in idle Erlang schedulers, which wastes CPU.
+    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: '+sbwt none +sbwtdcpu none +sbwtdio none',
+  };
+}
+
+const amqpPortProbe = { tcpSocket: { port: amqpPort }, timeoutSeconds: 5 };
+
+function firstClaimName(scope: { readonly name: string }): string {
+  return `data-${scope.name}-0`;
+}
+
+/** Only TLS 1.3 is enabled, because Erlang cannot use the operator's type of certificate with older TLS versions. */
+const amqpTlsOptions = [
+  `listeners.ssl.default = ${amqpsPort}`,
+  'ssl_options.certfile = /etc/rabbitmq/tls.crt',
+  'ssl_options.keyfile = /etc/rabbitmq/tls.key',
+  'ssl_options.cacertfile = /etc/rabbitmq/ca.crt',
+  'ssl_options.versions.1 = tlsv1.3',
+];
+
+/** The TLS listener is always enabled, because Jobs remove the users of services after `leastPrivilege` is disabled. */
+const managementTlsOptions = amqpTlsOptions.map((line) =>
+  line.startsWith('listeners')
+    ? `management.ssl.port = ${rabbitmqManagementTlsPort}`
+    : line.replace('ssl_options', 'management.ssl'),
+);
+
+function dataIDStatus({ cr, checkpoint }: RenderContext<Spec>): { dataID?: string } {
+  const claims = new Set(Object.values(checkpoint.volumes).map((uid) => uid.slice(-8)));
+  return isLeastPrivilegeEnabled(cr.spec) && claims.size > 0 ? { dataID: [...claims].toSorted().join('-') } : {};
+}
+
+function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
+  const secret = rabbitmqCredentialsSecretName(scope.name);
+  return {
+    'rabbitmq.conf': [
+      [
+        'loopback_users = none',
+        // RabbitMQ loads the definitions on every start, which also applies a rotated password.
+        'load_definitions = /etc/rabbitmq/definitions.json',
+        'log.console = true',
+        'log.file = false',
+        memoryWatermarkOption(scope.cr.spec),
+        ...amqpTlsOptions,
+        ...managementTlsOptions,
+        ...(isLeastPrivilegeEnabled(scope.cr.spec) ? [] : ['management.tcp.port = 15672']),
+        '',
+      ].join('\n'),
+    ],
+    'definitions.json': [
+      '{"users": [{"name": "',
+      { secret, key: 'username', encoding: 'json' },
+      '", "password": "',
+      { secret, key: 'password', encoding: 'json' },
+      '", "tags": ["administrator"]}], "vhosts": [{"name": "/"}], "permissions": [{"user": "',
+      { secret, key: 'username', encoding: 'json' },
+      '", "vhost": "/", "configure": ".*", "write": ".*", "read": ".*"}]}\n',
+    ],
+    ...serverCertificateFiles(scope),
+    enabled_plugins: ['[rabbitmq_management,rabbitmq_prometheus].\n'],
+    ...(isRabbitmqClustered(scope.cr.spec) ? rabbitmqClusterFiles() : {}),
+  };
+}
+
+/**
+ * Returns the option that sets the memory usage at which RabbitMQ blocks publishers. A relative watermark refers to the
+ * node's memory, so a cluster member with a memory limit gets an absolute one. It would otherwise be OOM-killed before
+ * it reaches the watermark.
+ */
+function memoryWatermarkOption(cr: Spec): string {
+  const limit = isRabbitmqClustered(cr) ? parseQuantity(cr.resources?.limits?.['memory']) : undefined;
+  return `vm_memory_high_watermark.${limit === undefined ? 'relative = 0.4' : `absolute = ${Math.floor(limit * 0.6)}`}`;
+}

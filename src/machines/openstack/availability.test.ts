@@ -1,0 +1,68 @@
+import { expect, it } from 'vitest';
+import { conditionOf } from '../../../test/support/test-cluster.ts';
+import { startClusteredResourceFixture } from '../../../test/support/clustered-resource.ts';
+import { Builtin } from '../../kube/object.ts';
+import { haSpecOverrides } from './availability.ts';
+
+const kind = 'OpenStackControlPlane';
+
+it('switches the components of a running control plane to HA in order, and stops at one that fails', async () => {
+  const { cluster, log, cr, waitUntilSettled } = await startClusteredResourceFixture(kind, 'c', /^c-/);
+  await cluster.apply(kind, 'c', { ovnNetwork: {} });
+  await waitUntilSettled();
+  log.length = 0;
+  const restartedComponents = () => [
+    ...new Set(log.filter((line) => line.startsWith('ADDED')).map((line) => line.split('-')[1])),
+  ];
+  const clearFault = cluster.world.overridePodBehavior(({ metadata }) => metadata.name === 'c-mariadb-2', {
+    neverReady: true,
+  });
+  await cluster.apply(kind, 'c', { ovnNetwork: {}, availability: 'HA', rabbitmq: { replicas: 3 } });
+  await cluster.clock.advance(600_000);
+  expect(restartedComponents()).toEqual(['mariadb']);
+  expect(conditionOf(cr(), 'Ready')?.message).toContain('MariaDB/c-mariadb');
+  clearFault();
+  await waitUntilSettled();
+  // Neutron restarts out of order, because it receives the new OVN addresses as soon as they exist.
+  const order = 'mariadb rabbitmq ovn keystone glance placement nova memcached';
+  expect(
+    restartedComponents()
+      .filter((component) => component !== 'neutron')
+      .join(' '),
+  ).toBe(order);
+  expect(JSON.stringify(cluster.get(Builtin.Deployment, 'c-keystone-api'))).toContain('"cpu":"300m"');
+});
+
+const liveComponents = (specs: Record<string, object>) => (name: string) =>
+  specs[name] && { apiVersion: '', kind: name, metadata: { name }, spec: specs[name] };
+
+it('does not cluster the database before the services are pinned to Single', () => {
+  expect(haSpecOverrides('MariaDB', {}, liveComponents({ MariaDB: {}, Nova: {} }))).toEqual({});
+  const pinned = liveComponents({ MariaDB: {}, Nova: { availability: 'Single' } });
+  expect(haSpecOverrides('MariaDB', {}, pinned)).toMatchObject({ replicas: 3 });
+});
+
+it('keeps a service in HA mode that has already switched with its database, even if the database is not Ready', () => {
+  const components = liveComponents({ MariaDB: { galeraEnabled: true }, Nova: { replicas: 2 } });
+  expect(haSpecOverrides('Nova', {}, components)).toEqual({ availability: 'HA', replicas: 2 });
+});
+
+it('keeps the tolerations that the user configured for Memcached', () => {
+  const tolerations = [{ key: 'control' }, { key: 'node.kubernetes.io/not-ready' }];
+  expect(haSpecOverrides('Memcached', { tolerations }, liveComponents({}))).toMatchObject({
+    tolerations: [...tolerations, { key: 'node.kubernetes.io/unreachable' }],
+  });
+});
+
+it.each([
+  [{}, 3],
+  [{ northboundDBReplicas: 1 }, 1],
+  [{ northboundDBReplicas: 5 }, 5],
+])('runs OVN configured as %o with %i northbound members', (componentSpec, northboundDBReplicas) => {
+  expect(haSpecOverrides('OVNNetwork', componentSpec, () => undefined)).toMatchObject({ northboundDBReplicas });
+});
+
+it('a highly available control plane keeps the northdReplicas of its spec', () => {
+  expect(haSpecOverrides('OVNNetwork', { northdReplicas: 3 }, () => undefined)).toMatchObject({ northdReplicas: 3 });
+  expect(haSpecOverrides('OVNNetwork', {}, () => undefined)).toMatchObject({ northdReplicas: 2 });
+});

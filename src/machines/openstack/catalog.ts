@@ -1,0 +1,217 @@
+import { Builtin } from '../../kube/object.ts';
+import type { ManagedResource, FileTemplates } from '../engine/managed-resource.ts';
+import { invalidateForNewData, type CheckpointPatch } from '../engine/checkpoint.ts';
+import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
+import { hasOwnedSecret, observeSkippedCleanup } from './cleanup.ts';
+import { secretDigest } from '../resources/secret.ts';
+import { jobResource, getLiveJob, type BlockedResult } from '../resources/job.ts';
+import { dependencyImage, type ContainerOptions } from '../resources/pod-spec.ts';
+import { kollaVenvBinary, configFileMounts } from './service-container.ts';
+import { keystoneClientPrelude } from './keystone-client-script.ts';
+import { resolvePublicUrl, type ApiEndpointSpec } from './api.ts';
+import { apiCABundleEnv } from '../tls/api-tls.ts';
+import { dependencyAdminPasswordRef, keystoneDependencyUrl, keystoneUid, getKeystoneRegion } from './identity.ts';
+
+/** Describes a service's registration in Keystone: its user and its catalog entry. */
+export interface CatalogEntry<Spec> {
+  /** The service type that clients look up in the catalog, such as `image` or `network`. */
+  readonly type: string;
+  /** Name of the service and of its user. */
+  readonly name: string;
+  /**
+   * The user's roles on the `service` project. Validating tokens requires `service`. The `admin` role can change every
+   * user and password in Keystone.
+   */
+  readonly roles: readonly string[];
+  readonly url: (scope: RenderContext<Spec>) => string;
+}
+
+/** Returns the files that the catalog Jobs read from the `-config` Secret. They contain no passwords. */
+export function catalogJobFiles<Spec extends ApiEndpointSpec>(
+  scope: RenderContext<Spec>,
+  entry: CatalogEntry<Spec>,
+): FileTemplates {
+  const desiredEntry = {
+    auth_url: `${keystoneDependencyUrl(scope)}/v3`,
+    region: getKeystoneRegion(scope),
+    type: entry.type,
+    name: entry.name,
+    roles: entry.roles,
+    url: entry.url(scope),
+    public: resolvePublicUrl(scope.cr.spec, entry.url(scope)),
+    // The entry records its owner, because two resources that manage the same entry would overwrite each other forever.
+    owner: `${scope.kind} ${scope.namespace}/${scope.name}`,
+  };
+  return { 'catalog.py': [catalogScript], 'catalog.json': [JSON.stringify(desiredEntry)] };
+}
+
+/**
+ * Returns the Job `-endpoint-create`. It creates or updates the service user with its roles and password, the catalog
+ * service, and the internal and public endpoints.
+ */
+export function catalogRegistrationJob<Spec extends ApiEndpointSpec>(entry: CatalogEntry<Spec>): ManagedResource<Spec> {
+  return jobResource<Spec>({
+    id: 'endpoint-create',
+    inputs: (scope) => {
+      const password = secretDigest(scope, { secret: managedResourceName(scope, 'service-password'), key: 'password' });
+      // This Job does not wait for earlier steps, so it must wait here for the Secrets that its Pod mounts.
+      if (password === undefined) return blockedOnSecret(scope, 'service-password');
+      if (!hasOwnedSecret(scope, 'config')) return blockedOnSecret(scope, 'config');
+      const [keystone, region] = [scope.dependency('identity').name, getKeystoneRegion(scope)];
+      const { publicEndpoint } = scope.cr.spec;
+      return {
+        keystone,
+        region,
+        url: entry.url(scope),
+        ...(publicEndpoint === undefined ? {} : { public: publicEndpoint }),
+        user: entry.name,
+        password,
+      };
+    },
+    checkpointOnSuccess: (scope) => ({ jobOutputs: { 'endpoint-create': getKeystoneDataID(scope) } }),
+    container: (scope) => {
+      const container = catalogContainer(scope, 'create');
+      const password = {
+        path: '/etc/catalog/service-password',
+        secret: managedResourceName(scope, 'service-password'),
+      };
+      return { ...container, mounts: [...container.mounts, { ...password, file: 'password' }] };
+    },
+  });
+}
+
+function getKeystoneDataID<Spec>(scope: RenderContext<Spec>): string | undefined {
+  return (scope.dependency('identity').object?.['status'] as { dataID?: string } | undefined)?.dataID;
+}
+
+/**
+ * Returns a checkpoint patch that reruns the registration Job if Keystone's database was replaced after the catalog
+ * entry was created.
+ */
+export function onKeystoneDataReplaced<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
+  const currentDataID = getKeystoneDataID(scope);
+  const inputs = scope.checkpoint.jobs['endpoint-create'];
+  const recordedDataID = scope.checkpoint.jobOutputs['endpoint-create'];
+  if (currentDataID === undefined || inputs === undefined || recordedDataID === currentDataID) return undefined;
+  const jobOutputs = { 'endpoint-create': currentDataID };
+  // Keystone reported no data ID when the Job completed, so there is nothing to compare with.
+  if (recordedDataID === undefined) return { jobOutputs };
+  return {
+    jobOutputs,
+    jobs: { 'endpoint-create': invalidateForNewData(inputs, getLiveJob(scope, 'endpoint-create')?.metadata.uid) },
+  };
+}
+
+function blockedOnSecret<Spec>(scope: RenderContext<Spec>, id: string): BlockedResult {
+  const secretRef = { kind: Builtin.Secret.kind, name: managedResourceName(scope, id) };
+  return {
+    blocked: {
+      reason: 'Waiting',
+      message: `${secretRef.kind}/${secretRef.name} does not exist yet`,
+      involvedObject: secretRef,
+    },
+  };
+}
+
+/**
+ * Returns the Job `-endpoint-remove`, which runs for `deletionPolicy: Delete`. It is skipped if there is no entry to
+ * remove or no Keystone to call.
+ */
+export function catalogRemovalJob<Spec>(): ManagedResource<Spec> {
+  const removalJob = jobResource<Spec>({
+    id: 'endpoint-remove',
+    inputs: (scope) => ({ uid: scope.cr.metadata.uid ?? '' }),
+    container: (scope) => catalogContainer(scope, 'remove'),
+  });
+  return {
+    ...removalJob,
+    undoes: 'endpoint-create',
+    observe: (scope) =>
+      observeSkippedCleanup(scope, {
+        dependency: 'identity',
+        setupJobId: 'endpoint-create',
+        messagePrefix: 'The operator did not remove this service from the Keystone catalog',
+      }) ?? removalJob.observe(scope),
+  };
+}
+
+/**
+ * Returns the container of a catalog Job. It mounts the admin password, so it runs Keystone's image and not the image
+ * of the service.
+ */
+function catalogContainer<Spec>(scope: RenderContext<Spec>, verb: 'create' | 'remove'): ContainerOptions {
+  const admin = dependencyAdminPasswordRef(scope);
+  return {
+    name: `endpoint-${verb}`,
+    image: dependencyImage(scope, 'identity', 'keystone'),
+    user: keystoneUid,
+    command: [kollaVenvBinary('python3'), '/etc/catalog/catalog.py', verb],
+    env: { ...apiCABundleEnv(scope) },
+    mounts: [
+      ...configFileMounts(scope, {
+        '/etc/catalog/catalog.py': 'catalog.py',
+        '/etc/catalog/catalog.json': 'catalog.json',
+      }),
+      { path: '/etc/catalog/admin-password', secret: admin.secret, file: admin.key },
+    ],
+  };
+}
+
+const catalogScript = `${keystoneClientPrelude}
+
+wanted = json.loads(read("/etc/catalog/catalog.json"))
+name, region, owner = wanted["name"], wanted["region"], "openstack-operator: " + wanted["owner"]
+keystone = Keystone(wanted["auth_url"], read("/etc/catalog/admin-password"))
+service = keystone.only("service", "type=" + wanted["type"])
+described = service.get("description", "") if service else ""
+other = described[20:] if described.startswith("openstack-operator: ") and described != owner else None
+
+
+def create():
+    if other:
+        sys.exit(f"The catalog service of type {wanted['type']} is already managed by {other}. "
+                 "Use a different Keystone, or delete that resource and its catalog entry.")
+    password = read("/etc/catalog/service-password")
+    project = keystone.only("project", "name=service&domain_id=default")
+    if project is None:
+        sys.exit("Keystone has no project 'service'")
+    user = keystone.want("user", f"name={name}&domain_id=default", {
+        "name": name, "domain_id": "default", "password": password, "enabled": True,
+        "options": {"ignore_password_expiry": True},
+    })
+    roles = f"/projects/{project['id']}/users/{user['id']}/roles"
+    for role in wanted["roles"]:
+        found = keystone.only("role", "name=" + role)
+        if found is None:
+            sys.exit(f"Keystone has no role '{role}'")
+        keystone.request("PUT", f"{roles}/{found['id']}")
+    try:
+        login(wanted["auth_url"], name, password, "service").get_token()
+    except exceptions.Unauthorized:
+        # Set only where it differs: it takes every token of the user away.
+        keystone.request("PATCH", f"/users/{user['id']}", user={"password": password})
+        print("Updated the password of user", name)
+    made = keystone.want("service", "type=" + wanted["type"], {
+        "type": wanted["type"], "name": name, "description": owner, "enabled": True,
+    })
+    keystone.endpoints(made["id"], region, {"internal": wanted["url"], "public": wanted["public"]})
+
+
+def remove():
+    if other:
+        # So is the user, which has the same name.
+        print(f"The catalog service of type {wanted['type']} is managed by {other}. Skipping its removal.")
+        return
+    if service:
+        for endpoint in keystone.request("GET", f"/endpoints?service_id={service['id']}")["endpoints"]:
+            keystone.request("DELETE", "/endpoints/" + endpoint["id"])
+        keystone.request("DELETE", "/services/" + service["id"])
+        print("Deleted service", name)
+    user = keystone.only("user", f"name={name}&domain_id=default")
+    if user:
+        keystone.request("DELETE", "/users/" + user["id"])
+        print("Deleted user", name)
+
+
+{"create": create, "remove": remove}[sys.argv[1]]()
+`;

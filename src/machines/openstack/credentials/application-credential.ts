@@ -1,0 +1,112 @@
+import { changedJobInputs, isJobRunInvalidated } from '../../engine/checkpoint.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { secretDigest } from '../../resources/secret.ts';
+import { keystoneClientPrelude } from '../keystone-client-script.ts';
+import {
+  applicationCredentialSecretId as id,
+  applicationCredentialName,
+  keystoneDependencyUrl,
+  keystoneUid,
+} from '../identity.ts';
+import { dependencyImage } from '../../resources/pod-spec.ts';
+import { kollaVenvBinary, configFileMounts } from '../service-container.ts';
+import { apiCABundleEnv } from '../../tls/api-tls.ts';
+import type { RotatableCredential } from './credential.ts';
+import { isLeastPrivilegeEnabled, type LeastPrivilegeSpec } from './least-privilege.ts';
+
+/**
+ * The Keystone application credential that the Pods of a service authenticate with. Only Jobs read the service user's
+ * password, which can create and delete application credentials.
+ */
+export const applicationCredential: RotatableCredential<LeastPrivilegeSpec> = {
+  id,
+  keys: ['password'],
+  isEnabled: isLeastPrivilegeEnabled,
+  issuer: 'identity',
+  issuerInputs: (scope) => {
+    const keystone = scope.dependency('identity').name;
+    const { jobs, jobOutputs } = scope.checkpoint;
+    // Grant the credential again after each run of the `endpoint-create` Job. That Job can remove a role from the user,
+    // and Keystone then deletes all of the user's application credentials.
+    const { password: login = '', ...endpointInputs } = jobs['endpoint-create'] ?? {};
+    if (hasKeystoneUser(scope, keystone))
+      return { ...endpointInputs, login, data: jobOutputs['endpoint-create'] ?? '' };
+    const involvedObject = { kind: 'Job', name: managedResourceName(scope, 'endpoint-create') };
+    return {
+      blocked: {
+        reason: 'Waiting',
+        message: `The application credential cannot be created until Job/${involvedObject.name} has completed`,
+        involvedObject,
+      },
+    };
+  },
+  container: (scope, verb) => ({
+    image: dependencyImage(scope, 'identity', 'keystone'),
+    user: keystoneUid,
+    command: [kollaVenvBinary('python3'), '-c', applicationCredentialScript, verb],
+    env: {
+      AUTH_URL: `${keystoneDependencyUrl(scope)}/v3`,
+      SERVICE_USER: scope.kind.toLowerCase(),
+      ...(verb === 'remove' ? {} : { CREDENTIAL: applicationCredentialName(scope) }),
+      ...apiCABundleEnv(scope),
+    },
+    mounts: [
+      ...configFileMounts(scope, {}),
+      {
+        path: '/etc/catalog/service-password',
+        secret: managedResourceName(scope, 'service-password'),
+        file: 'password',
+      },
+      ...(verb === 'remove'
+        ? []
+        : [{ path: '/etc/catalog/secret', secret: managedResourceName(scope, id), file: 'password' }]),
+    ],
+  }),
+};
+
+/**
+ * Returns true if the checkpoint shows that the service user was created in this Keystone with the current password.
+ */
+function hasKeystoneUser(scope: RenderContext<LeastPrivilegeSpec>, keystone: string): boolean {
+  const lastRun = scope.checkpoint.jobs['endpoint-create'];
+  const password =
+    secretDigest(scope, { secret: managedResourceName(scope, 'service-password'), key: 'password' }) ?? '';
+  return (
+    lastRun !== undefined &&
+    !isJobRunInvalidated(lastRun) &&
+    changedJobInputs(lastRun, { ...lastRun, keystone, password }).length === 0
+  );
+}
+
+const applicationCredentialScript = `${keystoneClientPrelude}
+import os
+
+url, name = os.environ["AUTH_URL"], os.environ.get("CREDENTIAL")
+keystone = Keystone(url, read("/etc/catalog/service-password"), os.environ["SERVICE_USER"], "service")
+path = f"/users/{keystone.session.get_user_id()}/application_credentials"
+there = {each["name"]: each["id"] for each in keystone.request("GET", path)["application_credentials"]}
+
+
+def grant():
+    secret = read("/etc/catalog/secret")
+    if name in there:
+        auth = v3.ApplicationCredential(url, application_credential_id=there[name], application_credential_secret=secret)
+        try:
+            Session(auth=auth).get_token()
+            return
+        except exceptions.Unauthorized:
+            keystone.request("DELETE", f"{path}/{there[name]}")
+    keystone.request("POST", path, application_credential={"name": name, "secret": secret})
+    print("Created application credential", name)
+
+
+def revoke():
+    for other, id in there.items():
+        # Whatever else the user has, a person made.
+        if other != name and other.startswith("openstack-operator-"):
+            keystone.request("DELETE", f"{path}/{id}")
+            print("Deleted application credential", other)
+
+
+{"grant": grant, "revoke": revoke, "remove": revoke}[sys.argv[1]]()
+`;

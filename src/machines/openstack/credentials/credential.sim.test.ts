@@ -1,0 +1,225 @@
+import type { V1JobSpec } from '@kubernetes/client-node';
+import { afterEach, describe, expect, it } from 'vitest';
+import {
+  conditionOf,
+  isReady,
+  namespace,
+  createReadyCluster,
+  type TestCluster,
+} from '../../../../test/support/test-cluster.ts';
+import { Builtin, type ResourceType } from '../../../kube/object.ts';
+import type { Operator } from '../../../runtime/operator.ts';
+import { Annotation } from '../../engine/annotations.ts';
+
+let cloud: TestCluster;
+let operator: Operator;
+afterEach(() => {
+  operator.kill();
+  cloud.world.stop();
+});
+
+const specWith = (overrides: object = { leastPrivilege: true }) => ({
+  ovnNetwork: {},
+  nova: { virtType: 'fake' },
+  ...overrides,
+});
+const applySpec = (overrides?: object) => cloud.apply('OpenStackControlPlane', 'c', specWith(overrides));
+
+async function startReady(overrides?: object): Promise<void> {
+  cloud = await createReadyCluster([['OpenStackControlPlane', 'c', specWith(overrides)]]);
+  operator = await cloud.start();
+}
+
+const controlPlane = () => cloud.cr('OpenStackControlPlane', 'c');
+const novaReadyMessage = () => conditionOf(cloud.cr('Nova', 'c-nova'), 'Ready')?.message ?? '';
+const listObjects = (type: ResourceType) => cloud.world.api.store.list(type, namespace);
+const jobUid = (id: string) => cloud.get(Builtin.Job, `c-nova-${id}`)?.metadata.uid;
+const readSecretKey = (secret: string, key: string): string =>
+  atob((cloud.get(Builtin.Secret, secret)?.['data'] as Record<string, string> | undefined)?.[key] ?? '');
+const readTransportUrl = (secret: string, file: string) =>
+  new URL(/^transport_url = (.*)$/m.exec(readSecretKey(secret, file))?.[1] ?? '');
+const novaPodUids = () =>
+  listObjects(Builtin.Pod)
+    .filter(({ metadata }) => metadata.name.startsWith('c-nova-') && metadata.ownerReferences?.[0]?.kind !== 'Job')
+    .map(({ metadata }) => metadata.uid);
+const rotate = (target: string) =>
+  cloud.admin.mergePatch(
+    cloud.typeOf('Nova'),
+    { namespace, name: 'c-nova' },
+    { metadata: { annotations: { [Annotation.rotate]: `${target}=${cloud.clock.now()}` } } },
+  );
+
+async function waitFor(predicate: () => boolean): Promise<void> {
+  expect(await cloud.clock.advanceUntil(predicate, 1_800_000), novaReadyMessage()).toBe(true);
+}
+const waitForReady = () => waitFor(() => isReady(controlPlane()) && isReady(cloud.cr('Nova', 'c-nova')));
+
+it('enabling leastPrivilege removes the shared passwords from the configuration, and disabling it restores them', async () => {
+  await startReady({});
+  const sharedPasswordUsage = (): boolean[] =>
+    ['c-rabbitmq-credentials', 'c-nova-service-password'].flatMap((secret) =>
+      ['nova.conf', 'nova-compute.conf'].map((file) =>
+        readSecretKey('c-nova-config', file).includes(readSecretKey(secret, 'password')),
+      ),
+    );
+  expect(sharedPasswordUsage()).not.toContain(false);
+  await applySpec();
+  await waitForReady();
+  expect(sharedPasswordUsage()).not.toContain(true);
+  const urls = [
+    readTransportUrl('c-nova-config', 'nova.conf'),
+    readTransportUrl('c-nova-config', 'nova-compute.conf'),
+    readTransportUrl('c-neutron-config', 'neutron.conf'),
+  ];
+  expect(urls.map(({ username, pathname }) => `${username.replace(/_\d{8}T\d{6}Z$/, '')} ${pathname}`)).toEqual([
+    'nova_c-nova_service //',
+    'nova_c-nova_compute //',
+    'neutron_c-neutron_service /c-neutron',
+  ]);
+  expect(new Set(urls.map(({ password }) => password)).size).toBe(3);
+  for (const { password } of urls) expect(JSON.stringify(listObjects(Builtin.Job))).not.toContain(password);
+  await applySpec({});
+  await waitForReady();
+  expect(sharedPasswordUsage()).not.toContain(false);
+});
+
+it.each(['broker-user', 'app-credential'])(
+  'rotating %s replaces Pods only after the grant, and revokes the old credential only after all Pods are replaced',
+  async (id) => {
+    await startReady();
+    const [before, previousRevokeJob] = [novaPodUids(), jobUid(`${id}-revoke`)];
+    cloud.world.faults.inject(`job-fail:c-nova-${id}-grant`);
+    await rotate(id);
+    const reason = () => conditionOf(cloud.cr('Nova', 'c-nova'), 'Ready')?.reason;
+    await waitFor(() => reason() === 'JobFailed' && novaReadyMessage().includes(`Job/c-nova-${id}-grant`));
+    await cloud.clock.advance(120_000);
+    expect(novaPodUids()).toEqual(before);
+
+    cloud.world.faults.clear();
+    await waitFor(() => novaPodUids().some((pod) => !before.includes(pod)));
+    // Rotate again in the middle of the rollout, and restart the operator.
+    const intermediatePods = novaPodUids();
+    await rotate(id);
+    operator.kill();
+    operator = await cloud.start();
+    await waitFor(() => ![previousRevokeJob, undefined].includes(jobUid(`${id}-revoke`)));
+    expect(novaPodUids().filter((pod) => intermediatePods.includes(pod))).toEqual([]);
+    await waitForReady();
+  },
+);
+
+describe('disabling leastPrivilege', () => {
+  const secrets = () =>
+    listObjects(Builtin.Secret)
+      .map(({ metadata }) => metadata.name)
+      .filter((name) => /-(app-credential|broker-user)$/.test(name))
+      .toSorted();
+
+  /** Records the credential Jobs that are created from now on, with the Nova Pods that exist at that time. */
+  function recordJobs() {
+    const jobs: { name: string; verb: string | undefined; pods: (string | undefined)[] }[] = [];
+    cloud.world.api.store.subscribe(undefined, ({ type, object }) => {
+      const { name } = object.metadata;
+      if (type !== 'ADDED' || object.kind !== 'Job' || !/-(grant|revoke)$/.test(name)) return;
+      const verb = (object['spec'] as V1JobSpec).template.spec?.containers[0]?.command?.at(-1);
+      jobs.push({ name, verb, pods: novaPodUids() });
+    });
+    return jobs;
+  }
+
+  it('revokes all credentials after the Pods that used them have terminated, and deletes their Secrets', async () => {
+    await startReady();
+    const [oldPods, oldSecrets, jobs] = [novaPodUids(), secrets(), recordJobs()];
+    expect(oldSecrets).toHaveLength(6);
+    await applySpec({});
+    await waitForReady();
+    await cloud.clock.advance(60_000);
+    expect(jobs.map(({ name, verb }) => `${name} ${verb}`).toSorted()).toEqual(
+      oldSecrets.map((secret) => `${secret}-revoke remove`),
+    );
+    const podsAtRemoval = jobs.flatMap((job) => (job.name.startsWith('c-nova-') ? job.pods : []));
+    expect(podsAtRemoval.filter((pod) => oldPods.includes(pod))).toEqual([]);
+    expect([secrets(), jobUid('broker-user-revoke'), jobUid('app-credential-revoke')]).toEqual([
+      [],
+      undefined,
+      undefined,
+    ]);
+    expect(readSecretKey('c-rabbitmq-config', 'rabbitmq.conf')).toContain('management.ssl.port = 15671');
+
+    await applySpec();
+    await waitForReady();
+    expect(secrets()).toEqual(oldSecrets);
+    expect(listObjects(Builtin.Event).map((event) => event['reason'])).not.toContain('SecretRegenerated');
+  });
+
+  it('keeps the Secret until the removal succeeds, and grants the credential again if it is enabled again', async () => {
+    await startReady();
+    cloud.world.faults.inject('job-fail:c-nova-broker-user-revoke');
+    await applySpec({});
+    await waitFor(() => conditionOf(cloud.cr('Nova', 'c-nova'), 'Ready')?.reason === 'JobFailed');
+    expect(secrets()).toContain('c-nova-broker-user');
+
+    operator.kill();
+    const jobs = recordJobs();
+    await applySpec();
+    cloud.world.faults.clear();
+    operator = await cloud.start();
+    await waitFor(() => readTransportUrl('c-nova-config', 'nova.conf').username.startsWith('nova_'));
+    await waitForReady();
+    expect(
+      jobs
+        .filter(({ name }) => name.startsWith('c-nova-broker-user'))
+        .map(({ verb }) => verb)
+        .slice(-2),
+    ).toEqual(['grant', 'revoke']);
+  });
+});
+
+it('a rotation waits while RabbitMQ is down, so no Pod starts with a user that does not exist', async () => {
+  await startReady();
+  const user = () => readTransportUrl('c-nova-config', 'nova.conf').username;
+  const before = user();
+  cloud.world.faults.inject('image-missing:c-rabbitmq-server');
+  await cloud.admin.delete(Builtin.Pod, { namespace, name: 'c-rabbitmq-0' });
+  await cloud.clock.advance(60_000);
+  expect(novaReadyMessage()).toContain('RabbitMQ');
+  await rotate('broker-user');
+  await cloud.clock.advance(120_000);
+  expect(user()).toBe(before);
+  cloud.world.faults.clear();
+  await waitFor(() => user() !== before);
+  await waitForReady();
+});
+
+it('rotating the service password does not replace any Pod', async () => {
+  await startReady();
+  const [before, previousJob] = [novaPodUids(), jobUid('endpoint-create')];
+  await rotate('service-password');
+  await waitFor(() => jobUid('endpoint-create') !== previousJob);
+  await waitForReady();
+  expect(novaPodUids()).toEqual(before);
+});
+
+it('recreates the users after RabbitMQ loses its volume', async () => {
+  await startReady();
+  const before = jobUid('broker-user-grant');
+  await cloud.admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: 'data-c-rabbitmq-0' });
+  await cloud.admin.delete(Builtin.Pod, { namespace, name: 'c-rabbitmq-0' });
+  await waitFor(() => ![before, undefined].includes(jobUid('broker-user-grant')));
+  await waitForReady();
+});
+
+it('removes the RabbitMQ users when a control plane with deletionPolicy Delete is deleted', async () => {
+  await startReady({ leastPrivilege: true, deletionPolicy: 'Delete' });
+  await cloud.admin.delete(cloud.typeOf('OpenStackControlPlane'), { namespace, name: 'c' });
+  await waitFor(() => jobUid('broker-user-remove') !== undefined);
+  await waitFor(() => controlPlane() === undefined && listObjects(Builtin.Secret).length === 0);
+});
+
+it('a service reports that its RabbitMQ does not have leastPrivilege enabled', async () => {
+  await startReady({});
+  const spec = cloud.cr('Neutron', 'c-neutron')?.['spec'] as object;
+  await cloud.apply('Neutron', 'other', { ...spec, leastPrivilege: true });
+  const readyMessage = () => conditionOf(cloud.cr('Neutron', 'other'), 'Ready')?.message ?? '';
+  await waitFor(() => readyMessage().includes('RabbitMQ/c-rabbitmq') && readyMessage().includes('leastPrivilege'));
+});

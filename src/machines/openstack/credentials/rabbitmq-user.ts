@@ -1,0 +1,169 @@
+import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { observeSkippedCleanup } from '../cleanup.ts';
+import {
+  brokerUserSecretId as id,
+  rabbitmqCredentialsSecretName,
+  hasDedicatedBrokerUser,
+  currentBrokerLogin,
+  rabbitmqManagementTlsPort,
+  brokerUserNamePrefix,
+  brokerVhostName,
+  type MessagingSpec,
+  type BrokerUserRole,
+} from '../messaging.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
+import { jobResource } from '../../resources/job.ts';
+import { dependencyImage, type ContainerOptions } from '../../resources/pod-spec.ts';
+import type { RotatableCredential } from './credential.ts';
+import { isLeastPrivilegeEnabled } from './least-privilege.ts';
+
+const computeQueuePattern = 'nova|reply_.*|compute.*';
+/** Matches the notification queues. The sender of a notification also declares its queue. */
+const notificationQueuePattern = '(versioned_)?notifications\\..*';
+
+/**
+ * RabbitMQ permissions of each role in the virtual host of its service. A compute node can consume and reply to
+ * messages for compute nodes. It cannot read the conductor and scheduler queues, or bind a queue to their topics. This
+ * does not fully isolate a compromised node, because nova-conductor trusts all compute nodes.
+ */
+const permissionsByRole: Readonly<Record<BrokerUserRole, object>> = {
+  service: { permissions: { configure: '.*', write: '.*', read: '.*' } },
+  compute: {
+    permissions: {
+      configure: `^(${computeQueuePattern}|${notificationQueuePattern}|scheduler_fanout)$`,
+      write: `^(${computeQueuePattern}|${notificationQueuePattern}|scheduler_fanout|amq\\.default)$`,
+      read: `^(${computeQueuePattern})$`,
+    },
+    'topic-permissions': {
+      exchange: 'nova',
+      write: `^(compute|conductor|${notificationQueuePattern})`,
+      read: `^(compute|${notificationQueuePattern})`,
+    },
+  },
+};
+
+/** Declares one non-administrative user per role in an operator-managed RabbitMQ. */
+export function rabbitmqUserCredential(...roles: readonly BrokerUserRole[]): RotatableCredential<MessagingSpec> {
+  return {
+    id,
+    keys: roles.map((role) => `${role}-password`),
+    isEnabled: hasDedicatedBrokerUser,
+    issuer: 'messaging',
+    blocker: (scope) => {
+      const { kind, name, object } = scope.dependency('messaging');
+      if (object === undefined || isLeastPrivilegeEnabled(object['spec'])) return undefined;
+      const message = `${kind}/${name} does not allow a separate user for each service. Set spec.leastPrivilege to true on ${kind}/${name}`;
+      return { reason: 'DependencyNotReady', message, involvedObject: { kind, name } };
+    },
+    issuerInputs: (scope) => {
+      const { name, object } = scope.dependency('messaging');
+      // If RabbitMQ does not report a data ID, use the recorded one so that the Job does not run again.
+      const recordedDataID = scope.checkpoint.jobs[`${id}-grant`]?.['data'] ?? '';
+      return { broker: name, data: (object?.['status'] as { dataID?: string } | undefined)?.dataID ?? recordedDataID };
+    },
+    container: (scope, verb) => userJobContainer(scope, verb, verb === 'remove' ? [] : roles),
+  };
+}
+
+/**
+ * Declares the `-broker-user-remove` Job, which deletes the service's RabbitMQ users under `deletionPolicy: Delete`.
+ */
+export function rabbitmqUserRemovalJob(): ManagedResource<MessagingSpec> {
+  const grantJobId = `${id}-grant`;
+  const removalJob = jobResource<MessagingSpec>({
+    id: `${id}-remove`,
+    inputs: ({ cr }) => ({ uid: cr.metadata.uid ?? '' }),
+    container: (scope) => ({ name: 'remove', ...userJobContainer(scope, 'remove', []) }),
+  });
+  const observe = (scope: RenderContext<MessagingSpec>) =>
+    observeSkippedCleanup(scope, {
+      dependency: 'messaging',
+      setupJobId: grantJobId,
+      messagePrefix: "The operator did not remove this service's users from RabbitMQ",
+    }) ?? removalJob.observe(scope);
+  return optionalResource({ ...removalJob, undoes: grantJobId, observe }, (scope) =>
+    scope.hasDependency('messaging') && scope.checkpoint.jobs[grantJobId] !== undefined
+      ? undefined
+      : { reason: 'NotNeeded', message: 'This OpenStack service has no RabbitMQ users that need to be removed' },
+  );
+}
+
+/**
+ * Builds the container that manages RabbitMQ users. It mounts the administrator password, so it runs the RabbitMQ image
+ * instead of the service's image.
+ */
+function userJobContainer(
+  scope: RenderContext<MessagingSpec>,
+  verb: string,
+  roles: readonly BrokerUserRole[],
+): Omit<ContainerOptions, 'name'> {
+  const broker = scope.dependency('messaging');
+  const logins = roles.map((role) => ({ ...currentBrokerLogin(scope, role), rights: permissionsByRole[role] }));
+  const mountSecretKey = (secret: string, key: string) => ({ path: `/etc/broker/${key}`, secret, file: key });
+  return {
+    image: dependencyImage(scope, 'messaging', 'rabbitmq'),
+    user: 42439,
+    command: ['python3', '-c', rabbitmqUserScript, verb],
+    env: {
+      URL: `https://${broker.name}.${scope.namespace}.svc:${rabbitmqManagementTlsPort}/api`,
+      VHOST: brokerVhostName(scope),
+      PREFIX: brokerUserNamePrefix(scope),
+      USERS: JSON.stringify(logins),
+    },
+    mounts: [
+      ...['username', 'password'].map((key) => mountSecretKey(rabbitmqCredentialsSecretName(broker.name), key)),
+      mountSecretKey(managedResourceName(broker, 'tls'), 'ca.crt'),
+      ...logins.map(({ key }) => mountSecretKey(managedResourceName(scope, id), key)),
+    ],
+  };
+}
+
+const rabbitmqUserScript = `import base64
+import json
+import os
+import ssl
+import sys
+import urllib.error
+import urllib.parse
+import urllib.request
+
+
+def read(name):
+    with open("/etc/broker/" + name, encoding="utf-8") as file:
+        return file.read()
+
+
+login = base64.b64encode(f"{read('username')}:{read('password')}".encode()).decode()
+trust = ssl.create_default_context(cadata=read("ca.crt"))
+verb, vhost, users = sys.argv[1], os.environ["VHOST"], json.loads(os.environ["USERS"])
+
+
+def ask(method, *path, **body):
+    url = "/".join([os.environ["URL"], *(urllib.parse.quote(each, safe="") for each in path)])
+    headers = {"Authorization": "Basic " + login, "Content-Type": "application/json"}
+    request = urllib.request.Request(url, json.dumps(body).encode() if method == "PUT" else None, headers, method=method)
+    try:
+        with urllib.request.urlopen(request, timeout=60, context=trust) as answer:
+            return json.loads(answer.read() or "null")
+    except urllib.error.URLError as error:
+        if method != "DELETE" or getattr(error, "code", None) != 404:
+            sys.exit(f"{method} {url}: {error}")
+
+
+if verb == "grant":
+    if vhost not in [each["name"] for each in ask("GET", "vhosts")]:
+        ask("PUT", "vhosts", vhost)
+    for user in users:
+        ask("PUT", "users", user["name"], password=read(user["key"]), tags="")
+        for kind, rights in user["rights"].items():
+            ask("PUT", kind, vhost, user["name"], **rights)
+        print("Configured RabbitMQ user", user["name"])
+else:
+    for other in {each["name"] for each in ask("GET", "users")} - {user["name"] for user in users}:
+        if other.startswith(os.environ["PREFIX"]):
+            ask("DELETE", "users", other)
+            print("Deleted RabbitMQ user", other)
+if verb == "remove" and vhost != "/":
+    ask("DELETE", "vhosts", vhost)
+`;

@@ -1,0 +1,331 @@
+import { Builtin } from '../../kube/object.ts';
+import type { ManagedResource, FileTemplates } from '../engine/managed-resource.ts';
+import { isInvalidatedForNewData, invalidateForNewData, type CheckpointPatch } from '../engine/checkpoint.ts';
+import { ownedObjectExists } from '../engine/ownership.ts';
+import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
+import type { IniSections, SecretValueRef, SecretTemplate } from '../engine/secret-template.ts';
+import { jobResource, getLiveJob, type BlockedResult } from '../resources/job.ts';
+import { dependencyImage, type ContainerMount, type ContainerOptions } from '../resources/pod-spec.ts';
+import { clusterClientTimeouts } from './timeouts.ts';
+import { observeSkippedCleanup } from './cleanup.ts';
+import { caFilePath, caFilesByMountPath } from '../tls/server-tls.ts';
+import { releaseBeforeRestoreKey, releaseBeforeRestore, schemaRelease } from './releases.ts';
+import { secretDigest } from '../resources/secret.ts';
+
+const mysqlUid = 42434;
+
+/** The connection details of a service's databases. The password is a reference to a Secret key. */
+export interface ServiceDatabase {
+  readonly host: string;
+  readonly user: string;
+  readonly names: readonly string[];
+  readonly password: (as: SecretValueRef['encoding']) => SecretValueRef;
+  /** The oslo.db timeout options for clients. */
+  readonly timeouts?: IniSections[string];
+}
+
+export interface DatabaseSpec {
+  readonly database: { readonly secretName?: string | undefined };
+}
+
+/**
+ * Returns the database details of a custom resource. A resource that is named after its service uses the base names,
+ * such as `nova` and `nova_api`. Any other resource uses `<resource_name>__<base name>`, so control planes that share a
+ * MariaDB never collide.
+ */
+export function getServiceDatabase<Spec extends DatabaseSpec>(
+  scope: RenderContext<Spec>,
+  baseNames: readonly string[] = [],
+): ServiceDatabase {
+  const service = scope.kind.toLowerCase();
+  const names = baseNames.length === 0 ? [service] : baseNames;
+  const usesBaseNames = scope.name === service;
+  const prefix = scope.name.replaceAll('-', '_');
+  const userSecretName = scope.cr.spec.database.secretName;
+  return {
+    host: `${scope.dependency('database').name}.${scope.namespace}.svc`,
+    user: usesBaseNames ? service : `${prefix}__${service}`,
+    names: usesBaseNames ? names : names.map((name) => `${prefix}__${name}`),
+    password: (as) =>
+      userSecretName === undefined
+        ? { secret: managedResourceName(scope, 'db-password'), key: 'password', encoding: as }
+        : { secret: userSecretName, key: 'password', providedBy: 'user', encoding: as },
+    timeouts: clusterClientTimeouts(scope, 'database'),
+  };
+}
+
+/** Returns the oslo.db connection URL: `mysql+pymysql://user:password@host:3306/name?ssl_ca=…`. */
+export function databaseConnectionUrl(database: ServiceDatabase, name = database.names[0] ?? ''): SecretTemplate {
+  const tlsQuery = `?ssl_ca=${caFilePath('database')}`;
+  return [`mysql+pymysql://${database.user}:`, database.password('url'), `@${database.host}:3306/${name}${tlsQuery}`];
+}
+
+/**
+ * Returns the data ID of the database, which is the UID of MariaDB's PVC. If MariaDB does not report one, the recorded
+ * ID is returned, so a missing status does not count as a change.
+ */
+export function getDatabaseDataID<Spec>(scope: RenderContext<Spec>): string | undefined {
+  return getDatabaseServerStatus(scope).dataID ?? scope.checkpoint.dataID;
+}
+
+interface DatabaseServerStatus {
+  readonly dataID?: string;
+  readonly acceptedData?: string;
+}
+
+function getDatabaseServerStatus<Spec>(scope: RenderContext<Spec>): DatabaseServerStatus {
+  return (scope.dependency('database').object?.['status'] ?? {}) as DatabaseServerStatus;
+}
+
+/**
+ * Returns the data ID of the database, or the reason why no Job may run: the ID is unknown or differs from the recorded
+ * one.
+ */
+export function verifyDatabaseDataID<Spec>(scope: RenderContext<Spec>): string | BlockedResult {
+  const server = scope.dependency('database');
+  const involvedObject = { kind: server.kind, name: server.name };
+  const currentID = getDatabaseDataID(scope);
+  if (currentID === undefined) {
+    return {
+      blocked: {
+        reason: 'DependencyNotReady',
+        message: `${server.kind}/${server.name} has not reported its data volume yet`,
+        involvedObject,
+      },
+    };
+  }
+  const { dataID } = scope.checkpoint;
+  if (dataID !== undefined && dataID !== currentID) {
+    const message =
+      `The database of this service was on volume ${dataID}, but ${server.kind}/${server.name} now has volume ${currentID}. If the database is in ` +
+      `another ${server.kind} resource, reference that resource in the spec. Otherwise, restore a backup and annotate the ${server.kind} with ` +
+      `openstack.k8s.io/accept-data=${currentID}=restored. To start with an empty database instead, use the value ${currentID}=empty`;
+    const hint =
+      getDatabaseServerStatus(scope).acceptedData?.startsWith(`${currentID}=`) === true
+        ? '. If the annotation already had the same value, append a suffix such as :2 so that the operator detects a new request'
+        : '';
+    return { blocked: { stalled: true, reason: 'DataReplaced', message: message + hint, involvedObject } };
+  }
+  return currentID;
+}
+
+/**
+ * Returns evidence that the database already exists, such as a recorded Job run or an API Deployment, or undefined if
+ * there is none. An existing database may contain encrypted data, so its key must not be regenerated. The text is used
+ * in the `SecretLost` message.
+ */
+export function describeExistingDatabase<Spec>(scope: RenderContext<Spec>): string | undefined {
+  if (Object.keys(scope.checkpoint.jobs).length > 0)
+    return 'the existing database depends on the original contents of the Secret';
+  const consumers = [
+    [Builtin.Job, 'db-sync'],
+    [Builtin.Job, 'bootstrap'],
+    [Builtin.Deployment, 'api'],
+  ] as const;
+  for (const [type, suffix] of consumers) {
+    const name = managedResourceName(scope, suffix);
+    // An object that this resource does not own has not used the key.
+    if (ownedObjectExists(scope, { id: suffix, type, holds: 'nothing', name })) {
+      return `${type.kind}/${name} has already used it`;
+    }
+  }
+  return undefined;
+}
+
+/**
+ * Returns the checkpoint change after a user confirms MariaDB's data with the `accept-data` annotation, or undefined if
+ * nothing changes. A restored backup can be of any age, so all recorded Job runs are invalidated and the idempotent
+ * Jobs run again. With `=empty`, the recorded runs are dropped.
+ */
+export function checkpointPatchForAcceptedData<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
+  const { dataID, acceptedData: accepted = 'nothing' } = getDatabaseServerStatus(scope);
+  const { dataID: recordedID, handledRequests, jobs } = scope.checkpoint;
+  if (dataID !== undefined && recordedID !== dataID && isOnOtherServer(scope)) {
+    // An `accept-data` value that was set before this resource referenced the MariaDB was meant for other services.
+    // Record it, and wait for a new value.
+    const reference = `${scope.cr.metadata.uid}/${scope.dependency('database').name} `;
+    const earlier = handledRequests['earlierAcceptance'];
+    if (earlier?.startsWith(reference) !== true)
+      return { handledRequests: { earlierAcceptance: reference + accepted } };
+    if (earlier === reference + accepted) return undefined;
+  }
+  const isAccepted = accepted.startsWith(`${dataID}=`);
+  if (dataID === undefined || recordedID === undefined || (recordedID !== dataID && !isAccepted)) return undefined;
+  const lastHandled = recordedID === dataID ? handledRequests['acceptedData'] : 'other data';
+  if (lastHandled === accepted) return undefined;
+  const handledPatch = { handledRequests: { acceptedData: accepted } };
+  // The first observed value is only recorded: no Job has run on other data.
+  if (lastHandled === undefined || !isAccepted) return handledPatch;
+  const isEmpty = /=empty(:|$)/.test(accepted);
+  const invalidatedJobs = Object.entries(jobs).map(([id, inputs]) => {
+    const jobUid = getLiveJob(scope, id)?.metadata.uid;
+    const updatedInputs = 'database' in inputs ? { ...inputs, database: dataID } : inputs;
+    return [id, isEmpty && jobUid === undefined ? undefined : invalidateForNewData(updatedInputs, jobUid)] as const;
+  });
+  // A suffix such as `=restored:2025.1` specifies the release of the backup. Otherwise, that release is unknown.
+  const release = /=restored:(\d{4}\.\d)(:|$)/.exec(accepted)?.[1] ?? '';
+  const previous = isEmpty ? '' : (schemaRelease(scope.checkpoint) ?? releaseBeforeRestore(scope.checkpoint));
+  return {
+    handledRequests: { ...handledPatch.handledRequests, databaseServer: scope.dependency('database').name },
+    dataID,
+    release,
+    jobs: Object.fromEntries(invalidatedJobs),
+    jobOutputs: { [releaseBeforeRestoreKey]: previous, 'db-sync': undefined },
+  };
+}
+
+/** Returns true if the resource refers to a different MariaDB than the one on which its database was created. */
+function isOnOtherServer<Spec>(scope: RenderContext<Spec>): boolean {
+  const recorded = scope.checkpoint.handledRequests['databaseServer'];
+  return recorded !== undefined && recorded !== scope.dependency('database').name;
+}
+
+/**
+ * Returns idempotent SQL that creates the databases and the user, sets the password, and grants the user all privileges
+ * on those databases.
+ */
+export function createDatabaseSql(database: ServiceDatabase): SecretTemplate {
+  const account = `'${database.user}'@'%'`;
+  return [
+    ...database.names.map((name) => `CREATE DATABASE IF NOT EXISTS \`${name}\` CHARACTER SET utf8mb3;\n`),
+    `CREATE USER IF NOT EXISTS ${account} IDENTIFIED BY '`,
+    database.password('sql'),
+    `';\nALTER USER ${account} IDENTIFIED BY '`,
+    database.password('sql'),
+    `';\n`,
+    ...database.names.map((name) => `GRANT ALL PRIVILEGES ON \`${name}\`.* TO ${account};\n`),
+  ];
+}
+
+/**
+ * Matches the rows in `mysql.db` that `createDatabaseSql` creates: grants on a user's own databases, with unescaped
+ * underscores.
+ */
+const wildcardGrantCondition =
+  "o.Host = '%' AND o.Db REGEXP '^[a-z0-9]*_[a-z0-9_]*$' AND LOCATE(CONCAT(o.User, '_'), CONCAT(o.Db, '_')) = 1";
+
+/**
+ * In a GRANT statement, `_` in a database name is a wildcard, so a grant on `a_b` also covers `axb`. Each `db-create`
+ * Job therefore finishes by escaping the wildcards in the grants of all services on this MariaDB (ADR 12).
+ */
+const escapeGrantWildcardsSql = [
+  'USE mysql;',
+  // Delete the wildcard grant if an earlier run already created the escaped one.
+  `DELETE o FROM db o JOIN db e ON e.Host = o.Host AND e.User = o.User AND e.Db = REPLACE(o.Db, '_', '\\\\_') WHERE ${wildcardGrantCondition};`,
+  `UPDATE IGNORE db o SET o.Db = REPLACE(o.Db, '_', '\\\\_') WHERE ${wildcardGrantCondition};`,
+  'FLUSH PRIVILEGES;',
+];
+
+/** Returns idempotent SQL that drops the databases and the user. */
+export function dropDatabaseSql(database: ServiceDatabase): SecretTemplate {
+  return [
+    ...database.names.map((name) => `DROP DATABASE IF EXISTS \`${name}\`;\n`),
+    `DROP USER IF EXISTS '${database.user}'@'%';\n`,
+  ];
+}
+
+/** Returns the SQL files for the `db-create` and `db-drop` Jobs. */
+export function databaseSqlFiles(database: ServiceDatabase): FileTemplates {
+  return { 'database.sql': createDatabaseSql(database), 'drop.sql': dropDatabaseSql(database) };
+}
+
+/**
+ * The mutex of all Jobs that modify the database. Concurrent Jobs could change tables and passwords that another Job is
+ * using.
+ */
+export const databaseJobMutex = 'database';
+
+/** Declares the `-db-create` Job, which creates the databases and the user, and sets the user's current password. */
+export function databaseCreateJob<Spec extends DatabaseSpec>(
+  options: { readonly baseNames?: readonly string[] } = {},
+): ManagedResource<Spec> {
+  return jobResource<Spec>({
+    id: 'db-create',
+    mutex: databaseJobMutex,
+    inputs: (scope) => {
+      const dataID = verifyDatabaseDataID(scope);
+      if (typeof dataID !== 'string') return dataID;
+      const database = getServiceDatabase(scope, options.baseNames);
+      const password = secretDigest(scope, database.password('sql')) ?? '';
+      return { database: dataID, user: database.user, password };
+    },
+    container: (scope) => sqlJobContainer(scope, 'db-create', 'database.sql', escapeGrantWildcardsSql),
+    checkpointOnSuccess: (scope) => ({
+      dataID: getDatabaseDataID(scope),
+      handledRequests: {
+        acceptedData: getDatabaseServerStatus(scope).acceptedData ?? 'nothing',
+        databaseServer: scope.dependency('database').name,
+      },
+      ...recordNewDatabaseInstance(scope),
+    }),
+  });
+}
+
+/**
+ * Returns an ID that changes when the database is recreated or restored. It is the UID of the first `db-create` Job
+ * that ran on the current data.
+ */
+export function getDatabaseInstanceID<Spec>({ checkpoint }: RenderContext<Spec>): string | undefined {
+  return checkpoint.jobOutputs['db-create'] ?? checkpoint.dataID;
+}
+
+function recordNewDatabaseInstance<Spec>(scope: RenderContext<Spec>): CheckpointPatch {
+  const lastRun = scope.checkpoint.jobs['db-create'];
+  if (lastRun !== undefined && !isInvalidatedForNewData(lastRun)) return {};
+  return { jobOutputs: { 'db-create': getLiveJob(scope, 'db-create')?.metadata.uid } };
+}
+
+/**
+ * Declares the `-db-drop` Job for `deletionPolicy: Delete`. It is skipped if the database was never created or MariaDB
+ * no longer exists.
+ */
+export function databaseDropJob<Spec extends DatabaseSpec>(): ManagedResource<Spec> {
+  const baseJob = jobResource<Spec>({
+    id: 'db-drop',
+    inputs: (scope) => ({ database: scope.checkpoint.dataID ?? '', uid: scope.cr.metadata.uid ?? '' }),
+    container: (scope) => sqlJobContainer(scope, 'db-drop', 'drop.sql'),
+  });
+  return {
+    ...baseJob,
+    undoes: 'db-create',
+    observe: (scope) =>
+      observeSkippedCleanup(scope, {
+        dependency: 'database',
+        setupJobId: 'db-create',
+        messagePrefix: "The operator did not drop this service's database",
+      }) ?? baseJob.observe(scope),
+  };
+}
+
+function sqlJobContainer<Spec extends DatabaseSpec>(
+  scope: RenderContext<Spec>,
+  name: string,
+  file: string,
+  extraStatements: readonly string[] = [],
+): ContainerOptions {
+  const server = scope.dependency('database');
+  const mounts: ContainerMount[] = [
+    { path: '/etc/database/admin.cnf', secret: `${server.name}-config`, file: 'admin.cnf' },
+    { path: `/etc/database/${file}`, secret: managedResourceName(scope, 'config'), file },
+    ...Object.entries(caFilesByMountPath(scope)).map(([at, file]) => ({
+      path: at,
+      secret: managedResourceName(scope, 'config'),
+      file,
+    })),
+    { path: '/tmp', empty: true },
+  ];
+  return {
+    name,
+    image: dependencyImage(scope, 'database', 'mariadb-server'),
+    user: mysqlUid,
+    command: [
+      'mariadb',
+      '--defaults-file=/etc/database/admin.cnf',
+      `--ssl-ca=${caFilePath('database')}`,
+      '--batch',
+      '--execute',
+      [`source /etc/database/${file}`, ...extraStatements].join('\n'),
+    ],
+    mounts,
+  };
+}

@@ -1,0 +1,299 @@
+import { Builtin } from '../../kube/object.ts';
+import { Annotation } from '../engine/annotations.ts';
+import type { ManagedResource, Observation } from '../engine/managed-resource.ts';
+import {
+  stripInvalidationMarker,
+  isInvalidatedForNewData,
+  serializeJobInputs,
+  invalidateJobRun,
+  parseJobInputs,
+  type JobInputs,
+  type CheckpointPatch,
+} from '../engine/checkpoint.ts';
+import { isOwned, buildManagedObject } from '../engine/ownership.ts';
+import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
+import { optionalResource } from '../resources/optional-resource.ts';
+import {
+  jobPhase,
+  isBlocked,
+  jobResource,
+  getLiveJob,
+  waitingObservation,
+  type BlockedResult,
+} from '../resources/job.ts';
+import { deleteJobForRerun } from '../resources/job-failure.ts';
+import type { ContainerOptions } from '../resources/pod-spec.ts';
+import { isPodTerminating, listComponentPods } from '../resources/pods.ts';
+import { getServiceDatabase, databaseJobMutex, verifyDatabaseDataID, type DatabaseSpec } from './database.ts';
+import { withInitialSyncRecovery } from './db-sync-script.ts';
+import { checkReleaseCompatibility } from './release-check.ts';
+import {
+  releaseBeforeRestoreKey,
+  isSchemaCompatible,
+  releaseBeforeRestore,
+  desiredRelease,
+  schemaRelease,
+  hasContractMigration,
+  type ImageSpec,
+} from './releases.ts';
+
+const id = 'db-sync';
+
+/**
+ * A phase of a two-phase schema migration. `expand` runs before the Pods are upgraded, and `contract` runs afterwards.
+ */
+export type MigrationPhase = 'expand' | 'contract';
+
+/** Describes how a service creates and upgrades its database schema. */
+export interface SchemaMigrationOptions<Spec> {
+  readonly image: (scope: RenderContext<Spec>) => string;
+  /**
+   * Returns the container that creates the schema or migrates it to the release of the image. If `phase` is given, it
+   * runs only that phase.
+   */
+  readonly container: (scope: RenderContext<Spec>, phase?: MigrationPhase) => Omit<ContainerOptions, 'name' | 'image'>;
+  readonly baseNames?: readonly string[] | undefined;
+  /** Returns the service's `*-status` command, whose `upgrade check` runs before an upgrade. */
+  readonly statusCommand: (scope: RenderContext<Spec>) => readonly string[];
+  /** Returns the reason why the service cannot start an upgrade yet, or undefined if it can. */
+  readonly upgradeBlocker?: (scope: RenderContext<Spec>) => BlockedResult | undefined;
+  /**
+   * Maps Deployment IDs to their desired images, for processes that refuse to start after any of them has run a newer
+   * release. A rollback is possible only until the first of these Deployments is updated.
+   */
+  readonly rollbackGuardImages?: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
+  /**
+   * Returns true if the checkpoint shows that one of those Deployments has run a newer release. This works even if the
+   * Deployment was deleted.
+   */
+  readonly hasRunLaterRelease?: (scope: RenderContext<Spec>) => boolean;
+}
+
+/**
+ * Declares the `-db-sync` Job, which migrates the schema once for each combination of image and database. An upgrade to
+ * another release first requires the service's upgrade check to pass. The Job does not run on a rollback, because the
+ * older release uses the newer schema unchanged.
+ */
+export function dbSyncJob<Spec extends ImageSpec & DatabaseSpec>(
+  options: SchemaMigrationOptions<Spec>,
+): ManagedResource<Spec> {
+  const isUpgrade = (scope: RenderContext<Spec>): boolean => {
+    const current = schemaRelease(scope.checkpoint);
+    return current !== undefined && current !== desiredRelease(scope);
+  };
+  const baseJob = jobResource<Spec>({
+    id,
+    mutex: databaseJobMutex,
+    isMigration: true,
+    inputs: (scope) => {
+      const inputs = migrationJobInputs(scope, id, options.image(scope));
+      return isBlocked(inputs)
+        ? inputs
+        : (checkReleaseCompatibility(scope, options.image(scope)) ?? options.upgradeBlocker?.(scope) ?? inputs);
+    },
+    container: (scope) => {
+      const isSameRelease = !isUpgrade(scope);
+      const phase = !isSameRelease && hasContractMigration(scope.kind, desiredRelease(scope)) ? 'expand' : undefined;
+      const container = { name: id, image: options.image(scope), ...options.container(scope, phase) };
+      const env = isRestored(scope) ? { env: { ...container.env, IS_RESTORED: 'true' } } : {};
+      const mayUpgrade = !isSameRelease || releaseBeforeRestore(scope.checkpoint) !== undefined;
+      return withInitialSyncRecovery(
+        getServiceDatabase(scope, options.baseNames),
+        { ...container, ...env },
+        mayUpgrade ? options.statusCommand(scope) : [],
+      );
+    },
+    checkpointOnSuccess: (scope): CheckpointPatch => ({
+      release: desiredRelease(scope),
+      jobOutputs: { [id]: undefined, ...(isRestored(scope) ? { [releaseBeforeRestoreKey]: '' } : {}) },
+    }),
+  });
+  return {
+    ...baseJob,
+    observe: (scope) => {
+      const observation =
+        observeSchemaRollback(scope, baseJob, options) ?? clearPendingUpgrade(scope, baseJob.observe(scope));
+      if (observation.action?.verb !== 'create' || !isUpgrade(scope)) return observation;
+      // Record the target release before the Job is created. From then on, the schema may be at either release.
+      const writeAhead = { ...observation.action.writeAhead, jobOutputs: { [id]: desiredRelease(scope) } };
+      return { ...observation, action: { ...observation.action, writeAhead } };
+    },
+  };
+}
+
+/**
+ * Clears the marker of a pending upgrade after the migration has completed. An outdated status can restore the marker,
+ * which would then be mistaken for another upgrade.
+ */
+function clearPendingUpgrade<Spec>({ checkpoint }: RenderContext<Spec>, observation: Observation): Observation {
+  if (observation.health !== 'ready' || checkpoint.jobOutputs[id] === undefined) return observation;
+  return {
+    ...observation,
+    checkpointPatch: {
+      ...observation.checkpointPatch,
+      jobOutputs: { ...observation.checkpointPatch?.jobOutputs, [id]: undefined },
+    },
+  };
+}
+
+/** Returns true from the restore of a database that had a schema until the next successful migration. */
+function isRestored<Spec>({ checkpoint }: RenderContext<Spec>): boolean {
+  return (checkpoint.jobOutputs[releaseBeforeRestoreKey] ?? '') !== '';
+}
+
+const contractJobId = 'db-contract';
+/**
+ * Declares the `-db-contract` Job, which drops obsolete tables and columns after all `workloads` run the new release. A
+ * rollback is impossible afterwards. Most releases have no contract migration.
+ */
+export function dbContractJob<Spec extends ImageSpec & DatabaseSpec>(
+  options: SchemaMigrationOptions<Spec>,
+  workloads: readonly ManagedResource<Spec>[],
+): ManagedResource<Spec> {
+  const baseJob = jobResource<Spec>({
+    id: contractJobId,
+    mutex: databaseJobMutex,
+    isMigration: true,
+    inputs: (scope) => {
+      const database = verifyDatabaseDataID(scope);
+      return typeof database === 'string' ? { release: desiredRelease(scope), database } : database;
+    },
+    container: (scope) => ({
+      name: contractJobId,
+      image: options.image(scope),
+      ...options.container(scope, 'contract'),
+    }),
+  });
+  const gatedJob: ManagedResource<Spec> = {
+    ...baseJob,
+    observe: (scope) => {
+      const pending = workloads
+        .map((workload) => workload.observe(scope))
+        .find(({ completed }) => !completed)?.involvedObject;
+      // A rollout can be complete while old Pods are still finishing requests, so also wait for terminating Pods.
+      // mutation-site: contract-ignores-terminating-pods
+      const terminatingPod = workloads
+        .flatMap(({ id: workloadId }) => listComponentPods(scope, workloadId))
+        .find(isPodTerminating);
+      if (pending === undefined && terminatingPod === undefined) return withStartRecorded(baseJob.observe(scope));
+      const involvedObject = { kind: 'Job', name: baseJob.name(scope) };
+      const [kind, name] =
+        pending === undefined ? ['Pod', terminatingPod?.metadata.name] : [pending.kind, pending.name];
+      return waitingObservation(involvedObject, `Job/${involvedObject.name} is waiting for ${kind}/${name}`, 'Waiting');
+    },
+  };
+  return optionalResource(gatedJob, (scope) => {
+    if (hasContractMigration(scope.kind, desiredRelease(scope))) return undefined;
+    return {
+      reason: 'NotNeeded',
+      message: 'This release has no contract migration (removal of obsolete tables or columns)',
+    };
+  });
+}
+
+/** Records the contract migration before its Job is created, because a rollback is unsafe from that moment. */
+function withStartRecorded(observation: Observation): Observation {
+  if (observation.action?.verb !== 'create') return observation;
+  const writeAhead = { jobs: { [contractJobId]: invalidateJobRun(parseJobInputs(observation.jobInputs) ?? {}) } };
+  return { ...observation, action: { ...observation.action, writeAhead } };
+}
+
+/**
+ * Returns the inputs of a Job that migrates data for an image. After a rollback, it returns the inputs of the last run,
+ * so the Job does not run again.
+ */
+export function migrationJobInputs<Spec extends ImageSpec & DatabaseSpec>(
+  scope: RenderContext<Spec>,
+  jobId: string,
+  image: string,
+): JobInputs | BlockedResult {
+  const database = verifyDatabaseDataID(scope);
+  if (typeof database !== 'string') return database;
+  const lastRun = scope.checkpoint.jobs[jobId];
+  const isRollback = desiredRelease(scope) < (schemaRelease(scope.checkpoint) ?? '');
+  return isRollback && lastRun !== undefined ? { ...stripInvalidationMarker(lastRun), database } : { image, database };
+}
+
+function runsDifferentImage<Spec>(scope: RenderContext<Spec>, deployment: string, image: string): boolean {
+  const live = scope.lookup.get(Builtin.Deployment, {
+    namespace: scope.namespace,
+    name: managedResourceName(scope, deployment),
+  });
+  const { template } = (live?.['spec'] ?? {}) as { template?: { spec?: { containers?: { image?: string }[] } } };
+  return template?.spec?.containers?.some((container) => container.image !== image) === true;
+}
+
+/**
+ * Observes the db-sync Job during a rollback, when the schema is or may become newer than the desired release. No
+ * migration runs if the desired release is compatible with that schema, because older migration tools do not recognize
+ * newer revisions. Returns undefined if the normal Job logic applies.
+ */
+function observeSchemaRollback<Spec extends ImageSpec & DatabaseSpec>(
+  scope: RenderContext<Spec>,
+  baseJob: ManagedResource<Spec>,
+  options: SchemaMigrationOptions<Spec>,
+): Observation | undefined {
+  const { jobs, jobOutputs } = scope.checkpoint;
+  const lastRun = jobs[id];
+  const current = schemaRelease(scope.checkpoint);
+  if (lastRun === undefined || current === undefined || isInvalidatedForNewData(lastRun)) return undefined;
+  const desired = desiredRelease(scope);
+  const newest = jobOutputs[id] ?? current;
+  // mutation-site: rollback-after-contract
+  if (!isSchemaCompatible(scope.kind, desired, newest) || jobs[contractJobId]?.['release'] === newest) return undefined;
+  if (verifyDatabaseDataID(scope) !== lastRun['database']) return undefined;
+  if (options.hasRunLaterRelease?.(scope) === true) return undefined;
+  if (
+    Object.entries(options.rollbackGuardImages?.(scope) ?? {}).some(([workloadId, image]) =>
+      runsDifferentImage(scope, workloadId, image),
+    )
+  )
+    return undefined;
+  const involvedObject = { kind: 'Job', name: managedResourceName(scope, id) };
+  const live = getLiveJob(scope, id);
+  const liveInputs = parseJobInputs(live?.metadata.annotations?.[Annotation.key]);
+  const hasOtherInputs =
+    liveInputs !== undefined && serializeJobInputs(liveInputs) !== serializeJobInputs(stripInvalidationMarker(lastRun));
+  if (live !== undefined && hasOtherInputs && isOwned(live, buildManagedObject(scope, baseJob, id))) {
+    const pods = listComponentPods(scope, id);
+    const phase = jobPhase(live, pods);
+    if (phase === 'done') {
+      const patch = { release: newest, jobOutputs: { [id]: undefined }, jobs: { [id]: liveInputs } };
+      const message = `Job/${involvedObject.name} migrated the database schema to release ${newest} before the rollback took effect`;
+      return {
+        health: 'lost',
+        completed: false,
+        reason: 'Superseded',
+        message,
+        involvedObject,
+        checkpointPatch: patch,
+      };
+    }
+    if (phase === 'at work')
+      return waitingObservation(
+        involvedObject,
+        `Job/${involvedObject.name} is still migrating the database schema to release ${newest}`,
+        'OldRunActive',
+      );
+    if (phase === 'not begun' && live.metadata.deletionTimestamp === undefined) {
+      const cause = `the upgrade was rolled back to release ${desired}`;
+      return {
+        ...waitingObservation(involvedObject, `Job/${involvedObject.name} is canceled because ${cause}`, 'KeyChanged'),
+        ...deleteJobForRerun(live, cause),
+      };
+    }
+  }
+  if (newest !== current) return desired > current ? undefined : incompleteMigration(scope, current, newest);
+  const message = `The database schema stays at release ${newest}, which is compatible with release ${desired}`;
+  return { health: 'ready', completed: true, reason: 'Succeeded', message, involvedObject };
+}
+
+/** Allows the rollback of the Pods after a migration that did not complete, and warns that the schema may be partly changed. */
+function incompleteMigration<Spec>(scope: RenderContext<Spec>, from: string, to: string): Observation {
+  const message =
+    `${scope.kind}/${scope.name}: the schema migration from release ${from} to ${to} did not complete. If the migration had started, the database schema ` +
+    `may be partly changed. Complete the upgrade to ${to}, or restore a backup`;
+  const condition = { type: 'SchemaConsistent', status: 'False', reason: 'MigrationIncomplete', message } as const;
+  const involvedObject = { kind: 'Job', name: managedResourceName(scope, id) };
+  return { health: 'ready', completed: true, reason: condition.reason, message, involvedObject, condition };
+}

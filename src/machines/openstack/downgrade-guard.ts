@@ -1,0 +1,129 @@
+import type { KubeObject } from '../../kube/object.ts';
+import type { ManagedResource, Observation } from '../engine/managed-resource.ts';
+import type { RenderContext } from '../engine/render-context.ts';
+import { withCheckpointOutputs, withWriteAheadOutputs } from '../resources/checkpoint-outputs.ts';
+import { usesOnDeleteStrategy, isPodUnableToStart, liveReplicas } from '../resources/cluster-members.ts';
+import { hasAnyPodStarted, isPodTerminating, listComponentPods } from '../resources/pods.ts';
+import { workloadImage } from '../resources/rollout.ts';
+import { versionInImageTag } from './releases.ts';
+import { listStatefulSetClaims } from '../resources/volume.ts';
+
+interface DowngradeGuardOptions<Spec> {
+  readonly image: (scope: RenderContext<Spec>) => string;
+}
+
+/**
+ * Prevents a downgrade of a StatefulSet whose server cannot read the data of a newer version, such as MariaDB or RabbitMQ.
+ *
+ * A version is recorded before the StatefulSet receives it. From then on, an older image is rejected and the StatefulSet
+ * stays unchanged, unless its Pods prove that the version never started, as with an image that cannot be pulled.
+ * Versions come from image tags. An image without a version in its tag is accepted.
+ */
+export function preventDowngrade<Spec>(
+  statefulSet: ManagedResource<Spec>,
+  options: DowngradeGuardOptions<Spec>,
+): ManagedResource<Spec> {
+  return { ...statefulSet, observe: (scope) => observeWithDowngradeGuard(scope, statefulSet, options.image(scope)) };
+}
+
+function observeWithDowngradeGuard<Spec>(
+  scope: RenderContext<Spec>,
+  statefulSet: ManagedResource<Spec>,
+  image: string,
+): Observation {
+  const observation = statefulSet.observe(scope);
+  const name = statefulSet.name(scope);
+  const claims = listStatefulSetClaims(scope, name).flatMap((claim) => claim?.metadata ?? []);
+  if (claims.length === 0) return observation;
+  const live = scope.lookup.get(statefulSet.type, { namespace: scope.namespace, name });
+  const pods = listComponentPods(scope, statefulSet.id);
+
+  // `started` holds the versions that the operator has seen running in a Pod. `applied` holds the versions that a Pod
+  // may have run without the operator seeing it.
+  const keys = {
+    started: `${statefulSet.id}-started`,
+    applied: `${statefulSet.id}-applied`,
+    claims: `${statefulSet.id}-claims`,
+  };
+  const readCheckpointList = (key: string): string[] => scope.checkpoint.jobOutputs[key]?.match(/\S+/g) ?? [];
+  const isSameData = claims.some(({ uid = '' }) => readCheckpointList(keys.claims).includes(uid));
+  const recorded = (key: string): string[] => (isSameData ? readCheckpointList(key) : []);
+  const running = pods.filter((pod) => hasAnyPodStarted([pod])).flatMap((pod) => versionsIn(podImage(pod, live)));
+  const started = newestVersions([...recorded(keys.started), ...running]);
+  // The template of a stopped StatefulSet has not run, but without a checkpoint it is the only evidence.
+  const template =
+    live !== undefined && (liveReplicas({ live }) > 0 || !isSameData) ? versionsIn(workloadImage(live)) : [];
+  const applied = areAllStartsObserved(live, pods) ? [] : [...recorded(keys.applied), ...template];
+  const withVersions = withCheckpointOutputs(observation, {
+    [keys.claims]: claims.map(({ uid }) => uid).join(' '),
+    [keys.started]: started.join(' '),
+    ...(isSameData ? {} : { [keys.applied]: template.join(' ') }),
+  });
+
+  const version = versionInImageTag(image);
+  const required = newestVersions([...started, ...applied]).find(
+    (other) => version !== undefined && isOlderVersion(version, other),
+  );
+  if (required === undefined) {
+    const next = startsPods(observation) ? versionsIn(image) : [];
+    return withWriteAheadOutputs(withVersions, { [keys.applied]: newestVersions([...applied, ...next]).join(' ') });
+  }
+  const message =
+    `${statefulSet.type.kind}/${name} cannot be ${live === undefined ? 'created' : 'updated'}: image ${image} has version ${version}, but ` +
+    `version ${required} may have written to PersistentVolumeClaim/${claims[0]?.name}, and older versions cannot read ` +
+    `that data. Set spec.image to version ${required} or later, or restore a backup into a new ${scope.kind} resource`;
+  const { action: _, ...rest } = withVersions;
+  return {
+    ...rest,
+    health: 'blocked',
+    completed: live !== undefined,
+    stalled: true,
+    reason: 'IncompatibleRelease',
+    message,
+  };
+}
+
+/** Returns true if every Pod exists and has either started or cannot start, and Kubernetes is not about to replace one. */
+function areAllStartsObserved(live: KubeObject | undefined, pods: readonly KubeObject[]): boolean {
+  if (live === undefined || pods.length === 0 || pods.length < liveReplicas({ live })) return false;
+  const isStable = (pod: KubeObject): boolean =>
+    !isPodTerminating(pod) && (usesOnDeleteStrategy(live) || podImage(pod, live) === workloadImage(live));
+  return pods.every((pod) => isPodUnableToStart(pod) || (hasAnyPodStarted([pod]) && isStable(pod)));
+}
+
+function startsPods({ action }: Observation): boolean {
+  return action !== undefined && 'object' in action && liveReplicas({ live: action.object }) > 0;
+}
+
+/** Returns the image of the server's container. The Pod can also have injected containers. */
+function podImage(pod: KubeObject, live: KubeObject | undefined): string | undefined {
+  const { template } = (live?.['spec'] ?? {}) as { template?: { spec: { containers: { name: string }[] } } };
+  const { containerStatuses = [] } = (pod['status'] ?? {}) as {
+    containerStatuses?: { name: string; image?: string }[];
+  };
+  return containerStatuses.find(({ name }) => name === template?.spec.containers[0]?.name)?.image;
+}
+
+function versionsIn(image = ''): string[] {
+  const version = versionInImageTag(image);
+  return version === undefined ? [] : [version];
+}
+
+/** Returns the newest server version and the newest OpenStack release among `versions`. */
+function newestVersions(versions: readonly string[]): string[] {
+  return [...new Set(versions)]
+    .filter((version) => !versions.some((other) => isOlderVersion(version, other)))
+    .toSorted();
+}
+
+/**
+ * Returns true if `version` is older than `otherVersion`. An OpenStack release, such as 2025.1, and a server version,
+ * such as 11.4, are not comparable, so the result is false for such a pair.
+ */
+export function isOlderVersion(version: string, otherVersion: string): boolean {
+  const [[major = 0, minor = 0], [otherMajor = 0, otherMinor = 0]] = [version, otherVersion].map((text) =>
+    text.split('.').map(Number),
+  ) as [number[], number[]];
+  if (major > 2000 !== otherMajor > 2000) return false;
+  return major < otherMajor || (major === otherMajor && minor < otherMinor);
+}

@@ -1,0 +1,126 @@
+import { z } from 'zod';
+import { patternStringField } from './spec-fields.ts';
+import {
+  multiValuedOptions,
+  pluginNameOptions,
+  optionNamesForFile,
+  forbiddenConfigOptions,
+} from './forbidden-options.ts';
+
+/**
+ * Returns the schema of `spec.extraConfig`, whose entries override the generated options in the given configuration
+ * files.
+ *
+ * Only the API server enforces the rules, and it validates each entry separately. An entry that was accepted once
+ * therefore stays valid when other fields change.
+ */
+export function extraConfigField<const F extends string>(
+  files: readonly [F, ...F[]],
+  ...extraRules: readonly ExtraConfigRule[]
+) {
+  return (
+    z
+      .array(
+        z
+          .strictObject({
+            file: z.enum(files).describe('Name of the configuration file in which to set the option.'),
+            section: patternStringField(
+              64,
+              /^[A-Za-z][\w.:-]*$/,
+              'section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets',
+            ).describe('Section of the configuration file, without brackets, such as DEFAULT.'),
+            key: patternStringField(
+              64,
+              // oslo.config looks up option names with underscores. A name with a hyphen would be accepted but never
+              // read.
+              /^[A-Za-z][\w.]*$/,
+              'key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file',
+            ).describe('Name of the configuration option, such as debug.'),
+            value: singleLineValue()
+              .optional()
+              .describe(
+                'Value of the configuration option, on a single line. Set either the `value` field or the `values` field, but not both.',
+              ),
+            values: z
+              .array(singleLineValue())
+              .max(16)
+              .optional()
+              .describe(
+                'Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.',
+              ),
+          })
+          .meta({ 'x-kubernetes-validations': [...validationRulesFor(files[0]), ...extraRules] }),
+      )
+      .max(64)
+      // Entries must be unique per option. Otherwise, one of two entries would be accepted and then ignored.
+      .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['file', 'section', 'key'] })
+      .default([])
+      .describe(
+        'OpenStack configuration options that override the generated configuration. You cannot set options that the operator manages, or options that hold credentials, affect access control or execute code.',
+      )
+  );
+}
+
+const singleLineValue = () =>
+  patternStringField(1024, /^[^\r\n\x00]*$/, 'each value must be a single line without NUL characters');
+
+interface ExtraConfigRule {
+  readonly rule: string;
+  readonly messageExpression: string;
+}
+
+/**
+ * Returns a CEL rule for one `extraConfig` entry. Its message names the option, because the API server reports only the
+ * list index.
+ */
+export function extraConfigRule(rule: string, messageSuffix: string): ExtraConfigRule {
+  return {
+    rule,
+    messageExpression: `'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' ${messageSuffix}'`,
+  };
+}
+
+/**
+ * Returns the CEL rules for the service that reads `file`. One file is sufficient, because a service accepts the same
+ * options in all of its files.
+ */
+function validationRulesFor(file: string): readonly ExtraConfigRule[] {
+  const forbidOptions = (options: string, messageSuffix: string, exception = '') => {
+    const names = optionNamesForFile(file, options);
+    return names.length === 0 ? [] : [extraConfigRule(`!(${matchesAnyOption(names)})${exception}`, messageSuffix)];
+  };
+  return [
+    extraConfigRule('has(self.value) != has(self.values)', 'must have exactly one of value and values'),
+    extraConfigRule(
+      `!has(self.values) || ${matchesAnyOption(optionNamesForFile(file, multiValuedOptions))}`,
+      'must use value instead of values, because the option accepts only one value',
+    ),
+    ...Object.values(forbiddenConfigOptions).flatMap(({ messageSuffix, options }) =>
+      forbidOptions(options, messageSuffix),
+    ),
+    ...forbidOptions(
+      pluginNameOptions,
+      'must use short plugin or driver names, such as trunk. Python module paths are not allowed, because they can load arbitrary code',
+      " || !has(self.value) || self.value.matches('^[^.]*$')",
+    ),
+    extraConfigRule(
+      "!self.key.matches('[A-Z]')",
+      'must be lowercase, because OpenStack services ignore option names with uppercase letters',
+    ),
+  ];
+}
+
+/**
+ * Returns a CEL expression that is true if the entry sets one of the options. A substring search is shorter than a list
+ * and has a lower CEL cost than a regular expression. Section names are case-insensitive.
+ */
+function matchesAnyOption(options: readonly string[]): string {
+  const names = options.filter((option) => !option.includes('/'));
+  const qualifiedNames = options.filter((option) => option.includes('/'));
+  return [
+    ...(names.length === 0 ? [] : [`' ${names.join(' ')} '.contains(' ' + self.key + ' ')`]),
+    ...(qualifiedNames.length === 0
+      ? []
+      : [`(self.section + '/' + self.key).matches('(?i)^(${qualifiedNames.join('|')})$')`]),
+  ].join(' || ');
+}

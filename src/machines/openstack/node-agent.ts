@@ -1,0 +1,124 @@
+import { Builtin, type KubeObject } from '../../kube/object.ts';
+import { KubernetesLabel } from '../engine/annotations.ts';
+import type { ManagedResource, Observation } from '../engine/managed-resource.ts';
+import type { ReconcileStep } from '../engine/kind.ts';
+import { API_GROUP } from '../engine/custom-resource.ts';
+import type { RenderContext } from '../engine/render-context.ts';
+import { optionalResource, type DisabledReason } from '../resources/optional-resource.ts';
+
+/**
+ * A role for which a node can be labeled. Each role is one label with one value, so a node serves only one cloud per
+ * role.
+ */
+export type NodeRole = 'network' | 'compute';
+
+/** Returns the label that assigns a node to a custom resource, such as `openstack.k8s.io/network=cloud.ovn`. */
+export function nodeRoleLabel(role: NodeRole, namespace: string, name: string): Record<string, string> {
+  return { [`${API_GROUP}/${role}`]: `${namespace}.${name}` };
+}
+
+interface NodeAgentOptions<Spec> {
+  /** The agent's name as it appears at the start of a condition message. */
+  readonly displayName: string;
+  readonly nodeSelector: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
+}
+
+/**
+ * Wraps a managed resource that runs privileged Pods on nodes.
+ *
+ * The resource is created only if the operator allows privileged Pods and the namespace enforces the Pod Security level
+ * `privileged`. Otherwise, the resource is deleted, its step completes without it, and the condition explains how to
+ * enable it. While the Namespace cannot be read, an existing object is left unchanged.
+ */
+export function privilegedNodeAgent<Spec>(
+  resource: ManagedResource<Spec>,
+  options: NodeAgentOptions<Spec>,
+): ManagedResource<Spec> {
+  const gated = optionalResource(resource, (scope) => findDisabledReason(scope, resource, options));
+  return {
+    ...gated,
+    isPrivileged: true,
+    observe: (scope) =>
+      isNamespaceUnreadable(scope) ? namespaceUnreadableObservation(scope, resource) : gated.observe(scope),
+    watches: (scope) => [
+      ...(resource.watches?.(scope) ?? []),
+      ...(scope.settings.allowPrivileged ? [{ type: Builtin.Namespace, ref: { name: scope.namespace } }] : []),
+    ],
+  };
+}
+
+/**
+ * Returns the `NodesReady` step. Existing node agents are still reconciled or deleted while an earlier step is
+ * incomplete.
+ */
+export function nodeAgentsStep<Spec, DependencyName extends string = never>(
+  agents: readonly ManagedResource<Spec>[],
+  ...dependencies: readonly DependencyName[]
+): ReconcileStep<Spec, DependencyName> {
+  return {
+    description:
+      'The DaemonSet Pods of this component run on the nodes that are labeled for it. This step is skipped if privileged Pods are not allowed.',
+    order: 'kept',
+    ...(dependencies.length === 0 ? {} : { dependsOn: dependencies }),
+    resources: agents,
+  };
+}
+
+const podSecurityLabel = KubernetesLabel.podSecurity;
+const maxLabelValueLength = 63;
+
+function findDisabledReason<Spec>(
+  scope: RenderContext<Spec>,
+  resource: ManagedResource<Spec>,
+  { displayName, nodeSelector }: NodeAgentOptions<Spec>,
+): DisabledReason | undefined {
+  const disabled = (reason: string, cause: string): DisabledReason => ({
+    reason,
+    message: `${displayName} (${resource.type.kind}/${resource.name(scope)}) is disabled because ${cause}`,
+  });
+  if (!scope.settings.allowPrivileged) {
+    return disabled(
+      'PrivilegedDisabled',
+      'this component requires privileged Pods, which the operator is not allowed to create. Set the Helm value clouds.allowPrivileged=true (flag --allow-privileged)',
+    );
+  }
+  const level = getNamespace(scope)?.metadata.labels?.[podSecurityLabel];
+  if (level !== 'privileged') {
+    const currentLevel = level === undefined ? 'has no Pod Security label' : `enforces the Pod Security level ${level}`;
+    return disabled(
+      'NamespaceNotPrivileged',
+      `this component requires privileged Pods, but Namespace/${scope.namespace} ${currentLevel}. Label the namespace with ${podSecurityLabel}=privileged`,
+    );
+  }
+  const oversizedLabel = Object.entries(nodeSelector(scope)).find(([, value]) => value.length > maxLabelValueLength);
+  if (oversizedLabel === undefined) return undefined;
+  return disabled(
+    'LabelTooLong',
+    `the value of the node label ${oversizedLabel.join('=')} would exceed the Kubernetes limit of ${maxLabelValueLength} characters. Use a shorter name for the custom resource or the namespace`,
+  );
+}
+
+function isNamespaceUnreadable<Spec>(scope: RenderContext<Spec>): boolean {
+  return scope.settings.allowPrivileged && getNamespace(scope) === undefined;
+}
+
+function namespaceUnreadableObservation<Spec>(
+  scope: RenderContext<Spec>,
+  resource: ManagedResource<Spec>,
+): Observation {
+  const name = resource.name(scope);
+  const live = scope.lookup.get(resource.type, { namespace: scope.namespace, name });
+  const message = `Namespace/${scope.namespace} cannot be read, so the operator cannot check whether its Pod Security level allows ${resource.type.kind}/${name}`;
+  const namespaceRef = { kind: 'Namespace', name: scope.namespace };
+  return {
+    health: 'blocked',
+    completed: live !== undefined,
+    reason: 'NamespaceUnknown',
+    message,
+    involvedObject: namespaceRef,
+  };
+}
+
+function getNamespace<Spec>(scope: RenderContext<Spec>): KubeObject | undefined {
+  return scope.lookup.get(Builtin.Namespace, { name: scope.namespace });
+}

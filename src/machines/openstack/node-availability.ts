@@ -1,0 +1,86 @@
+import { Builtin } from '../../kube/object.ts';
+import type { ManagedResource } from '../engine/managed-resource.ts';
+import type { ConditionInput } from '../engine/kind.ts';
+import type { RenderContext } from '../engine/render-context.ts';
+import { MAX_LISTED_NODES, type NodesStatus } from '../engine/status/nodes.ts';
+import { describeUnreachableNodes } from '../resources/daemon-set-rollout.ts';
+import { getDaemonSetPods, nodeNamesOf } from '../resources/daemon-set.ts';
+import { isPodReady } from '../resources/pods.ts';
+
+/**
+ * Options for a condition that counts ready nodes. A cloud needs at least one such node, but the custom resource can be
+ * Ready without any, for example if no node is labeled yet.
+ */
+interface NodeAvailabilityOptions<Spec> {
+  /** The condition type, such as `ComputesAvailable`. */
+  readonly type: string;
+  /** The counted items as they appear in the message, such as `compute hosts`. */
+  readonly pluralNoun: string;
+  /** The consequence of having no ready node, such as `Instances cannot be started`. */
+  readonly impact: string;
+  readonly workload: (scope: RenderContext<Spec>) => ManagedResource<Spec>;
+  /** Returns the nodes that cannot do their work even if their Pod is ready. */
+  readonly unusable?: (scope: RenderContext<Spec>) => UnusableNodes | undefined;
+}
+
+/** Nodes that are reachable but must not count as ready, and the condition reason and message for them. */
+export interface UnusableNodes {
+  readonly nodes: readonly string[];
+  readonly reason: string;
+  readonly message: string;
+}
+
+/**
+ * Counts the nodes of a DaemonSet, or the replicas of another workload. An unreachable or `unusable` node counts toward
+ * `total` but not toward `ready`. All counts are zero if the workload does not exist.
+ */
+export function countReadyNodes<Spec>(
+  scope: RenderContext<Spec>,
+  workload: ManagedResource<Spec>,
+  unusable: readonly string[] = [],
+): NodesStatus {
+  const live = scope.lookup.get(workload.type, { namespace: scope.namespace, name: workload.name(scope) });
+  if (live === undefined) return { ready: 0, total: 0 };
+  if (workload.type !== Builtin.DaemonSet) {
+    const { readyReplicas = 0 } = (live['status'] ?? {}) as { readyReplicas?: number };
+    const { replicas = 0 } = (live['spec'] ?? {}) as { replicas?: number };
+    return { ready: readyReplicas, total: replicas };
+  }
+  const { reachable, unreachableNodes, total } = getDaemonSetPods(scope, workload.id, live);
+  const ready = nodeNamesOf(reachable.filter(isPodReady)).filter((node) => !unusable.includes(node)).length;
+  return { ready, total, ...(unreachableNodes.length === 0 ? {} : { unreachable: [...unreachableNodes] }) };
+}
+
+/** Converts a node count to the value of `status.nodes` by truncating the list of unreachable nodes. */
+export function toNodesStatus({ unreachable, ...counts }: NodesStatus): NodesStatus {
+  return { ...counts, ...(unreachable === undefined ? {} : { unreachable: unreachable.slice(0, MAX_LISTED_NODES) }) };
+}
+
+/**
+ * Returns a condition that is True while at least one node is ready (ADR 15). Its reason is `Available` only if no node is
+ * unreachable or unusable. Otherwise, the message names those nodes.
+ */
+export function nodeAvailabilityCondition<Spec>(
+  options: NodeAvailabilityOptions<Spec>,
+): (scope: RenderContext<Spec>) => ConditionInput {
+  const { type, pluralNoun, impact } = options;
+  return (scope) => {
+    const workload = options.workload(scope);
+    const unusable = options.unusable?.(scope);
+    const { ready, total, unreachable } = countReadyNodes(scope, workload, unusable?.nodes);
+    const problems = [
+      ...(unreachable === undefined
+        ? []
+        : [{ reason: 'NodeUnreachable', message: describeUnreachableNodes(unreachable) }]),
+      ...(unusable === undefined ? [] : [unusable]),
+    ];
+    const summary = [`${ready} of ${total} ${pluralNoun} ready`, ...problems.map(({ message }) => message)].join('; ');
+    const [problem] = problems;
+    if (ready > 0) return { type, status: 'True', reason: problem?.reason ?? 'Available', message: summary };
+    if (problem !== undefined)
+      return { type, status: 'False', reason: problem.reason, message: `${impact}: ${summary}` };
+    const { reason, message } = workload.observe(scope);
+    const isDisabled = total === 0 && reason !== 'Available';
+    return { type, status: 'False', reason: isDisabled ? reason : 'NotReady', message: `${impact}: ${message}` };
+  };
+}

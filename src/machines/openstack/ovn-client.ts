@@ -1,0 +1,86 @@
+import type { V1Probe } from '@kubernetes/client-node';
+import type { KubeObject } from '../../kube/object.ts';
+import type { FileTemplates } from '../engine/managed-resource.ts';
+import type { RenderContext } from '../engine/render-context.ts';
+import type { IniSections } from '../engine/secret-template.ts';
+import { ovnTlsArgs as tlsOptionsIn } from '../kinds/ovn/raft.ts';
+import { staleOvsdbClientProbe } from './ovn-liveness-probes.ts';
+import { transportSecretName } from '../tls/transport-certificate.ts';
+
+/** The name and database addresses of an OVNNetwork, as clients read them from its status. */
+export interface OvnConnectionInfo {
+  readonly name: string;
+  readonly northboundDBAddresses?: string;
+  readonly southboundDBAddresses?: string;
+}
+
+/** Maps the suffixes of Neutron's OVN TLS options to the keys of the Secret that all OVN database clients share. */
+const tlsOptionKeys = { private_key: 'tls.key', certificate: 'tls.crt', ca_cert: 'ca.crt' } as const;
+
+const tlsDirectory = '/etc/openstack/ovn';
+const mountPathFor = (key: string): string => `${tlsDirectory}/${key}`;
+const configKeyFor = (key: string): string => `ovn-${key}`;
+
+/** Returns the connection details of the OVNNetwork that a Neutron resource depends on. */
+export function getOvnConnectionInfo<Spec>(scope: RenderContext<Spec>): OvnConnectionInfo {
+  const { name, object } = scope.dependency('network');
+  return ovnConnectionInfoFromStatus(name, object);
+}
+
+export function ovnConnectionInfoFromStatus(name: string, object: KubeObject | undefined): OvnConnectionInfo {
+  return { ...(object?.['status'] as Partial<OvnConnectionInfo> | undefined), name };
+}
+
+/** The client certificate exists only after the OVNNetwork has started, so the configuration omits it until then. */
+function hasAddresses({ southboundDBAddresses }: OvnConnectionInfo): boolean {
+  return southboundDBAddresses !== undefined;
+}
+
+/** Returns the `[ovn]` options for the given databases: their addresses and the paths of the client certificate. */
+export function ovnConfigSection(
+  network: OvnConnectionInfo,
+  ...databases: readonly ('nb' | 'sb')[]
+): IniSections[string] {
+  const { northboundDBAddresses: nb = '', southboundDBAddresses: sb = '' } = network;
+  const tlsEntries = hasAddresses(network) ? Object.entries(tlsOptionKeys) : [];
+  const options = databases.flatMap((database) => [
+    [`ovn_${database}_connection`, { nb, sb }[database]],
+    ...tlsEntries.map(([option, key]) => [`ovn_${database}_${option}`, mountPathFor(key)]),
+  ]);
+  return Object.fromEntries(options) as IniSections[string];
+}
+
+/**
+ * Returns the liveness probe that restarts a Neutron process after one of its databases was rebuilt, combined with
+ * `httpProbe`. Returns nothing for standalone databases, which have one address and no log index.
+ */
+export function ovnClientLivenessProbe(
+  network: OvnConnectionInfo,
+  databases: readonly ('nb' | 'sb')[],
+  httpProbe?: V1Probe,
+): { readonly liveness?: V1Probe } {
+  const { northboundDBAddresses: nb = '', southboundDBAddresses: sb = '' } = network;
+  if (!sb.includes(',')) return {};
+  const tlsOptions = tlsOptionsIn(tlsDirectory);
+  const remotes = databases.map((database) => ({ database, addresses: { nb, sb }[database], tlsOptions }));
+  return { liveness: staleOvsdbClientProbe(remotes, httpProbe) };
+}
+
+/** Maps the container path of each OVN client TLS file to its key in the `-config` Secret. */
+export function ovnClientCertificatePaths(network: OvnConnectionInfo): Readonly<Record<string, string>> {
+  if (!hasAddresses(network)) return {};
+  return Object.fromEntries(Object.values(tlsOptionKeys).map((key) => [mountPathFor(key), configKeyFor(key)]));
+}
+
+/** Returns the OVN client key, certificate and CA as files for the `-config` Secret. */
+export function ovnClientCertificateFiles(network: OvnConnectionInfo): FileTemplates {
+  if (!hasAddresses(network)) return {};
+  const { name } = network;
+  const secret = transportSecretName({ name });
+  return Object.fromEntries(
+    Object.values(tlsOptionKeys).map((key) => [
+      configKeyFor(key),
+      [{ secret, key, owner: `OVNNetwork/${name}`, encoding: 'pem' }],
+    ]),
+  );
+}

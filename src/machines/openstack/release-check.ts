@@ -1,0 +1,51 @@
+import type { RenderContext } from '../engine/render-context.ts';
+import type { BlockedResult } from '../resources/job.ts';
+import {
+  releaseBeforeRestore,
+  desiredRelease,
+  schemaRelease,
+  supportedReleases,
+  allowedUpgradeTargets,
+  type ImageSpec,
+} from './releases.ts';
+
+/**
+ * Returns the reason why the desired release cannot be rolled out on the recorded database schema, or undefined if it
+ * can.
+ */
+export function checkReleaseCompatibility<Spec extends ImageSpec>(
+  scope: RenderContext<Spec>,
+  image: string,
+): BlockedResult | undefined {
+  const desired = desiredRelease(scope);
+  const current = schemaRelease(scope.checkpoint);
+  const involvedObject = { kind: scope.kind, name: scope.name };
+  const reject = (message: string): BlockedResult => ({
+    blocked: { stalled: true, reason: 'IncompatibleRelease', message, involvedObject },
+  });
+  if (supportedReleases[desired] === undefined) {
+    const supported = Object.keys(supportedReleases).join(', ');
+    return reject(
+      `Release ${desired} (image ${image}) is not supported by this operator version. Supported releases: ${supported}`,
+    );
+  }
+  // A backup can be older than the data that it replaced, so only upgrades are restricted.
+  const previous = releaseBeforeRestore(scope.checkpoint);
+  if (previous !== undefined && desired > previous && !allowedUpgradeTargets(previous).includes(desired)) {
+    return reject(
+      `the database was at release ${previous} before the restore and cannot be upgraded directly to ${desired}; set ` +
+        `spec.release to ${allowedUpgradeTargets(previous).join(' or ')} first. If the backup has a later release, annotate the ` +
+        `MariaDB with openstack.k8s.io/accept-data=${scope.checkpoint.dataID}=restored:RELEASE`,
+    );
+  }
+  if (current === undefined || desired === current) return undefined;
+  if (desired < current)
+    return reject(
+      `Release ${desired} (image ${image}) is incompatible with the database schema of release ${current}. Set spec.release to ${current}, or restore a backup taken on ${desired} into a new control plane with the same name`,
+    );
+  const upgradeTargets = allowedUpgradeTargets(current);
+  if (upgradeTargets.includes(desired)) return undefined;
+  return reject(
+    `A direct upgrade from release ${current} to ${desired} is not supported. Set spec.release to ${upgradeTargets.join(' or ')} first`,
+  );
+}

@@ -1,0 +1,184 @@
+import type { KubeObject } from '../../kube/object.ts';
+import type { Checkpoint } from '../engine/checkpoint.ts';
+import type { RenderContext } from '../engine/render-context.ts';
+
+/**
+ * Facts about an OpenStack release. `test/config-escaping/releases.test.ts` checks them against the upstream packages.
+ */
+export interface OpenStackRelease {
+  /**
+   * True for a SLURP (Skip Level Upgrade Release Process) release, which can be upgraded directly to the next SLURP
+   * release.
+   */
+  readonly slurp: boolean;
+  /** The oldest nova-compute release that this release supports. Source: Nova's `OLDEST_SUPPORTED_SERVICE_VERSION`. */
+  readonly oldestComputeRelease: string;
+  /** The minimum Python version of the services. Source: `Requires-Python` in their package metadata. */
+  readonly minPythonVersion: string;
+  /**
+   * The base distributions for which Kolla publishes images, or undefined if they have not been checked. Source:
+   * `DEFAULT_BASE_TAGS` on the release's Kolla branch.
+   */
+  readonly baseDistros?: readonly string[];
+  /**
+   * Maps an older release to the services that can run that release on this release's schema. Those services can be
+   * rolled back without a restore. `npm run test:nightly -- e2e-schema-compatibility` tests each entry.
+   */
+  readonly compatibleWith?: Readonly<Record<string, readonly string[]>>;
+  /**
+   * Services whose upgrade to this release drops tables or columns that older releases use. No release in the table
+   * below has any.
+   */
+  readonly contractMigrations?: readonly string[];
+  /** Services whose WSGI module applies eventlet's patches by default. Source: `nova/api/openstack/__init__.py`. */
+  readonly eventletApis?: readonly string[];
+}
+
+const coreServices = ['Keystone', 'Glance', 'Placement', 'Neutron', 'Nova'];
+
+/** The OpenStack releases that this operator version supports, oldest first. */
+export const supportedReleases: Readonly<Record<string, OpenStackRelease>> = {
+  '2025.1': {
+    slurp: true,
+    oldestComputeRelease: '2024.1',
+    minPythonVersion: '3.9',
+    baseDistros: ['debian-bookworm', 'rocky-9', 'ubuntu-noble'],
+    eventletApis: ['Nova'],
+  },
+  '2025.2': {
+    slurp: false,
+    oldestComputeRelease: '2025.1',
+    minPythonVersion: '3.10',
+    baseDistros: ['debian-bookworm', 'rocky-10', 'ubuntu-noble'],
+    compatibleWith: { '2025.1': coreServices },
+    eventletApis: ['Nova'],
+  },
+  '2026.1': {
+    slurp: true,
+    oldestComputeRelease: '2025.1',
+    minPythonVersion: '3.10',
+    baseDistros: ['debian-trixie', 'rocky-10', 'ubuntu-noble'],
+    compatibleWith: { '2025.1': coreServices, '2025.2': coreServices },
+  },
+  '2026.2': {
+    slurp: false,
+    oldestComputeRelease: '2026.1',
+    minPythonVersion: '3.11',
+    compatibleWith: { '2026.1': coreServices },
+  },
+};
+
+/**
+ * The default release for a new control plane: the newest SLURP release whose Kolla images are known to be published.
+ */
+export const defaultRelease =
+  Object.keys(supportedReleases).findLast(
+    (name) => supportedReleases[name]?.slurp === true && supportedReleases[name].baseDistros !== undefined,
+  ) ?? '';
+
+/**
+ * Returns the releases to which `current` can be upgraded directly, oldest first: the next release and, from a SLURP
+ * release, the next SLURP release.
+ */
+export function allowedUpgradeTargets(current: string): readonly string[] {
+  const names = Object.keys(supportedReleases);
+  const later = names.slice(names.indexOf(current) + 1);
+  const isSlurp = (name: string): boolean => supportedReleases[name]?.slurp === true;
+  const nextSlurp = isSlurp(current) ? later.find(isSlurp) : undefined;
+  return later.filter((name, index) => index === 0 || name === nextSlurp);
+}
+
+/** Returns true if a service at `release` can run on the database schema of `newerRelease`. */
+export function isSchemaCompatible(kind: string, release: string, newerRelease: string): boolean {
+  return supportedReleases[newerRelease]?.compatibleWith?.[release]?.includes(kind) === true;
+}
+
+/** Returns true if the service must drop tables or columns after all of its Pods run this release. */
+export function hasContractMigration(kind: string, release: string): boolean {
+  return supportedReleases[release]?.contractMigrations?.includes(kind) === true;
+}
+
+/** Returns true if the API of this service runs under eventlet in this release, and so cannot use native threads. */
+export function apiUsesEventlet(kind: string, release: string): boolean {
+  return supportedReleases[release]?.eventletApis?.includes(kind) === true;
+}
+
+/** The spec fields that select the container images of a custom resource. */
+export interface ImageSpec {
+  readonly image?: string | undefined;
+  readonly release?: string | undefined;
+}
+
+/** Returns the release for a new custom resource that does not specify one. */
+export function releaseForNewResources({ settings }: Pick<RenderContext<unknown>, 'settings'>): string {
+  return settings.release ?? defaultRelease;
+}
+
+/**
+ * Returns the OpenStack release in an image tag, such as `2025.1` for `…/keystone:2025.1-ubuntu-noble`, or undefined if
+ * the tag does not start with a release.
+ */
+export function releaseInImageTag(image = ''): string | undefined {
+  const tag = /:([^/:]+)$/.exec(image.split('@')[0] ?? '')?.[1] ?? '';
+  return /^([0-9]{4}\.[0-9])(?![0-9])/.exec(tag)?.[1];
+}
+
+/**
+ * Returns the major and minor version in an image tag, such as `2025.1` for `…/mariadb-server:2025.1-ubuntu-noble` or
+ * `11.4` for `mariadb:11.4.2`. The patch version is ignored, because it can be downgraded safely.
+ */
+export function versionInImageTag(image: string): string | undefined {
+  return /:v?([0-9]+\.[0-9]+)(?:[^0-9/:][^/:]*)?$/.exec(image.split('@')[0] ?? '')?.[1];
+}
+
+/**
+ * Returns the release that a custom resource should run. The order of precedence is the tag of `spec.image`,
+ * `spec.release`, the recorded release, and the default. A newer default therefore never upgrades an existing resource.
+ */
+export function desiredRelease<Spec extends ImageSpec>(scope: RenderContext<Spec>): string {
+  const { cr, checkpoint } = scope;
+  return (
+    requestedRelease(cr.spec) ??
+    schemaRelease(checkpoint) ??
+    firstReleaseInImages(Object.values(checkpoint.completed)) ??
+    releaseForNewResources(scope)
+  );
+}
+
+/** Returns the release of a dependency, with the precedence of `desiredRelease`. */
+export function dependencyRelease<Spec>(scope: RenderContext<Spec>, dependency: string): string {
+  const { object } = scope.dependency(dependency);
+  if (object === undefined) return releaseForNewResources(scope);
+  return (
+    requestedRelease((object['spec'] ?? {}) as ImageSpec) ??
+    firstReleaseInImages(scope.deployedImages(object)) ??
+    releaseForNewResources(scope)
+  );
+}
+
+/** Returns `spec.release` of a custom resource. */
+export function specRelease(live: KubeObject | undefined): string | undefined {
+  return ((live?.['spec'] ?? {}) as ImageSpec).release;
+}
+
+/** Returns the recorded release of the database schema, or undefined if none is recorded or the data was replaced. */
+export function schemaRelease({ release }: Checkpoint): string | undefined {
+  return release === '' ? undefined : release;
+}
+
+/** The checkpoint entry with the release of the schema before a restore. The next successful migration empties it. */
+export const releaseBeforeRestoreKey = 'release-before-restore';
+
+/** Returns the release that the schema had before a restore, for as long as the release of the restored data is unknown. */
+export function releaseBeforeRestore(checkpoint: Checkpoint): string | undefined {
+  const previous = checkpoint.jobOutputs[releaseBeforeRestoreKey];
+  return schemaRelease(checkpoint) !== undefined || previous === '' ? undefined : previous;
+}
+
+function requestedRelease({ image, release }: ImageSpec): string | undefined {
+  return releaseInImageTag(image) ?? release;
+}
+
+function firstReleaseInImages(images: readonly string[]): string | undefined {
+  return images.map((image) => releaseInImageTag(image)).find((release) => release !== undefined);
+}

@@ -1,0 +1,37 @@
+import { describe, expect, it } from 'vitest';
+import { renderTemplate } from '../engine/secret-template.ts';
+import { httpProbes } from '../resources/pod-spec.ts';
+import { tcpConnectedProbes } from './service-container.ts';
+import { renderUwsgiConfig } from './uwsgi.ts';
+
+describe('container probes', () => {
+  it('probe a daemon frequently only during startup', () => {
+    const { startup, readiness } = tcpConnectedProbes(5672);
+    expect([startup?.periodSeconds, readiness?.periodSeconds]).toEqual([2, 10]);
+    // /proc/net/tcp shows port 5672 in hexadecimal.
+    expect(startup?.exec?.command?.at(-1)).toContain(':(1628)$');
+  });
+
+  it('keep a busy API in its Service for at least 30 s', () => {
+    const { readiness } = httpProbes(5000, '/v3');
+    expect((readiness?.periodSeconds ?? 0) * (readiness?.failureThreshold ?? 3)).toBeGreaterThanOrEqual(30);
+  });
+
+  it('wait at least three minutes before restarting a busy API', () => {
+    const { liveness } = httpProbes(9696, '/healthcheck');
+    expect((liveness?.periodSeconds ?? 0) * (liveness?.failureThreshold ?? 3)).toBeGreaterThanOrEqual(180);
+  });
+});
+
+describe('uwsgi', () => {
+  it('starts one process and adds more only under load', () => {
+    const text = renderTemplate(renderUwsgiConfig({ module: 'a.wsgi:application', port: 1 }), () => '');
+    expect(text).toMatch(/^cheaper = 1$/m);
+    expect(text).toMatch(/^processes = 4$/m);
+  });
+
+  it('allows a new worker at least 60 s to load before it stops an idle one', () => {
+    const text = renderTemplate(renderUwsgiConfig({ module: 'a.wsgi:application', port: 1 }), () => '');
+    expect(Number(/^cheaper-overload = (\d+)$/m.exec(text)?.[1])).toBeGreaterThanOrEqual(60);
+  });
+});

@@ -1,0 +1,83 @@
+import type { RenderContext } from '../engine/render-context.ts';
+import type { IniSections } from '../engine/secret-template.ts';
+import { isHighlyAvailable, usesClusteredDependency } from './availability.ts';
+
+/** The connect timeout after which a client tries the next proxy address of a MariaDB cluster. */
+export const databaseFailoverTimeoutSeconds = 1;
+
+/**
+ * A lost node does not close its connections, so the kernel keeps them open for about 15 minutes. Clients of a cluster time
+ * out earlier and connect to another member. Clients of a single server keep the defaults, which also allow long queries.
+ */
+const clusterTimeouts = {
+  database: {
+    connection_parameters: `connect_timeout=${databaseFailoverTimeoutSeconds}&read_timeout=20&write_timeout=20`,
+  },
+  messaging: { heartbeat_timeout_threshold: 15 },
+  // The client sends a probe after this many idle milliseconds, and waits as long again for the reply.
+  network: { ovsdb_probe_interval: 10_000 },
+};
+
+/** Returns the timeout options for the configuration section that connects a service to the dependency. */
+export function clusterClientTimeouts<Spec>(
+  scope: RenderContext<Spec>,
+  dependency: keyof typeof clusterTimeouts,
+): IniSections[string] {
+  return usesClusteredDependency(scope, dependency) ? clusterTimeouts[dependency] : {};
+}
+
+/**
+ * How long a client skips an unresponsive Memcached server. The upstream default is 300 s, even if the server returns
+ * sooner.
+ */
+const memcachedDeadRetrySeconds = 3;
+
+/** Options of `[keystone_authtoken]` and `[cache]` that bound the wait for Keystone and Memcached. */
+export function tokenValidationTimeouts<Spec>(scope: RenderContext<Spec>): {
+  authtoken: IniSections[string];
+  cache: IniSections[string];
+} {
+  return {
+    authtoken: {
+      http_connect_timeout: apiTimeout(scope, 10),
+      memcache_pool_dead_retry: memcachedDeadRetrySeconds,
+      memcache_pool_socket_timeout: 1,
+    },
+    cache: { memcache_dead_retry: memcachedDeadRetrySeconds },
+  };
+}
+
+/**
+ * Returns environment variables that remove the database read and write timeouts for a Job, because one migration step
+ * can take an hour. The variables override the configuration files.
+ */
+export function jobDatabaseTimeoutEnv<Spec>(scope: RenderContext<Spec>): Readonly<Record<string, string>> | undefined {
+  if (!usesClusteredDependency(scope, 'database')) return undefined;
+  const sections = ['DATABASE', 'API_DATABASE', 'PLACEMENT_DATABASE'];
+  return Object.fromEntries(sections.map((section) => [`OS_${section}__CONNECTION_PARAMETERS`, 'connect_timeout=10']));
+}
+
+/**
+ * The keystoneauth `timeout` of a section that configures calls to another API. It applies to the connection and to each read.
+ * Without it, an unresponsive API would eventually occupy all threads of its callers.
+ */
+export function apiCallTimeoutOptions<Spec>(scope: RenderContext<Spec>, seconds: number): IniSections[string] {
+  return { timeout: apiTimeout(scope, seconds) };
+}
+
+/** Without high availability, a retry reaches the same Pod, so callers wait at least 30 s for an API that is only busy. */
+function apiTimeout<Spec>(scope: RenderContext<Spec>, seconds: number): number {
+  return isHighlyAvailable(scope) ? seconds : Math.max(seconds, 30);
+}
+
+/**
+ * Returns TCP keepalive sysctls for highly available services and for the proxies and members of a Galera cluster.
+ *
+ * With them, the kernel closes all idle connections to a lost node after 8 s. Without them, a request times out on each
+ * pooled connection in sequence, and a transaction from the lost node keeps its locks for two hours.
+ */
+export function tcpKeepaliveSysctls<Spec>(scope: RenderContext<Spec>): { sysctls?: { name: string; value: string }[] } {
+  if (!isHighlyAvailable(scope) && (scope.cr.spec as { galeraEnabled?: boolean }).galeraEnabled !== true) return {};
+  const settings = Object.entries({ time: '3', intvl: '1', probes: '5' });
+  return { sysctls: settings.map(([name, value]) => ({ name: `net.ipv4.tcp_keepalive_${name}`, value })) };
+}

@@ -1,0 +1,178 @@
+import type { FileTemplates } from '../engine/managed-resource.ts';
+import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
+import { iniTemplate, type IniSections, type SecretTemplate } from '../engine/secret-template.ts';
+import { tlsPort } from '../engine/ingress-rules.ts';
+import { apiCpuRequest } from './availability.ts';
+import { apiUsesEventlet, desiredRelease, type ImageSpec } from './releases.ts';
+import { apiCertificateSecretName } from '../tls/served-certificate.ts';
+import { isPlainHttpServed, apiPortsForTlsMode, apiCertificateDirectory } from '../tls/api-tls.ts';
+import type { TlsSpec } from './spec-fields.ts';
+import { httpProbes, type ContainerMount, type ContainerOptions } from '../resources/pod-spec.ts';
+import { kollaVenvBinary } from './service-container.ts';
+import {
+  databaseReadinessProbe,
+  readinessPath,
+  databaseReadinessScript,
+  type DatabaseConfigLocation,
+} from './database-readiness.ts';
+
+interface UwsgiServerOptions extends DatabaseConfigLocation {
+  readonly module: string;
+  readonly port: number;
+  /** Passes the server's start time to the application, with the same value in every process. */
+  readonly startTime?: boolean;
+  /** Set if request bodies can be disk images, and if work continues after the response is sent. */
+  readonly handlesLargeTransfers?: boolean;
+}
+
+/**
+ * Returns the uWSGI configuration and the readiness application for the `-config` Secret. Pass `name` if the service
+ * has several servers.
+ */
+export function uwsgiConfigFiles<Spec>(
+  scope: RenderContext<Spec>,
+  server: UwsgiServerOptions,
+  name = 'uwsgi.ini',
+): FileTemplates {
+  return {
+    [name]: renderUwsgiConfig(server, scope.cr.spec as TlsSpec),
+    'ready.py': [databaseReadinessScript(scope, server)],
+  };
+}
+
+/** The HTTP paths of a service's own health checks. `livenessPath` defaults to `startupPath`. */
+export interface HealthCheckPaths {
+  readonly startupPath: string;
+  readonly livenessPath?: string;
+}
+
+/** Returns the command, ports, probes, requests and mounts of a container that runs an API under uWSGI. */
+export function uwsgiContainerOptions<Spec>(
+  scope: RenderContext<Spec>,
+  options: {
+    readonly directory: string;
+    readonly port: number;
+    readonly healthPaths: HealthCheckPaths;
+    readonly ini?: string;
+  },
+): Pick<ContainerOptions, 'command' | 'ports' | 'startup' | 'readiness' | 'liveness' | 'requests'> & {
+  readonly mounts: readonly ContainerMount[];
+} {
+  const { directory, port, healthPaths, ini: name = 'uwsgi.ini' } = options;
+  const secret = managedResourceName(scope, 'config');
+  const file = (fileName: string): ContainerMount => ({ path: `${directory}/${fileName}`, secret, file: fileName });
+  const tlsSpec = scope.cr.spec as TlsSpec;
+  const servesPlainHttp = isPlainHttpServed(tlsSpec);
+  const probes = httpProbes(
+    servesPlainHttp ? port : tlsPort(port),
+    healthPaths.startupPath,
+    healthPaths.livenessPath,
+    servesPlainHttp ? 'HTTP' : 'HTTPS',
+  );
+  // The readiness application shares the service's interpreter, so that common modules are loaded only once.
+  const readinessAppArguments = ['--single-interpreter', '--mount', `${readinessPath}=${directory}/ready.py`];
+  const isEventlet = apiUsesEventlet(scope.kind, desiredRelease(scope as RenderContext<ImageSpec>));
+  return {
+    command: [
+      kollaVenvBinary('uwsgi'),
+      '--ini',
+      `${directory}/${name}`,
+      ...(isEventlet ? eventletArguments : []),
+      ...readinessAppArguments,
+      '--route',
+      `^${readinessPath}$ setapp:${readinessPath}`,
+    ],
+    ports: apiPortsForTlsMode(tlsSpec, port),
+    requests: { ...apiCpuRequest(scope), ...(isEventlet ? { memory: '320Mi' } : {}) },
+    // mutation-site: api-without-probes
+    ...probes,
+    ...databaseReadinessProbe(probes),
+    mounts: [
+      file(name),
+      file('ready.py'),
+      ...(tlsSpec.tls === undefined
+        ? []
+        : [{ path: apiCertificateDirectory, secret: apiCertificateSecretName(scope) }]),
+    ],
+  };
+}
+
+/**
+ * Threads keep one slow request from blocking other requests and the probes. Each process loads the whole application, so
+ * uWSGI starts with one and adds another only after 60 s of continuous load. It removes the oldest process after 60 idle
+ * seconds and counts a process that is still loading as idle, so this period must exceed the loading time.
+ */
+const defaultWorkerOptions = { processes: 4, cheaper: 1, 'cheaper-overload': 60, threads: 8 };
+
+/**
+ * An application that eventlet patches must not run in several native threads, so it gets two processes instead. These
+ * options are arguments because they must change together with the image, and the configuration file does not.
+ */
+const eventletArguments = ['--threads', '1', '--cheaper', '2'];
+
+/**
+ * Each transfer occupies a thread until it completes, and probes also need one. Idle processes are not stopped, because
+ * they may be running a background import. The timeouts (4 s by default) and the chunk limit (1 MiB by default) are
+ * raised for clients that pause or send large chunks.
+ */
+const transferWorkerOptions = {
+  processes: 2,
+  threads: 32,
+  'socket-timeout': 600,
+  'chunked-input-timeout': 600,
+  'chunked-input-limit': 16 * 1024 * 1024,
+};
+
+/**
+ * Returns the options of the TLS listener. uWSGI's router process terminates TLS, because a busy worker delays the
+ * handshake and gateways wait only ten seconds for it. Servers for large transfers have spare threads, so their workers
+ * terminate TLS directly.
+ */
+function tlsListenerOptions({
+  port,
+  handlesLargeTransfers: isForTransfers,
+}: Pick<UwsgiServerOptions, 'port' | 'handlesLargeTransfers'>): IniSections[string] {
+  const listener = `0.0.0.0:${tlsPort(port)},${apiCertificateDirectory}/tls.crt,${apiCertificateDirectory}/tls.key`;
+  if (isForTransfers === true) return { 'https-socket': listener };
+  const socket = '/tmp/uwsgi.sock';
+  return {
+    https: listener,
+    socket,
+    'http-to': socket,
+    'http-timeout': 600,
+    'http-buffer-size': 65535,
+    'socket-timeout': 15,
+  };
+}
+
+/** Returns the `uwsgi.ini` for one WSGI module. */
+export function renderUwsgiConfig(
+  options: Omit<UwsgiServerOptions, keyof DatabaseConfigLocation>,
+  tlsSpec: TlsSpec = {},
+): SecretTemplate {
+  return iniTemplate({
+    uwsgi: {
+      ...(isPlainHttpServed(tlsSpec) ? { 'http-socket': `0.0.0.0:${options.port}` } : {}),
+      ...(tlsSpec.tls === undefined ? {} : tlsListenerOptions(options)),
+      module: options.module,
+      virtualenv: '/var/lib/kolla/venv',
+      master: true,
+      ...(options.handlesLargeTransfers === true ? transferWorkerOptions : defaultWorkerOptions),
+      'enable-threads': true,
+      'lazy-apps': true,
+      'thunder-lock': true,
+      'die-on-term': true,
+      'hook-master-start': 'unix_signal:15 gracefully_kill_them_all',
+      'worker-reload-mercy': 80,
+      // uWSGI exits if the application fails to load, so the Pod status shows the error. It would otherwise return 500
+      // indefinitely.
+      'need-app': true,
+      'buffer-size': 65535,
+      // Without this header, keep-alive clients lose requests when a worker closes the connection.
+      'add-header': 'Connection: close',
+      'log-x-forwarded-for': true,
+      ...(options.startTime === true ? { 'start-time': '%t' } : {}),
+      'route-user-agent': '^kube-probe.* donotlog:',
+    },
+  });
+}

@@ -1,0 +1,95 @@
+import { isSameImage } from '../../kube/difference.ts';
+import type { KubeObject } from '../../kube/object.ts';
+import type { ManagedResource, Observation } from '../engine/managed-resource.ts';
+import type { RenderContext } from '../engine/render-context.ts';
+import { isOlderVersion } from './downgrade-guard.ts';
+import { versionInImageTag } from './releases.ts';
+import { workloadImage } from '../resources/rollout.ts';
+
+/** Workloads of one resource that receive a new image at the same time. */
+export interface UpgradeStage {
+  /** The IDs of the managed resources in this stage. */
+  readonly ids: readonly string[];
+  /**
+   * Returns true if a workload receives its image without waiting for other stages. A stage needs this if the readiness of
+   * another stage depends on it. Otherwise, a broken image could never be replaced.
+   */
+  readonly skipsWait?: (observation: Observation) => boolean;
+}
+
+/**
+ * Returns a function that makes a workload follow the order of `stages` when its image changes. Apply it to every
+ * workload that a stage names. It returns other managed resources unchanged.
+ *
+ * A workload keeps its image until the earlier stages are rolled out. While it waits, it receives no other update.
+ *
+ * @param rollbackOrder The order of the stages if the tag of the desired image has a lower version than the current
+ * one.
+ */
+export function orderWorkloadUpgrades<Spec>(
+  stages: readonly UpgradeStage[],
+  rollbackOrder: 'reverse' | 'same',
+): (resource: ManagedResource<Spec>) => ManagedResource<Spec> {
+  const resources = new Map<string, ManagedResource<Spec>>();
+  return (resource) => {
+    const index = stages.findIndex(({ ids }) => ids.includes(resource.id));
+    if (index === -1) return resource;
+    resources.set(resource.id, resource);
+    const observe = (scope: RenderContext<Spec>): Observation => {
+      const observation = resource.observe(scope);
+      const change = pendingChange(scope, resource, observation);
+      if (change === undefined || stages[index]?.skipsWait?.(observation) === true) return observation;
+      const predecessors =
+        change === 'rollback' && rollbackOrder === 'reverse'
+          ? stages.slice(index + 1).toReversed()
+          : stages.slice(0, index);
+      for (const other of predecessors.flatMap(({ ids }) => ids.flatMap((id) => resources.get(id) ?? []))) {
+        const otherObservation = other.observe(scope);
+        const isRolledOut =
+          liveObject(scope, other) === undefined ||
+          (otherObservation.completed && otherObservation.health !== 'blocked');
+        // After an interrupted upgrade, two workloads can approach a version from opposite sides. Neither waits.
+        const isOpposite = (pendingChange(scope, other, otherObservation) ?? change) !== change;
+        if (!isRolledOut && !isOpposite)
+          return waitingFor(otherObservation, observation, `${resource.type.kind}/${resource.name(scope)}`);
+      }
+      return observation;
+    };
+    return { ...resource, observe };
+  };
+}
+
+/** Returns the direction of an image change that the spec requests and that is not applied yet. */
+function pendingChange<Spec>(
+  scope: RenderContext<Spec>,
+  resource: ManagedResource<Spec>,
+  { action }: Observation,
+): 'upgrade' | 'rollback' | undefined {
+  const live = liveObject(scope, resource);
+  if (live === undefined || action?.verb !== 'apply' || action.cause !== 'desiredState') return undefined;
+  const [current = '', desired = ''] = [live, action.object].map(workloadImage);
+  if (isSameImage(desired, current)) return undefined;
+  const [from, to] = [current, desired].map(versionInImageTag);
+  return from !== undefined && to !== undefined && isOlderVersion(to, from) ? 'rollback' : 'upgrade';
+}
+
+function liveObject<Spec>(scope: RenderContext<Spec>, resource: ManagedResource<Spec>): KubeObject | undefined {
+  return scope.lookup.get(resource.type, { namespace: scope.namespace, name: resource.name(scope) });
+}
+
+/** Withholds the update, and reports the state of the blocking workload as the cause. */
+function waitingFor(blocker: Observation, { action: _, ...observation }: Observation, name: string): Observation {
+  const { reason, involvedObject, stalled = false, warning = false } = blocker;
+  const message = `${name} keeps its current image until the workload that must be upgraded first has finished its rollout; ${blocker.message}`;
+  return {
+    ...observation,
+    health: 'progressing',
+    completed: false,
+    rollingOut: true,
+    reason,
+    message,
+    involvedObject,
+    stalled,
+    warning,
+  };
+}

@@ -1,0 +1,264 @@
+import { findDifferentPaths, findFirstDifference } from '../../kube/difference.ts';
+import type { KubeObject, ResourceType } from '../../kube/object.ts';
+import { Annotation, pruneProtectionAnnotations } from '../engine/annotations.ts';
+import type {
+  ManagedResource,
+  ManagedResourceVerb,
+  Action,
+  FileTemplates,
+  Observation,
+  SecretValueDigests,
+  UpdateCause,
+} from '../engine/managed-resource.ts';
+import { imageRewriteHint } from '../engine/images.ts';
+import { isSameInputValue } from '../engine/checkpoint.ts';
+import { findOwnershipConflict } from '../engine/ownership.ts';
+import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
+import { buildDeleteAction } from './delete-action.ts';
+import { detectForeignFields, revertDrift, removeForeignFields, type SpecDefaulter } from './drift.ts';
+
+/** Declares the desired state of a managed resource and how to assess the health of its live object. */
+export interface AppliedResourceOptions<Spec> {
+  readonly id: string;
+  /** The object is named `<cr>-<suffix>`. Defaults to `id`. */
+  readonly suffix?: string;
+  readonly type: ResourceType;
+  readonly verb?: ManagedResourceVerb;
+  readonly holds?: 'data' | 'nothing';
+  /** Returns the desired object without a status, or the reason why it cannot be computed yet. */
+  readonly desired: (scope: RenderContext<Spec>, self: ManagedResource<Spec>) => DesiredResult;
+  /**
+   * Set this if other clients must not add any field to the spec. Returns the desired spec with all defaults filled in.
+   */
+  readonly withDefaults?: SpecDefaulter;
+  /** Assesses the health of the live object. If omitted, the object is ready as soon as it exists. */
+  readonly assessHealth?: (scope: RenderContext<Spec>, live: KubeObject, desired: DesiredObject) => HealthResult;
+}
+
+/** The desired state of one Kubernetes object. */
+export interface DesiredObject {
+  readonly object: KubeObject;
+  readonly files?: FileTemplates;
+  readonly secretDigests?: SecretValueDigests;
+  /**
+   * The digest of `files` and of the Secret values that they reference. It is needed because `object` does not include
+   * their content.
+   */
+  readonly contentDigest?: string;
+  /**
+   * Annotations for other controllers. The operator writes them with every apply, but does not check them for drift.
+   */
+  readonly extraAnnotations?: Readonly<Record<string, string>> | undefined;
+}
+
+/** The desired object, or the reason why it is blocked or cannot be computed. */
+export type DesiredResult = DesiredObject | { readonly blocked: BlockingReason } | UndeterminedState;
+
+type BlockingReason = Omit<Observation, 'health' | 'completed' | 'action'>;
+
+/** The reason why the desired state cannot be computed at the moment. An existing object is left unchanged. */
+export interface UndeterminedState {
+  readonly unknown: BlockingReason;
+}
+
+/** The result of a health check on a live object. */
+export type HealthResult = Pick<Observation, 'health' | 'completed' | 'reason' | 'message'> &
+  Partial<Omit<Observation, 'health' | 'completed' | 'reason' | 'message'>> & {
+    /** Describes drift that a field comparison cannot detect, such as modified Secret data. */
+    readonly hiddenDrift?: string;
+  };
+
+/**
+ * Declares a resource that the operator manages with server-side apply. The object is created if it is missing, and
+ * drift is reverted. An object with another owner is reported as a conflict and left unchanged.
+ */
+export function serverSideAppliedResource<Spec>(options: AppliedResourceOptions<Spec>): ManagedResource<Spec> {
+  const resource: ManagedResource<Spec> = {
+    id: options.id,
+    type: options.type,
+    verb: options.verb ?? 'apply',
+    holds: options.holds ?? 'nothing',
+    name: (scope) => managedResourceName(scope, options.suffix ?? options.id),
+    observe: (scope) => observeAppliedResource(scope, options, resource),
+  };
+  return resource;
+}
+
+function observeAppliedResource<Spec>(
+  scope: RenderContext<Spec>,
+  options: AppliedResourceOptions<Spec>,
+  resource: ManagedResource<Spec>,
+): Observation {
+  const name = resource.name(scope);
+  const involvedObject = { kind: options.type.kind, name };
+  if (options.type.isOptional === true && !scope.lookup.isServed(options.type))
+    return crdNotInstalled(options.type, involvedObject, scope.now);
+  const desired = options.desired(scope, resource);
+  const live = scope.lookup.get(options.type, { namespace: scope.namespace, name });
+  // An existing object stays unchanged and counts as completed while its desired state is unknown.
+  if ('unknown' in desired) return { ...desired.unknown, health: 'blocked', completed: live !== undefined };
+  if ('blocked' in desired) return { ...desired.blocked, health: 'blocked', completed: false };
+  const object = withAppliedDigest(scope, desired);
+  const objectToApply = withExtraAnnotations(object, desired.extraAnnotations);
+  const files = desired.files === undefined ? {} : { files: desired.files, secretDigests: desired.secretDigests ?? {} };
+  if (live === undefined) {
+    return {
+      health: 'absent',
+      completed: false,
+      reason: 'Absent',
+      message: `${involvedObject.kind}/${name} does not exist yet`,
+      involvedObject,
+      action: {
+        verb: 'create',
+        type: options.type,
+        object: objectToApply,
+        isRecreation: options.id in scope.checkpoint.completed,
+        ...files,
+      },
+    };
+  }
+  if (live.metadata.deletionTimestamp !== undefined) {
+    return {
+      health: 'absent',
+      completed: false,
+      reason: 'Terminating',
+      message: `${involvedObject.kind}/${name} is being deleted`,
+      involvedObject,
+    };
+  }
+  const conflict = findOwnershipConflict(scope, resource, live, object);
+  if (conflict !== undefined) return conflict;
+  const { hiddenDrift, ...assessment } = assessLiveObject(scope, options, live, { ...desired, object });
+  // If the desired state has changed, extra fields may come from the previous apply. The next apply removes those.
+  const isDesiredUnchanged = isLastApplied(live, { object });
+  const addedFields = isDesiredUnchanged ? detectForeignFields(live, object, options.withDefaults) : undefined;
+  const removal = addedFields === undefined ? {} : removeForeignFields(scope, options.type, live, addedFields);
+  if (removal.action !== undefined) return { involvedObject, ...assessment, ...removal };
+  // The patch for the additions is backing off. Changes that it does not cover are reverted independently.
+  const fieldDifference =
+    addedFields === undefined ? cachedDifference(live, object) : findObjectDifference(addedFields.patched, object);
+  const difference =
+    fieldDifference ?? (hiddenDrift === undefined ? undefined : { why: hiddenDrift, fields: ['data'] });
+  if (difference === undefined || assessment.action !== undefined) return { involvedObject, ...assessment, ...removal };
+  const uid = live.metadata.uid ?? '';
+  if (live['immutable'] === true) {
+    const deletionReason = `${difference.why}. The object has immutable: true and cannot be updated, so the operator deletes and recreates it`;
+    return {
+      involvedObject,
+      ...assessment,
+      action: buildDeleteAction(options.type, live, 'Background', deletionReason),
+    };
+  }
+  const action: Action = { verb: 'apply', type: options.type, object: objectToApply, uid, ...difference, ...files };
+  // mutation-site: existing-object-not-updated
+  if (!isDesiredUnchanged) return { involvedObject, ...assessment, action };
+  const repair = revertDrift(scope, live, action, imageRewriteHint(scope, object, live));
+  const requeueAt = Math.min(removal.requeueAt ?? Infinity, repair.requeueAt ?? Infinity);
+  return { involvedObject, ...assessment, ...removal, ...repair, ...(requeueAt === Infinity ? {} : { requeueAt }) };
+}
+
+/**
+ * Reports a missing CRD. The operator polls every 30 s, because no watch event announces the installation of the CRD.
+ */
+function crdNotInstalled(
+  { kind, group, version }: ResourceType,
+  involvedObject: Observation['involvedObject'],
+  now: number,
+): Observation {
+  const message = `The CRD for ${kind} (${group}/${version}) is not installed in the cluster`;
+  return {
+    health: 'blocked',
+    completed: false,
+    reason: 'CRDNotInstalled',
+    message,
+    involvedObject,
+    stalled: true,
+    requeueAt: now + 30_000,
+  };
+}
+
+function assessLiveObject<Spec>(
+  scope: RenderContext<Spec>,
+  options: AppliedResourceOptions<Spec>,
+  live: KubeObject,
+  desired: DesiredObject,
+): HealthResult {
+  if (options.assessHealth !== undefined) return options.assessHealth(scope, live, desired);
+  return { health: 'ready', completed: true, reason: 'Exists', message: `${live.kind}/${live.metadata.name} exists` };
+}
+
+/**
+ * Returns the desired object with an annotation that holds its digest. The digest changes when a field is removed from
+ * the desired state, which a field comparison would miss. The digest also covers the namespace.
+ */
+function withAppliedDigest<Spec>(scope: RenderContext<Spec>, desired: DesiredObject): KubeObject {
+  const digest = scope.sign(JSON.stringify([desired.object, desired.contentDigest ?? desired.extraAnnotations]));
+  const { metadata } = desired.object;
+  return {
+    ...desired.object,
+    metadata: { ...metadata, annotations: { ...metadata.annotations, [Annotation.applied]: digest } },
+  };
+}
+
+function withExtraAnnotations(object: KubeObject, extraAnnotations: DesiredObject['extraAnnotations']): KubeObject {
+  if (extraAnnotations === undefined) return object;
+  const { metadata } = object;
+  return { ...object, metadata: { ...metadata, annotations: { ...extraAnnotations, ...metadata.annotations } } };
+}
+
+/** Returns true if the desired state has not changed since the last apply. Any remaining difference is then drift. */
+export function isLastApplied(live: KubeObject, { object }: DesiredObject): boolean {
+  const [last, desired] = [live, object].map(({ metadata }) => metadata.annotations?.[Annotation.applied]);
+  return isSameInputValue(last, desired);
+}
+
+const differenceCache = new WeakMap<
+  KubeObject,
+  { readonly desiredDigest: string; readonly difference: Difference | undefined }
+>();
+
+/**
+ * Compares the live object with the desired one. The result is cached for each live object and desired-state digest.
+ */
+function cachedDifference(live: KubeObject, object: KubeObject): Difference | undefined {
+  const desiredDigest = object.metadata.annotations?.[Annotation.applied] ?? '';
+  const cached = differenceCache.get(live);
+  if (cached?.desiredDigest === desiredDigest) return cached.difference;
+  const difference = findObjectDifference(live, object);
+  differenceCache.set(live, { desiredDigest, difference });
+  return difference;
+}
+
+/** Why a live object must be updated. */
+interface Difference {
+  /** Absent if another client changed the object. */
+  readonly cause?: UpdateCause;
+  /** The message for Events and the status. */
+  readonly why: string;
+  /** The paths of all fields that another client changed. */
+  readonly fields?: readonly string[];
+}
+
+/** Returns the first difference between the live and the desired object, or undefined if there is none. */
+export function findObjectDifference(live: object, desired: KubeObject): Difference | undefined {
+  const difference = findFirstDifference(withoutStatus(desired), live);
+  if (difference === undefined) return undefined;
+  if (difference.path.includes(Annotation.applied))
+    return { cause: 'desiredState', why: 'the desired state has changed' };
+  if (difference.path.includes(Annotation.proof))
+    return {
+      cause: 'ownershipMetadata',
+      why: 'adding the ownership signature, an annotation that proves that this operator manages the object',
+    };
+  if (Object.keys(pruneProtectionAnnotations).some((name) => difference.path.endsWith(name)))
+    return { cause: 'ownershipMetadata', why: 'adding annotations that prevent pruning by Argo CD and Flux' };
+  return {
+    why: `${difference.path} was ${difference.actual} instead of the desired value ${difference.desired}`,
+    fields: findDifferentPaths(withoutStatus(desired), live),
+  };
+}
+
+function withoutStatus(object: KubeObject): KubeObject {
+  const { status: _, ...rest } = object;
+  return rest as KubeObject;
+}

@@ -1,0 +1,169 @@
+import { describe, expect, it } from 'vitest';
+import { numbersIn } from '../../../test/support/messages.ts';
+import type { KubeObject } from '../../kube/object.ts';
+import {
+  nextMemberCount,
+  clusterRolloutStatus,
+  nextClusterReplicas,
+  type QuorumClusterState,
+} from './cluster-members.ts';
+import { statefulSetRolloutStatus } from './rollout.ts';
+
+type MemberState = 'answers' | 'lost' | 'out of sight' | 'coming back' | 'has no room';
+
+const statuses: Readonly<Record<MemberState, object>> = {
+  answers: { containerStatuses: [{ name: 'server', ready: true, state: { running: {} } }] },
+  lost: {
+    conditions: [{ type: 'Ready', status: 'False', lastTransitionTime: '2030-01-01T00:00:00Z' }],
+    containerStatuses: [{ name: 'server', ready: false, state: { running: {} } }],
+  },
+  'out of sight': {
+    phase: 'Running',
+    conditions: [{ type: 'Ready', status: 'False' }],
+    containerStatuses: [{ name: 'server', ready: true, state: { running: {} } }],
+  },
+  'coming back': { containerStatuses: [{ name: 'server', ready: false, state: { waiting: {} } }] },
+  'has no room': { conditions: [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable' }] },
+};
+
+function pod(ordinal: number, state: MemberState): KubeObject {
+  const labels = { 'controller-revision-hash': 'now' };
+  return { apiVersion: 'v1', kind: 'Pod', metadata: { name: `m-${ordinal}`, labels }, status: statuses[state] };
+}
+
+function statefulSet(replicas: number, type = 'OnDelete'): KubeObject {
+  const counts = { replicas, readyReplicas: replicas, updatedReplicas: replicas };
+  return {
+    apiVersion: 'apps/v1',
+    kind: 'StatefulSet',
+    metadata: { name: 'm', generation: 1 },
+    spec: { replicas, updateStrategy: { type } },
+    status: { observedGeneration: 1, updateRevision: 'now', currentRevision: 'now', ...counts },
+  };
+}
+
+function cluster(states: readonly MemberState[], rest: Partial<QuorumClusterState>): QuorumClusterState {
+  const pods = states.map((state, ordinal) => pod(ordinal, state));
+  const history = { recorded: undefined, claims: () => states.length, holdsData: () => true };
+  return {
+    ...history,
+    live: statefulSet(states.length),
+    pods,
+    desired: 3,
+    publishedCount: () => undefined,
+    scaleDownMode: 'by itself',
+    ...rest,
+  };
+}
+
+describe('a quorum-based cluster', () => {
+  const two = (): number => 2;
+  const [ready, lost, restarting, unschedulable] = ['answers', 'lost', 'coming back', 'has no room'] as const;
+
+  it.each([
+    { what: 'grows from one ready member', of: [ready], members: 3, replicas: 3 },
+    {
+      what: 'stays at one replica while the first Pod is a standalone server',
+      of: [ready],
+      live: statefulSet(1, 'RollingUpdate'),
+      members: 1,
+      replicas: 1,
+    },
+    {
+      what: 'publishes a lower count and waits for the last member to leave',
+      of: [ready, ready, ready],
+      desired: 1,
+      members: 2,
+      replicas: 3,
+    },
+    {
+      what: 'removes the Pod of a member that has left',
+      of: [ready, ready, lost],
+      desired: 1,
+      publishedCount: two,
+      members: 2,
+      replicas: 2,
+    },
+    {
+      what: 'does not assume that an unreachable member has left',
+      of: [ready, ready, 'out of sight' as const],
+      desired: 1,
+      publishedCount: two,
+      members: 2,
+      replicas: 3,
+    },
+    {
+      what: 'removes no Pod before the lower count is published',
+      of: [ready, ready, lost],
+      desired: 1,
+      members: 2,
+      replicas: 3,
+    },
+    {
+      what: 'keeps the lower published count when another member fails',
+      of: [ready, lost, lost],
+      desired: 1,
+      publishedCount: two,
+      members: 2,
+      replicas: 3,
+    },
+    {
+      what: 'does not shrink while another member is down',
+      of: [lost, ready, ready],
+      desired: 1,
+      members: 3,
+      replicas: 3,
+    },
+    {
+      what: 'does not shrink while members are restarting',
+      of: [ready, restarting, restarting],
+      desired: 1,
+      members: 3,
+      replicas: 3,
+    },
+    {
+      what: 'removes unschedulable members',
+      of: [ready, unschedulable, unschedulable],
+      desired: 1,
+      publishedCount: two,
+      members: 1,
+      replicas: 2,
+    },
+    {
+      what: 'keeps its size after its StatefulSet and some Pods are deleted',
+      of: [ready],
+      live: undefined,
+      publishedCount: () => 3,
+      members: 3,
+      replicas: 3,
+    },
+  ])('$what', ({ what: _, of, members, replicas, ...rest }) => {
+    const observed = cluster(of, rest);
+    expect({ members: nextMemberCount(observed), replicas: nextClusterReplicas(observed) }).toEqual({
+      members,
+      replicas,
+    });
+  });
+
+  it('is not complete until it has the desired number of members', () => {
+    const { complete, message } = clusterRolloutStatus(statefulSet(1), [pod(0, ready)], 3);
+    expect({ complete, counts: numbersIn(message) }).toEqual({ complete: false, counts: [1, 1, 3] });
+    expect(clusterRolloutStatus(statefulSet(1), [pod(0, ready)], 1)).toMatchObject({ complete: true, rolling: false });
+  });
+
+  it('counts all ready members while one is down, although currentRevision is stale', () => {
+    const live = statefulSet(3);
+    live['status'] = { ...(live['status'] as object), currentRevision: 'first', readyReplicas: 2, updatedReplicas: 2 };
+    expect(numbersIn(clusterRolloutStatus(live, [pod(0, ready), pod(1, ready), pod(2, lost)], 3).message)).toEqual([
+      2, 3,
+    ]);
+  });
+
+  it('reports that it has no quorum', () => {
+    const live = statefulSet(3);
+    live['status'] = { ...(live['status'] as object), readyReplicas: 1 };
+    const { message } = clusterRolloutStatus(live, [pod(0, ready), pod(1, lost), pod(2, lost)], 3);
+    expect(numbersIn(message)).toEqual([1, 3]);
+    expect(message).not.toBe(statefulSetRolloutStatus(live).message);
+  });
+});

@@ -1,0 +1,222 @@
+import type { KubeObject } from '../../kube/object.ts';
+import { KubernetesLabel } from '../engine/annotations.ts';
+import {
+  hasAnyPodStarted,
+  isPodReady,
+  isNodeUnreachable,
+  podReadinessTimes,
+  findPodFailure,
+  type PodFailure,
+} from './pods.ts';
+import { type WorkloadStatus, type RolloutStatus, statefulSetRolloutStatus, specReplicas } from './rollout.ts';
+
+/**
+ * Scaling and rolling updates for quorum-based clusters. To preserve the quorum, the operator replaces or removes one
+ * member at a time, and changes the cluster only while the other members are ready.
+ */
+
+/** The observed and the desired state of a quorum-based cluster that runs as a StatefulSet. */
+export interface QuorumClusterState {
+  readonly live: KubeObject | undefined;
+  readonly pods: readonly KubeObject[];
+  /** The final number of members that the spec requests. */
+  readonly desired: number;
+  /**
+   * Returns the member count that was last published to the Pods. Unlike `spec.replicas`, it survives the deletion of
+   * the StatefulSet.
+   */
+  readonly publishedCount: () => number | undefined;
+  /** Set if a surplus member leaves the cluster when it reads a lower published count. Its Pod then becomes unready. */
+  readonly scaleDownMode: 'by itself' | undefined;
+  /** The member count in the checkpoint. Only the operator's own scale-down lowers it. */
+  readonly recorded: number | undefined;
+  /** The highest ordinal that has a PVC, plus one. */
+  readonly claims: () => number;
+  /** Whether the PVC of this ordinal is recorded as holding the cluster's data, and is not being deleted. */
+  readonly holdsData: (ordinal: number) => boolean;
+}
+
+/**
+ * Returns the replicas that the StatefulSet should have in this reconcile. The cluster grows only when the existing
+ * members are ready and up to date, because a standalone server may first have to become a cluster. It shrinks by one
+ * member at a time, starting with the highest ordinal.
+ */
+export function nextClusterReplicas(cluster: QuorumClusterState): number {
+  const { live, pods, desired, publishedCount, scaleDownMode } = cluster;
+  const size = currentClusterSize(cluster);
+  if (size === 0 || desired === 0) return desired;
+  // Any member can have the newest data, so all of them start before the size changes.
+  if (size === desired || size > liveReplicas(cluster)) return size;
+  if (desired > size) return isStable(live, pods, isServing) ? desired : size;
+  const last = memberAt(pods, size - 1);
+  // A member on an unreachable node may not have read the lower count, so it may still belong to the cluster.
+  const mayBeMember = last !== undefined && (isPodReady(last) || isNodeUnreachable(last));
+  const mustStay = scaleDownMode === 'by itself' && ((publishedCount() ?? size) >= size || mayBeMember);
+  return canRemoveMember(cluster, size - 1) && !mustStay ? size - 1 : size;
+}
+
+/** Returns the number of members that the cluster has, including stopped ones. Returns 0 for a new cluster. */
+export function currentClusterSize(cluster: QuorumClusterState): number {
+  const { pods, publishedCount, recorded = 0, claims } = cluster;
+  const replicas = liveReplicas(cluster);
+  if (replicas > 0) return Math.max(replicas, recorded);
+  return Math.max(publishedCount() ?? 0, recorded) || Math.max(pods.length, claims());
+}
+
+/** Returns `spec.replicas` of the StatefulSet, or 0 if it does not exist. */
+export function liveReplicas({ live }: Pick<QuorumClusterState, 'live'>): number {
+  return live === undefined ? 0 : specReplicas(live);
+}
+
+/** Returns the member count to publish to the Pods. While a member is leaving, this is one less than the replicas. */
+export function nextMemberCount(cluster: QuorumClusterState): number {
+  const { desired, publishedCount, scaleDownMode } = cluster;
+  // A stopped cluster keeps its size. A Pod that read a lower count would not wait for the other members.
+  if (desired === 0) return currentClusterSize(cluster);
+  const size = nextClusterReplicas(cluster);
+  if (scaleDownMode !== 'by itself') return Math.max(size, liveReplicas(cluster));
+  if (desired >= size) return size;
+  // The published count is not raised again, because the surplus member may have started to leave.
+  const published = publishedCount() ?? size;
+  if (published < size) return Math.max(published, desired);
+  return size <= liveReplicas(cluster) && canRemoveMember(cluster, size - 1) ? size - 1 : size;
+}
+
+/** Formats a member count as the content of the file that the members read. */
+export function formatMemberCount(count: number): string {
+  return `${count}\n`;
+}
+
+/**
+ * Returns true if the member can be removed safely. A Pod that cannot start is not a member yet. It can be removed
+ * immediately and does not block the removal of others, because it may never be scheduled.
+ */
+function canRemoveMember({ live, pods, holdsData }: QuorumClusterState, ordinal: number): boolean {
+  const last = memberAt(pods, ordinal);
+  // Only a ready member proves that the newest data also exists on another volume.
+  if (holdsData(ordinal) && !pods.some((pod) => pod !== last && isServing(pod) && holdsData(ordinalOf(pod))))
+    return false;
+  if (last !== undefined && isPodUnableToStart(last)) return live !== undefined && isGenerationObserved(live);
+  return isStable(live, pods, (pod) => pod === last || isServing(pod) || isPodUnableToStart(pod));
+}
+
+/** Returns true if the Pod has never started and cannot start, for example because it is unschedulable. */
+export function isPodUnableToStart(pod: KubeObject): boolean {
+  return !hasAnyPodStarted([pod]) && findPodFailure([pod]) !== undefined;
+}
+
+/** Returns true if all Pods exist, are up to date and satisfy `isHealthy`. */
+function isStable(
+  live: KubeObject | undefined,
+  pods: readonly KubeObject[],
+  isHealthy: (pod: KubeObject) => boolean,
+): live is KubeObject {
+  return (
+    live !== undefined &&
+    usesOnDeleteStrategy(live) &&
+    isGenerationObserved(live) &&
+    pods.length === specReplicas(live) &&
+    pods.every(isHealthy) &&
+    outdatedPods(live, pods).length === 0
+  );
+}
+
+function isServing(pod: KubeObject): boolean {
+  return isPodReady(pod) && !isNodeUnreachable(pod);
+}
+
+function memberAt(pods: readonly KubeObject[], ordinal: number): KubeObject | undefined {
+  return pods.find((pod) => ordinalOf(pod) === ordinal);
+}
+
+/**
+ * Returns the outdated Pod to replace next, or undefined if none can be replaced safely. An unready Pod comes first.
+ * Ready Pods follow in descending ordinal order.
+ */
+export function nextMemberToReplace(live: KubeObject, pods: readonly KubeObject[]): KubeObject | undefined {
+  const outdatedMembers = outdatedPods(live, pods);
+  const unavailable = pods.filter((pod) => !isServing(pod));
+  if (!isGenerationObserved(live) || pods.length < specReplicas(live) || unavailable.length > 1) return undefined;
+  // A Pod on an unreachable node is not replaced, because it may still be accepting writes.
+  if (unavailable.length === 1) return outdatedMembers.find((pod) => pod === unavailable[0] && !isNodeUnreachable(pod));
+  return outdatedMembers.toSorted((a, b) => ordinalOf(b) - ordinalOf(a))[0];
+}
+
+/**
+ * Returns true if the operator replaces the Pods of this StatefulSet itself. This is false for a former standalone
+ * server until its StatefulSet has been recreated.
+ */
+export function usesOnDeleteStrategy(live: KubeObject): boolean {
+  return (live['spec'] as { updateStrategy?: { type?: string } } | undefined)?.updateStrategy?.type === 'OnDelete';
+}
+
+/**
+ * Returns the rollout status of a cluster. The operator scales it in steps, so the rollout is incomplete until the
+ * final size is reached, even if the StatefulSet is complete.
+ */
+export function clusterRolloutStatus(live: KubeObject, pods: readonly KubeObject[], desired: number): RolloutStatus {
+  // With `OnDelete`, `currentRevision` never catches up with `updateRevision`, so the Pod labels are compared instead.
+  const hasOutdatedPods = outdatedPods(live, pods).length > 0;
+  const state = statefulSetRolloutStatus(live, hasOutdatedPods);
+  const { replicas = 0, readyReplicas = 0 } = (live['status'] ?? {}) as WorkloadStatus;
+  const isScaling = specReplicas(live) !== desired;
+  const isMinority = readyReplicas > 0 && !hasQuorum(live, pods);
+  const message = isMinority ? `${state.message}, which is not a quorum` : state.message;
+  return {
+    ...state,
+    complete: state.complete && !isScaling,
+    rolling: !isGenerationObserved(live) || isScaling || replicas > desired || hasOutdatedPods || pods.some(isJoining),
+    message: isScaling ? `${message}; scaling to ${desired}` : message,
+  };
+}
+
+/**
+ * Returns true if more than half of the members are ready. During a scale-up, new Pods count only after they have
+ * joined.
+ */
+export function hasQuorum(live: KubeObject, pods: readonly KubeObject[]): boolean {
+  const { readyReplicas = 0 } = (live['status'] ?? {}) as WorkloadStatus;
+  const joined = Math.max(0, ...pods.filter((pod) => !isJoining(pod)).map((pod) => ordinalOf(pod) + 1));
+  return readyReplicas * 2 > Math.min(joined, specReplicas(live));
+}
+
+/**
+ * Reports the members on unreachable nodes, for a cluster without quorum. Only an administrator can determine whether
+ * those nodes will return.
+ */
+export function findUnreachableMembers(live: KubeObject, pods: readonly KubeObject[]): PodFailure | undefined {
+  const missing = pods.filter(isNodeUnreachable).toSorted((a, b) => ordinalOf(a) - ordinalOf(b));
+  const [first] = missing;
+  if (first === undefined) return undefined;
+  const names = missing.map((pod) => `Pod/${pod.metadata.name} on Node/${String(pod['nodeName'])}`);
+  const message =
+    `StatefulSet/${live.metadata.name} has no confirmed quorum because of unreachable members: ${names.join(' and ')}. ` +
+    'The cluster recovers automatically when their nodes return. If you remove a member instead, you lose any data that only this member has';
+  return { reason: 'MemberMissing', message, involvedObject: { kind: first.kind, name: first.metadata.name } };
+}
+
+/** The longest expected time between the creation of a Pod and the first status from its kubelet. */
+const firstPodStatusDelayMs = 15_000;
+
+/** Returns true if the Pod is not ready and has never been ready. */
+function isJoining(pod: KubeObject): boolean {
+  const { since } = podReadinessTimes(pod, false);
+  const createdAt = Date.parse(pod.metadata.creationTimestamp ?? '');
+  return !isPodReady(pod) && (since === undefined || since - createdAt < firstPodStatusDelayMs);
+}
+
+function outdatedPods(live: KubeObject, pods: readonly KubeObject[]): readonly KubeObject[] {
+  const { updateRevision } = (live['status'] ?? {}) as WorkloadStatus;
+  return pods.filter(({ metadata: { labels, deletionTimestamp } }) => {
+    const revision = labels?.[KubernetesLabel.revision];
+    return deletionTimestamp === undefined && updateRevision !== undefined && revision !== updateRevision;
+  });
+}
+
+function isGenerationObserved(live: KubeObject): boolean {
+  return (((live['status'] ?? {}) as WorkloadStatus).observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
+}
+
+function ordinalOf({ metadata: { name } }: KubeObject): number {
+  return Number(name.slice(name.lastIndexOf('-') + 1));
+}

@@ -1,0 +1,148 @@
+import { Builtin } from '../../kube/object.ts';
+import { Annotation } from '../engine/annotations.ts';
+import type { ManagedResource, FileTemplates } from '../engine/managed-resource.ts';
+import { isSameInputValue } from '../engine/checkpoint.ts';
+import { buildManagedObject } from '../engine/ownership.ts';
+import type { RenderContext, CachedSecret } from '../engine/render-context.ts';
+import { listSecretRefs, type SecretValueRef, type SecretTemplate } from '../engine/secret-template.ts';
+import { serverSideAppliedResource, isLastApplied, type UndeterminedState } from './applied-resource.ts';
+import { removeForeignFields } from './drift.ts';
+import { apiCertificateSecretName } from '../tls/served-certificate.ts';
+import { trustedCAFiles, isCAFileName } from '../tls/server-tls.ts';
+import { secretDigest } from './secret.ts';
+
+/**
+ * Declares a Secret with configuration files, which can contain passwords. The templates are rendered when the Secret
+ * is written. A digest of their inputs is stored, so a changed password causes the Secret to be rendered again.
+ */
+export function configSecret<Spec>(options: {
+  readonly id: string;
+  readonly files: (scope: RenderContext<Spec>) => FileTemplates;
+  /** Returns the reason why the files cannot be rendered yet, or undefined if they can. */
+  readonly blocker?: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
+}): ManagedResource<Spec> {
+  return serverSideAppliedResource<Spec>({
+    id: options.id,
+    type: Builtin.Secret,
+    desired: (scope, self) => {
+      const blocked = options.blocker?.(scope);
+      if (blocked !== undefined) return blocked;
+      const { files } = getCachedConfig(scope, options.files);
+      const refs = Object.values(files).flatMap(listSecretRefs);
+      const missing = refs.find((ref) => secretDigest(scope, ref) === undefined || isDamagedPem(scope, ref));
+      if (missing !== undefined) {
+        const involvedObject = { kind: 'Secret', name: missing.secret };
+        const message = `${self.type.kind}/${self.name(scope)} is waiting for a valid key '${missing.key}' in Secret/${missing.secret}`;
+        return { blocked: { reason: 'SecretNotReady', message, involvedObject } };
+      }
+      return {
+        object: { ...buildManagedObject(scope, self, self.id), type: 'Opaque' },
+        files,
+        secretDigests: Object.fromEntries(
+          refs.map((ref) => [`${ref.secret}/${ref.key}`, secretDigest(scope, ref) ?? '']),
+        ),
+        contentDigest: configSourceDigest(scope, options.files),
+      };
+    },
+    assessHealth: (scope, live, { object, files = {} }) => {
+      const name = live.metadata.name;
+      const recordedDigest = live.metadata.annotations?.[Annotation.content];
+      const [expectedEntries, extraEntries] = [true, false].map((isExpected) =>
+        Object.entries((live as CachedSecret).digests).filter(([key]) => key in files === isExpected),
+      ) as [[string, string][], [string, string][]];
+      const liveDigest = secretContentDigest(scope, { digests: Object.fromEntries(expectedEntries) });
+      const message = `Secret/${name} contains the configuration files`;
+      const drift = isSameInputValue(recordedDigest, liveDigest)
+        ? {}
+        : { hiddenDrift: 'restoring the configuration files, which another client modified' };
+      const additions = {
+        descriptions: extraEntries.map(([key]) => `the key '${key}' was added`),
+        fields: extraEntries.map(([key]) => `data.${key}`),
+        patch: { data: Object.fromEntries(extraEntries.map(([key]) => [key, null])) },
+      };
+      const needsNoRepair = extraEntries.length === 0 || !isLastApplied(live, { object });
+      const repair = needsNoRepair ? {} : removeForeignFields(scope, Builtin.Secret, live, additions);
+      return { health: 'ready', completed: true, reason: 'Rendered', message, ...drift, ...repair };
+    },
+  });
+}
+
+/**
+ * Returns true if a referenced certificate or key is damaged. The configuration keeps its current copy until the owner
+ * of the certificate reissues it.
+ */
+function isDamagedPem<Spec>(
+  { lookup, namespace }: RenderContext<Spec>,
+  { secret, key, encoding }: SecretValueRef,
+): boolean {
+  const source = lookup.get(Builtin.Secret, { namespace, name: secret }) as CachedSecret | undefined;
+  return encoding === 'pem' && source?.invalidKeys?.includes(key) === true;
+}
+
+/**
+ * Returns a digest of the configuration templates and the Secret values that they reference. The digest changes if and
+ * only if a file or a referenced value changes. If `names` is given, it covers only those files and the CA files.
+ */
+export function configSourceDigest<Spec>(
+  scope: RenderContext<Spec>,
+  buildFiles: (scope: RenderContext<Spec>) => FileTemplates,
+  ...names: readonly string[]
+): string {
+  const { files, sourceDigests } = getCachedConfig(scope, buildFiles);
+  const cacheKey = names.join('/');
+  let source = sourceDigests.get(cacheKey);
+  if (source === undefined) {
+    const isIncluded = (name: string): boolean => names.length === 0 || names.includes(name) || isCAFileName(name);
+    const includedFiles = Object.entries(files).filter(([name]) => isIncluded(name));
+    const withDigest = (segment: SecretTemplate[number]): unknown =>
+      typeof segment === 'string'
+        ? segment
+        : [segment.secret, segment.key, segment.encoding, secretDigest(scope, segment)];
+    const { tls } = scope.cr.spec as { tls?: { mode?: string } };
+    // Clients cache the Keystone catalog, and uWSGI loads its certificate only at startup. Include the TLS mode and the
+    // certificate, so that a change of either triggers a rolling restart.
+    const servesApi = includedFiles.some(([name]) => name.endsWith('uwsgi.ini'));
+    const certificate = { secret: apiCertificateSecretName(scope), key: 'tls.crt' };
+    const tlsInputs = tls?.mode === undefined ? [] : [tls.mode, servesApi && secretDigest(scope, certificate)];
+    source = scope.digest(
+      JSON.stringify([...includedFiles.map(([name, text]) => [name, text.map(withDigest)]), ...tlsInputs]),
+    );
+    sourceDigests.set(cacheKey, source);
+  }
+  return source;
+}
+
+interface CachedConfig {
+  readonly files: FileTemplates;
+  /** Source digests, keyed by the joined names of the files that they cover. */
+  readonly sourceDigests: Map<string, string>;
+}
+
+const configCache = new WeakMap<object, Map<unknown, CachedConfig>>();
+
+/**
+ * Returns the configuration templates, including the trusted CA files. The result is cached per render context, because
+ * every workload of a kind needs it.
+ */
+function getCachedConfig<Spec>(
+  scope: RenderContext<Spec>,
+  buildFiles: (scope: RenderContext<Spec>) => FileTemplates,
+): CachedConfig {
+  const entries = configCache.get(scope) ?? new Map<unknown, CachedConfig>();
+  configCache.set(scope, entries);
+  let config = entries.get(buildFiles);
+  if (config === undefined)
+    entries.set(
+      buildFiles,
+      (config = { files: { ...buildFiles(scope), ...trustedCAFiles(scope) }, sourceDigests: new Map() }),
+    );
+  return config;
+}
+
+/** Returns one digest for all data in a cached Secret. The effect that writes the Secret computes the same value. */
+export function secretContentDigest(
+  scope: { digest: (text: string) => string },
+  view: Pick<CachedSecret, 'digests'>,
+): string {
+  return scope.digest(JSON.stringify(Object.entries(view.digests).sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0))));
+}

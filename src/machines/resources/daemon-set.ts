@@ -1,0 +1,150 @@
+import type { V1PodSpec, V1Toleration } from '@kubernetes/client-node';
+import { Builtin, type KubeObject } from '../../kube/object.ts';
+import type { ManagedResource, Observation } from '../engine/managed-resource.ts';
+import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
+import {
+  rollingDaemonSetStatus,
+  hasTooManyUnreachableNodes,
+  onDeleteDaemonSetStatus,
+  type DaemonSetPods,
+} from './daemon-set-rollout.ts';
+import { isPodReady, isNodeUnreachable, findUnreadyPod, listComponentPods, findPodFailure } from './pods.ts';
+import { workloadResource, type WorkloadOptions } from './workload.ts';
+
+/** The fields of a custom resource that apply to all of its DaemonSets. */
+interface DaemonSpec {
+  readonly nodeRollout?: { readonly maxUnavailable?: number | string | undefined } | undefined;
+  readonly networkPolicy?: object | undefined;
+}
+
+interface DaemonSetOptions<Spec> extends WorkloadOptions<Spec> {
+  /** Set if the Pods never connect to the control plane, so that a NetworkPolicy cannot affect them. */
+  readonly isNodeLocal?: true;
+  /** With `OnDelete`, outdated Pods run until a user deletes them. Defaults to `RollingUpdate`. */
+  readonly updateStrategy?: (spec: Spec) => 'RollingUpdate' | 'OnDelete';
+}
+
+/**
+ * A DaemonSet that is `ready` when it is rolled out on all reachable nodes (ADR 32).
+ *
+ * The DaemonSet controller counts a Pod on an unreachable node against `maxUnavailable`, so the operator adds one to
+ * that budget for each such node. The controller replaces the Pod when the node returns.
+ */
+export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): ManagedResource<Spec> {
+  const isOnDelete = (scope: RenderContext<Spec>): boolean => options.updateStrategy?.(scope.cr.spec) === 'OnDelete';
+  const resource = workloadResource(
+    { ...options, pod: (scope) => withLostNodeTolerations(options.pod(scope)) },
+    Builtin.DaemonSet,
+    (live, _, scope) =>
+      (isOnDelete(scope) ? onDeleteDaemonSetStatus : rollingDaemonSetStatus)(
+        live,
+        getDaemonSetPods(scope, options.id, live),
+      ),
+    (scope) => {
+      if (isOnDelete(scope)) return { updateStrategy: { type: 'OnDelete' } };
+      const name = managedResourceName(scope, options.suffix ?? options.id);
+      const live = scope.lookup.get(Builtin.DaemonSet, { namespace: scope.namespace, name });
+      const maxUnavailable = rolloutBudget(scope.cr.spec as DaemonSpec, getDaemonSetPods(scope, options.id, live));
+      return { updateStrategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable, maxSurge: 0 } } };
+    },
+  );
+  return {
+    ...resource,
+    observe: (scope) => withNodeDiagnosis(scope, options, resource.observe(scope)),
+    watches: (scope) =>
+      suspectNodes(listComponentPods(scope, options.id)).map((name) => ({ type: Builtin.Node, ref: { name } })),
+  };
+}
+
+/** Returns the Pods of a component, split by the state of their nodes. `live` is their DaemonSet, if it exists. */
+export function getDaemonSetPods<Spec>(
+  scope: RenderContext<Spec>,
+  component: string,
+  live: KubeObject | undefined,
+): DaemonSetPods {
+  const pods = listComponentPods(scope, component);
+  const unreachable = pods.filter((pod) => isPodNodeDown(scope, pod));
+  const reachable = pods.filter((pod) => !unreachable.includes(pod));
+  const { desiredNumberScheduled = 0 } = (live?.['status'] ?? {}) as { desiredNumberScheduled?: number };
+  // The DaemonSet does not count a node that has an untolerated NoSchedule taint, although its Pod stays.
+  const occupied = nodeNamesOf(pods).length;
+  return {
+    reachable,
+    unreachable,
+    unreachableNodes: nodeNamesOf(unreachable),
+    total: live === undefined ? 0 : Math.max(desiredNumberScheduled, occupied),
+  };
+}
+
+/** Returns the sorted names of the nodes that these Pods are bound to. */
+export function nodeNamesOf(pods: readonly KubeObject[]): string[] {
+  return [...new Set(pods.map((pod) => pod['nodeName']).filter((name) => typeof name === 'string'))].sort();
+}
+
+/** Returns true if the Pod's status, or its Node if the operator watches it, shows that the node is down. */
+export function isPodNodeDown<Spec>({ lookup }: RenderContext<Spec>, pod: KubeObject): boolean {
+  if (isNodeUnreachable(pod)) return true;
+  const name = pod['nodeName'];
+  if (typeof name !== 'string' || isPodReady(pod)) return false;
+  const status = lookup.get(Builtin.Node, { name })?.['status'] as NodeStatus | undefined;
+  return status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status !== 'True') === true;
+}
+
+interface NodeStatus {
+  readonly conditions?: readonly { readonly type: string; readonly status: string }[];
+}
+
+/** Bounds the number of watches while many Pods are starting or failing. */
+const MAX_WATCHED_NODES = 16;
+
+/**
+ * Returns the nodes whose Pods are not ready. Kubernetes marks only ready Pods when it loses a node, so for these Pods
+ * only the Node shows the difference between a failing container and a lost node.
+ */
+function suspectNodes(pods: readonly KubeObject[]): string[] {
+  return nodeNamesOf(pods.filter((pod) => !isPodReady(pod) && !isNodeUnreachable(pod))).slice(0, MAX_WATCHED_NODES);
+}
+
+/** Without these tolerations, a lost node drops out of `desiredNumberScheduled`, and a deleted Pod is not recreated. */
+function withLostNodeTolerations(pod: V1PodSpec): V1PodSpec {
+  const tolerations = ['unreachable', 'not-ready'].map((taint): V1Toleration => ({
+    key: `node.kubernetes.io/${taint}`,
+    operator: 'Exists',
+    effect: 'NoSchedule',
+  }));
+  return { ...pod, tolerations: [...(pod.tolerations ?? []), ...tolerations] };
+}
+
+function rolloutBudget({ nodeRollout }: DaemonSpec, pods: DaemonSetPods): number | string {
+  const configured = String(nodeRollout?.maxUnavailable ?? 1);
+  const skipped = hasTooManyUnreachableNodes(pods) ? 0 : pods.unreachableNodes.length;
+  if (!configured.endsWith('%')) return Number(configured) + skipped;
+  // Kubernetes also rounds a percentage up.
+  return skipped === 0 ? configured : Math.ceil((pods.total * Number.parseInt(configured)) / 100) + skipped;
+}
+
+/** Binding a Pod to its node does not trigger a reconcile, and on a lost node no other event follows. */
+const BINDING_POLL_MS = 10_000;
+
+const NETWORK_POLICY_HINT =
+  'a NetworkPolicy may be blocking connections from the Pods on the nodes to the control plane. Check that spec.networkPolicy.nodeCIDRs includes the node addresses. On Cilium, also set policyCIDRMatchMode=nodes';
+
+/** Adds the causes and remedies that apply only to Pods on the host network of a fixed node. */
+function withNodeDiagnosis<Spec>(
+  scope: RenderContext<Spec>,
+  options: DaemonSetOptions<Spec>,
+  observation: Observation,
+): Observation {
+  if (observation.health !== 'progressing') return observation;
+  if (observation.reason === 'PodStuckTerminating') return { ...observation, reason: 'NodePodStuckTerminating' };
+  const pods = listComponentPods(scope, options.id).filter((pod) => !isPodNodeDown(scope, pod));
+  const hasPolicies = (scope.cr.spec as DaemonSpec).networkPolicy !== undefined && options.isNodeLocal !== true;
+  const isBinding = pods.some((pod) => pod['nodeName'] === undefined && findPodFailure([pod]) === undefined);
+  return {
+    ...observation,
+    ...(hasPolicies && findUnreadyPod(pods) !== undefined
+      ? { message: `${observation.message}; ${NETWORK_POLICY_HINT}` }
+      : {}),
+    ...(isBinding ? { requeueAt: Math.min(observation.requeueAt ?? Infinity, scope.now + BINDING_POLL_MS) } : {}),
+  };
+}

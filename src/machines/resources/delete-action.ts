@@ -1,0 +1,14 @@
+import { refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import type { Action } from '../engine/managed-resource.ts';
+
+type DeleteAction = Extract<Action, { verb: 'delete' }>;
+
+/** Returns an action that deletes the object. A UID precondition protects a later object with the same name. */
+export function buildDeleteAction(
+  type: ResourceType,
+  live: KubeObject,
+  propagation: DeleteAction['propagation'],
+  why: string,
+): DeleteAction {
+  return { verb: 'delete', type, ref: refOf(live), uid: live.metadata.uid ?? '', propagation, why };
+}

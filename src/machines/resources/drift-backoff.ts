@@ -1,0 +1,78 @@
+import type { KubeObject } from '../../kube/object.ts';
+import { Annotation } from '../engine/annotations.ts';
+import type { RenderContext } from '../engine/render-context.ts';
+
+const HOUR_MS = 3_600_000;
+
+/** How long a counter is kept after its back-off has ended. It covers the sync intervals of GitOps tools. */
+const RETENTION_MS = 2 * HOUR_MS;
+
+/** Further drift shares one counter, so that a tool that changes a different field each time is also slowed down. */
+const MAX_COUNTERS = 8;
+const SHARED_KEY = 'other';
+
+/** Counts the consecutive repairs of one set of fields. */
+interface Counter {
+  readonly key: string;
+  readonly times: number;
+  /** Time of the last repair, in milliseconds since the epoch. */
+  readonly last: number;
+}
+
+interface Backoff {
+  /** Number of consecutive repairs of these fields so far. */
+  readonly times: number;
+  /** Earliest time of the next repair, in milliseconds since the epoch. */
+  readonly next: number;
+  /** The value of the `restored` annotation that records a repair at the current time. */
+  readonly annotation: string;
+}
+
+/**
+ * Returns the back-off for reverting drift in the given fields of an object.
+ *
+ * Only repeated drift in the same set of fields indicates a conflict with another controller. Each set therefore has its
+ * own counter, regardless of the values. The object's annotation stores the counters as `<key> <times> <RFC 3339 time>`,
+ * separated by commas.
+ */
+export function driftRepairBackoff(
+  { now }: Pick<RenderContext<unknown>, 'now'>,
+  live: KubeObject,
+  fields: readonly string[],
+): Backoff {
+  const counters = activeCounters(live.metadata.annotations?.[Annotation.restored] ?? '', now);
+  const ownKey = hash(JSON.stringify(fields.toSorted()));
+  const key = counters.length < MAX_COUNTERS || counters.some((entry) => entry.key === ownKey) ? ownKey : SHARED_KEY;
+  const counter = counters.find((entry) => entry.key === key);
+  const times = counter?.times ?? 0;
+  const updated = [
+    ...counters.filter((entry) => entry !== counter),
+    { key, times: Math.min(times + 1, 99), last: now },
+  ];
+  return {
+    times,
+    next: counter === undefined ? now : endOfBackoff(counter),
+    annotation: updated.map((entry) => `${entry.key} ${entry.times} ${new Date(entry.last).toISOString()}`).join(','),
+  };
+}
+
+/** FNV-1a, as 8 hex digits. Field paths are not secret, so the counters do not depend on the operator's digest key. */
+function hash(text: string): string {
+  let value = 0x81_1c_9d_c5;
+  for (const character of text) value = Math.imul(value ^ (character.codePointAt(0) ?? 0), 0x01_00_01_93);
+  return (value >>> 0).toString(16).padStart(8, '0');
+}
+
+/** The back-off is 10 s, 1 min, 6 min, 36 min and so on, up to one day. */
+function endOfBackoff({ times, last }: Counter): number {
+  return last + Math.min(10_000 * 6 ** (times - 1), 24 * HOUR_MS);
+}
+
+/** Any client can write the annotation, so malformed entries and times in the future are ignored. */
+function activeCounters(annotation: string, now: number): Counter[] {
+  return annotation.split(',', MAX_COUNTERS + 1).flatMap((entry) => {
+    const [, key = '', times = '', time = ''] = /^(\S{1,8}) ([1-9][0-9]?) (\S+)$/.exec(entry) ?? [];
+    const counter = { key, times: Number(times), last: Date.parse(time) };
+    return counter.last <= now && now < endOfBackoff(counter) + RETENTION_MS ? [counter] : [];
+  });
+}

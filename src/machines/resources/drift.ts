@@ -1,0 +1,167 @@
+import { findForeignFields, type ForeignFields, type FieldPolicy } from '../../kube/foreign-fields.ts';
+import { refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import { Annotation, KubernetesLabel } from '../engine/annotations.ts';
+import type { Action, Observation } from '../engine/managed-resource.ts';
+import type { RenderContext } from '../engine/render-context.ts';
+import { driftRepairBackoff } from './drift-backoff.ts';
+import { specFieldPoliciesByKind } from './field-policy.ts';
+
+const foreignFieldsCache = new WeakMap<
+  KubeObject,
+  { readonly desiredDigest: string; readonly additions: ForeignFields | undefined }
+>();
+
+/**
+ * Returns the desired spec with all defaults filled in. Returns undefined if the live spec has fields that this
+ * operator version does not recognize.
+ */
+export type SpecDefaulter = (desired: unknown, live: unknown) => unknown;
+
+/**
+ * Returns the fields that other clients added in violation of the field policy. The result is cached until the live or
+ * the desired object changes.
+ */
+export function detectForeignFields(
+  live: KubeObject,
+  desired: KubeObject,
+  withDefaults?: SpecDefaulter,
+): ForeignFields | undefined {
+  const digest = desired.metadata.annotations?.[Annotation.applied] ?? '';
+  const cached = foreignFieldsCache.get(live);
+  if (cached?.desiredDigest === digest) return cached.additions;
+  const defaultedSpec = withDefaults?.(desired['spec'], live['spec']);
+  const spec = defaultedSpec === undefined ? specFieldPoliciesByKind[live.kind] : { isAtomic: true as const };
+  const additions = findForeignFields(
+    { spec: defaultedSpec ?? desired['spec'] },
+    live,
+    objectFieldPolicy(desired, spec),
+  );
+  foreignFieldsCache.set(live, { desiredDigest: digest, additions });
+  return additions;
+}
+
+function objectFieldPolicy(desired: KubeObject, spec: FieldPolicy = {}): FieldPolicy {
+  const isRetained = desired.metadata.ownerReferences === undefined;
+  return {
+    fields: {
+      spec,
+      metadata: {
+        fields: {
+          // An added owner reference would let the garbage collector delete a retained object together with that owner.
+          ...(isRetained ? { ownerReferences: { isExclusive: true } } : {}),
+          // kube-proxy ignores a Service that has this label, so the Service would receive no traffic.
+          labels: { fields: { [KubernetesLabel.serviceProxy]: { isExclusive: true } } },
+        },
+      },
+    },
+  };
+}
+
+/** After this many consecutive repairs of the same fields, the resource reports `Stalled`. */
+const stalledAfterRepairs = 2;
+
+/**
+ * Removes the fields that other clients added. The first removal is immediate, and later ones back off. Without the
+ * back-off, a tool that adds the field again each time would restart the Pods endlessly. An annotation on the object
+ * counts the repairs.
+ */
+export function removeForeignFields<Spec>(
+  scope: RenderContext<Spec>,
+  type: ResourceType,
+  live: KubeObject,
+  { descriptions, fields, patch }: Omit<ForeignFields, 'patched'>,
+): Partial<Observation> {
+  const description = descriptions.join(', ').slice(0, 300);
+  const action = {
+    verb: 'patch',
+    type,
+    ref: refOf(live),
+    patch,
+    fields,
+    revertsDrift: true,
+    why: `reverting changes made by another client (${description})`,
+  } as const;
+  return repairWithBackoff(
+    scope,
+    live,
+    action,
+    `another client repeated a change that the operator had reverted (${description})`,
+  );
+}
+
+/**
+ * Reverts the fields that other clients changed, with the same back-off as `removeForeignFields`. The back-off is
+ * needed because a mutating admission policy repeats its change on every apply.
+ *
+ * @param hint Advice that is appended to the status message.
+ */
+export function revertDrift<Spec>(
+  scope: RenderContext<Spec>,
+  live: KubeObject,
+  action: RepairAction,
+  hint = '',
+): Partial<Observation> {
+  if (action.cause !== undefined) return { action };
+  const description = `${action.why}. The operator reverted this change, but an admission policy or another client repeated it${hint}`;
+  return repairWithBackoff(scope, live, action, description);
+}
+
+/**
+ * Corrects both types of drift. Added fields are removed first, because that patch also restores the fields that they
+ * displaced. Otherwise, `repair` is executed if it is set.
+ */
+export function correctDrift<Spec>(
+  scope: RenderContext<Spec>,
+  type: ResourceType,
+  live: KubeObject,
+  additions: ForeignFields | undefined,
+  repair: RepairAction | undefined,
+): Partial<Observation> {
+  if (additions !== undefined) return removeForeignFields(scope, type, live, additions);
+  return repair === undefined ? {} : revertDrift(scope, live, repair);
+}
+
+type RepairAction = Extract<Action, { verb: 'apply' | 'patch' }>;
+
+function repairWithBackoff<Spec>(
+  scope: RenderContext<Spec>,
+  live: KubeObject,
+  action: RepairAction,
+  description: string,
+): Partial<Observation> {
+  const { times, next, annotation } = driftRepairBackoff(scope, live, action.fields ?? []);
+  if (next > scope.now) {
+    const name = `${scope.namespace} ${live.kind.toLowerCase()}/${live.metadata.name}`;
+    return {
+      health: 'progressing',
+      reason: 'Overridden',
+      message:
+        `${live.kind}/${live.metadata.name}: ${description}. To identify the client, run 'kubectl get -n ${name} -o yaml --show-managed-fields'. ` +
+        `The operator reverts the change again at ${new Date(next).toISOString()}`,
+      warning: true,
+      ...(times >= stalledAfterRepairs ? { stalled: true } : {}),
+      requeueAt: next,
+    };
+  }
+  return { action: withAnnotations(action, live, { [Annotation.restored]: annotation }) };
+}
+
+function withAnnotations(
+  action: RepairAction,
+  live: KubeObject,
+  extraAnnotations: Readonly<Record<string, string>>,
+): Action {
+  if (action.verb === 'apply') {
+    const { metadata } = action.object;
+    return {
+      ...action,
+      object: {
+        ...action.object,
+        metadata: { ...metadata, annotations: { ...metadata.annotations, ...extraAnnotations } },
+      },
+    };
+  }
+  const { metadata, ...rest } = action.patch as { metadata?: { annotations?: object } };
+  const annotations = { ...metadata?.annotations, ...extraAnnotations };
+  return { ...action, patch: { ...rest, metadata: { ...metadata, uid: live.metadata.uid, annotations } } };
+}

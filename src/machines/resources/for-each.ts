@@ -1,0 +1,51 @@
+import { Label } from '../engine/annotations.ts';
+import type { ManagedResource } from '../engine/managed-resource.ts';
+import { optionalResource } from './optional-resource.ts';
+
+/**
+ * Declares one managed resource for each name in the spec, such as one workload for each back end. Removing a name
+ * deletes its object, unless the object holds data. The other objects are not affected.
+ */
+export function resourcePerName<Spec>(options: {
+  readonly id: string;
+  readonly names: (spec: Spec) => readonly string[];
+  /** Returns the managed resource for one name. The resource must use the given `id`. */
+  readonly resourceFor: (id: string, name: string) => ManagedResource<Spec>;
+}): ManagedResource<Spec> {
+  const prefix = `${options.id}-`;
+  const resourceForName = (name: string): ManagedResource<Spec> => options.resourceFor(`${prefix}${name}`, name);
+  const template = options.resourceFor(options.id, '');
+  return {
+    ...template,
+    instances: (scope) => {
+      const names = options.names(scope.cr.spec);
+      const components = scope.lookup
+        .listLabeled(template.type)
+        .map(({ metadata }) => metadata.labels?.[Label.component] ?? '');
+      const existing = components
+        .filter((component) => component.startsWith(prefix))
+        .map((component) => component.slice(prefix.length));
+      const removed = [...new Set(existing)].filter((name) => !names.includes(name)).sort();
+      const removedReason = (name: string) => () => ({
+        reason: 'NotNeeded',
+        message: `'${name}' is no longer needed, because it was removed from the spec`,
+      });
+      return [
+        ...names.map(resourceForName),
+        ...removed.map((name) => optionalResource(resourceForName(name), removedReason(name))),
+      ];
+    },
+  };
+}
+
+/** Uses the instances of `clustered` if the spec enables clustering, and `single` otherwise. */
+export function singleOrClusteredResource<Spec>(
+  single: ManagedResource<Spec>,
+  clustered: ManagedResource<Spec>,
+  isCluster: (spec: Spec) => boolean,
+): ManagedResource<Spec> {
+  return {
+    ...single,
+    instances: (scope) => (isCluster(scope.cr.spec) ? (clustered.instances?.(scope) ?? []) : [single]),
+  };
+}

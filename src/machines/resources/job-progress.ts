@@ -1,0 +1,40 @@
+import type { KubeObject } from '../../kube/object.ts';
+import type { Observation } from '../engine/managed-resource.ts';
+import type { RenderContext } from '../engine/render-context.ts';
+
+/** Most Jobs complete within a minute. A slower Job usually waits for a lock or for an unresponsive server. */
+const slowJobThresholdMs = 10 * 60_000;
+
+/**
+ * Describes a running Job. It reports `JobSlow` after 10 minutes. A migration is not stopped at the operator's Job
+ * deadline. It is reported as stalled instead, because only an administrator can decide to stop it.
+ */
+export function describeRunningJob<Spec>(
+  scope: RenderContext<Spec>,
+  live: KubeObject,
+  pods: readonly KubeObject[],
+  isMigration: boolean,
+): Pick<Observation, 'reason' | 'message' | 'since' | 'requeueAt' | 'stalled'> {
+  const name = `Job/${live.metadata.name}`;
+  const running = { reason: 'JobRunning', message: `${name} is running` };
+  const since = Date.parse((live['status'] as { startTime?: string } | undefined)?.startTime ?? '');
+  if (Number.isNaN(since)) return running;
+  if (scope.now < since + slowJobThresholdMs) return { ...running, since, requeueAt: since + slowJobThresholdMs };
+
+  const deadline = since + scope.settings.jobDeadlineSeconds * 1000;
+  const node = pods.map((pod) => pod['nodeName']).find((nodeName) => typeof nodeName === 'string');
+  const location = node === undefined ? '' : ` on Node/${node}`;
+  const slow = `${name} has been running${location} since ${formatTime(since)}, which is unusually long`;
+  if (!isMigration)
+    return {
+      reason: 'JobSlow',
+      message: `${slow}. If the Job is still running at ${formatTime(deadline)}, it will be stopped and retried`,
+      since,
+    };
+  const message = `${slow}. Migration Jobs have no deadline. Check the log of the Job, and check the database for locks`;
+  return { reason: 'JobSlow', message, since, ...(scope.now < deadline ? { requeueAt: deadline } : { stalled: true }) };
+}
+
+function formatTime(epochMs: number): string {
+  return `${new Date(epochMs).toISOString().slice(0, 19)}Z`;
+}

@@ -1,0 +1,500 @@
+import { Builtin, type KubeObject, refOf } from '../../kube/object.ts';
+import { Annotation, Label, MANAGED_BY } from '../engine/annotations.ts';
+import type { ManagedResource, Action, Observation } from '../engine/managed-resource.ts';
+import {
+  stripInvalidationMarker,
+  changedJobInputs,
+  isInvalidatedForNewData,
+  isJobRunInvalidated,
+  serializeJobInputs,
+  invalidateJobRun,
+  parseJobInputs,
+  type JobInputs,
+  type CheckpointPatch,
+} from '../engine/checkpoint.ts';
+import {
+  findOwnershipConflict,
+  isOwned,
+  metadataPatch,
+  buildManagedObject,
+  selectorLabels,
+} from '../engine/ownership.ts';
+import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
+import { findObjectDifference } from './applied-resource.ts';
+import { revertDrift } from './drift.ts';
+import { jobDatabaseTimeoutEnv } from '../openstack/timeouts.ts';
+import { observeFailedJob, deleteJobForRerun } from './job-failure.ts';
+import { describeRunningJob } from './job-progress.ts';
+import { migrationPodSettings } from './migration-job.ts';
+import { restrictedPodSpec, type PodScheduling, type ContainerOptions } from './pod-spec.ts';
+import { diagnoseMissingPods, podAdmissionDenied } from './missing-pods.ts';
+import {
+  hasPodSucceeded,
+  findMainContainerFailure,
+  hasPodFinished,
+  hasAnyPodStarted,
+  isPodOwnedByJob,
+  escalatePodFailure,
+  listComponentPods,
+  terminationMessage,
+  findPodFailure,
+} from './pods.ts';
+
+/** The reason why a value, such as the inputs of a Job, cannot be computed yet. */
+export interface BlockedResult {
+  readonly blocked: Omit<Observation, 'health' | 'completed' | 'action'>;
+}
+
+interface JobOptions<Spec> {
+  readonly id: string;
+  /**
+   * Returns the inputs that identify a run, or the reason why they cannot be computed yet. The Job runs once for each
+   * set of inputs. Use values such as the image, the database and password digests, never the rendered Pod.
+   */
+  readonly inputs: (scope: RenderContext<Spec>) => JobInputs | BlockedResult;
+  readonly container: (scope: RenderContext<Spec>) => ContainerOptions;
+  /** Returns additional checkpoint entries to save when the Job succeeds. */
+  readonly checkpointOnSuccess?: (scope: RenderContext<Spec>) => CheckpointPatch;
+  /**
+   * The expected termination message of a successful run. A run with any other message counts as failed and is retried.
+   */
+  readonly output?: { readonly description: string; readonly pattern: RegExp };
+  /** A managed resource of the same step that must complete before this Job starts. */
+  readonly after?: ManagedResource<Spec>;
+  /** The name of a lock. Of the Jobs of a custom resource that share a lock, only one runs at a time. */
+  readonly mutex?: string;
+  /** The Job must not be interrupted: it has no deadline and resists eviction. Declare it with `withMigrationBudget`. */
+  readonly isMigration?: true;
+}
+
+/**
+ * Declares a Job that runs once for each set of inputs. It runs again if another run or replaced data invalidates the
+ * result.
+ *
+ * The fixed Job name acts as a lock: a new run starts only after the previous Job and its Pods are deleted. A failed
+ * Job is replaced with exponential back-off. A Job with outdated inputs is replaced immediately if it has not started,
+ * and is otherwise allowed to finish.
+ */
+export function jobResource<Spec>(options: JobOptions<Spec>): ManagedResource<Spec> {
+  const resource: ManagedResource<Spec> = {
+    id: options.id,
+    type: Builtin.Job,
+    verb: 'run',
+    holds: 'nothing',
+    ...(options.after === undefined ? {} : { after: options.after.id }),
+    ...(options.mutex === undefined
+      ? {}
+      : { lock: { name: options.mutex, holderState: (scope) => getLockState(scope, resource) } }),
+    name: (scope) => managedResourceName(scope, options.id),
+    observe: (scope) => {
+      const predecessor = options.after?.observe(scope);
+      if (predecessor?.completed === false) {
+        const name = resource.name(scope);
+        const message = `Job/${name} is waiting for ${predecessor.involvedObject.kind}/${predecessor.involvedObject.name}`;
+        return {
+          health: 'absent',
+          completed: false,
+          reason: 'Waiting',
+          message,
+          involvedObject: { kind: 'Job', name },
+        };
+      }
+      const inputs = options.inputs(scope);
+      if (isBlocked(inputs)) return { ...inputs.blocked, health: 'blocked', completed: false };
+      const observation = observeJob(scope, options, resource, inputs);
+      return {
+        ...observation,
+        ...acknowledgeRetryRequest(scope, resource, observation),
+        jobInputs: serializeJobInputs(inputs),
+      };
+    },
+  };
+  return resource;
+}
+
+/** Returns the Job with the name for this ID, regardless of its owner. */
+export function getLiveJob<Spec>(scope: RenderContext<Spec>, id: string): KubeObject | undefined {
+  return scope.lookup.get(Builtin.Job, { namespace: scope.namespace, name: managedResourceName(scope, id) });
+}
+
+/**
+ * Reports whether the Job holds its lock, which it does while the Job or one of its Pods can still run. For a Job that
+ * has not started, returns the action that deletes it.
+ */
+function getLockState<Spec>(
+  scope: RenderContext<Spec>,
+  resource: ManagedResource<Spec>,
+): 'at work' | Action | undefined {
+  const live = getLiveJob(scope, resource.id);
+  const pods = listComponentPods(scope, resource.id);
+  const isFinished = live === undefined || isJobFinished(live) || hasJobPodSucceeded(live, pods);
+  if (isFinished) return pods.every(hasPodFinished) ? undefined : 'at work';
+  if (live.metadata.deletionTimestamp !== undefined || hasAnyPodStarted(pods)) return 'at work';
+  if (!isOwned(live, buildManagedObject(scope, resource, resource.id))) return undefined;
+  return deleteJobForRerun(live, 'deleting the Job before it starts, because another Job must run first').action;
+}
+
+/** Returns true if the Job has the `Complete` or the `Failed` condition. */
+export function isJobFinished(live: KubeObject): boolean {
+  return conditionOf(live, 'Complete') !== undefined || conditionOf(live, 'Failed') !== undefined;
+}
+
+function conditionOf(live: KubeObject, type: string): JobCondition | undefined {
+  const { conditions = [] } = (live['status'] ?? {}) as JobStatus;
+  return conditions.find((entry) => entry.type === type && entry.status === 'True');
+}
+
+/** Returns the phase of a Job, regardless of its inputs. */
+export function jobPhase(live: KubeObject, pods: readonly KubeObject[]): 'not begun' | 'at work' | 'failed' | 'done' {
+  if (conditionOf(live, 'Complete') !== undefined || hasJobPodSucceeded(live, pods)) return 'done';
+  if (isJobFinished(live)) return 'failed';
+  return hasAnyPodStarted(pods) ? 'at work' : 'not begun';
+}
+
+/**
+ * Returns true if the Job's Pod has succeeded and no other Pod is running. The Job controller reports this one second
+ * later, because it batches Pod updates.
+ */
+function hasJobPodSucceeded(live: KubeObject, pods: readonly KubeObject[]): boolean {
+  return pods.every(hasPodFinished) && pods.some((pod) => isPodOwnedByJob(pod, live) && hasPodSucceeded(pod));
+}
+
+interface JobStatus {
+  conditions?: JobCondition[];
+}
+
+interface JobCondition {
+  type: string;
+  status: string;
+  reason?: string;
+  message?: string;
+  lastTransitionTime?: string;
+}
+
+/** Marks a retry request as handled once a Job carries its nonce. Marking it earlier could lose the request. */
+function acknowledgeRetryRequest<Spec>(
+  scope: RenderContext<Spec>,
+  resource: ManagedResource<Spec>,
+  observation: Observation,
+): Pick<Observation, 'checkpointPatch'> {
+  const retryNonce = scope.pendingRequest('retry');
+  const live = getLiveJob(scope, resource.id);
+  if (retryNonce === undefined || live?.metadata.annotations?.[Annotation.retriedFor] !== retryNonce) return {};
+  return { checkpointPatch: { ...observation.checkpointPatch, handledRequests: { retry: retryNonce } } };
+}
+
+export function isBlocked(inputs: JobInputs | BlockedResult): inputs is BlockedResult {
+  return typeof inputs['blocked'] === 'object';
+}
+
+/**
+ * Observes a Job. The live Job takes precedence over the checkpoint, because a Job with other inputs may invalidate the
+ * recorded run. Such a Job is deleted if it has not started, and is otherwise allowed to finish. The Job with the
+ * desired inputs then runs, even if it has run before.
+ */
+function observeJob<Spec>(
+  scope: RenderContext<Spec>,
+  options: JobOptions<Spec>,
+  resource: ManagedResource<Spec>,
+  desired: JobInputs,
+): Observation {
+  const name = resource.name(scope);
+  const involvedObject = { kind: 'Job', name };
+  const recorded = scope.checkpoint.jobs[options.id];
+  const changed = (previous: JobInputs, known?: JobInputs): readonly string[] =>
+    changedJobInputs(previous, desired, known);
+  // mutation-site: job-not-rerun
+  const isRecordValid = recorded !== undefined && !isJobRunInvalidated(recorded) && changed(recorded).length === 0;
+  const live = getLiveJob(scope, options.id);
+  const pods = listComponentPods(scope, options.id);
+  const liveInputs = parseJobInputs(live?.metadata.annotations?.[Annotation.key]);
+  const isForReplacedData = recorded !== undefined && isInvalidatedForNewData(recorded, live?.metadata.uid ?? '');
+  const matchesDesired = liveInputs !== undefined && !isForReplacedData && changed(liveInputs, recorded).length === 0;
+  const supersedingJob =
+    live === undefined || matchesDesired ? undefined : findSupersedingJob(scope, resource, live, pods, desired);
+  if (isRecordValid && supersedingJob === undefined) {
+    return {
+      ...succeededObservation(involvedObject),
+      // Saving the inputs again refreshes digests that were computed with a previous digest key.
+      checkpointPatch: { jobs: { [options.id]: desired } },
+      ...repairJobMetadata(scope, resource, live),
+    };
+  }
+  if (isRecordValid) {
+    const message = `Job/${name} must run again, because a run with different settings was started after the last successful run`;
+    const checkpointPatch = { jobs: { [options.id]: invalidateJobRun(recorded) } };
+    return { health: 'lost', completed: false, reason: 'Superseded', message, involvedObject, checkpointPatch };
+  }
+  const runReason = describeRunReason(
+    recorded,
+    recorded === undefined ? [] : changed(stripInvalidationMarker(recorded)),
+  );
+  const health = recorded === undefined ? 'absent' : 'lost';
+  if (live === undefined) {
+    if (pods.length > 0)
+      return waitingObservation(
+        involvedObject,
+        `Waiting for the Pods of the previous Job/${name} to be deleted`,
+        'PodsTerminating',
+      );
+    const object = buildJobManifest(scope, options, resource, desired);
+    const writeAhead =
+      recorded === undefined ? {} : { writeAhead: { jobs: { [options.id]: invalidateJobRun(recorded) } } };
+    const action: Action = { verb: 'create', type: Builtin.Job, object, ...writeAhead };
+    return {
+      health,
+      completed: false,
+      reason: 'NotRun',
+      message: `Job/${name} must run because ${runReason}`,
+      involvedObject,
+      action,
+    };
+  }
+  if (live.metadata.deletionTimestamp !== undefined) {
+    return waitingObservation(involvedObject, `Waiting for the previous Job/${name} to be deleted`, 'JobTerminating');
+  }
+  const conflict = findOwnershipConflict(scope, resource, live, buildManagedObject(scope, resource, options.id));
+  if (conflict !== undefined) return conflict;
+  const failed = conditionOf(live, 'Failed');
+  if (!matchesDesired) {
+    if (!isJobFinished(live) && hasAnyPodStarted(pods)) {
+      const message = `Job/${name} is still running with outdated settings. The Job will run again because ${runReason}`;
+      return waitingObservation(involvedObject, message, 'OldRunActive');
+    }
+    return {
+      ...deleteJobForRerun(live, runReason),
+      health,
+      completed: false,
+      reason: 'KeyChanged',
+      message: `Job/${name} must run again because ${runReason}`,
+      involvedObject,
+    };
+  }
+  const complete = conditionOf(live, 'Complete');
+  const terminationOutput = terminationMessage(pods)?.trim();
+  const hasValidOutput = options.output === undefined || options.output.pattern.test(terminationOutput ?? '');
+  if (complete !== undefined && !hasValidOutput) {
+    // The Pod watch can lag behind the Job watch. The termination message is available only after the Pod's exit is
+    // observed.
+    const isPodExitObserved = pods.some((pod) => isPodOwnedByJob(pod, live) && hasPodFinished(pod));
+    const waitUntil = Date.parse(complete.lastTransitionTime ?? '') + maxWatchDelayMs;
+    const notObservedMessage = `Job/${name} has completed, but the operator has not observed the result of its Pod yet`;
+    if (!isPodExitObserved && scope.now < waitUntil)
+      return { ...waitingObservation(involvedObject, notObservedMessage, 'PodNotSeen'), requeueAt: waitUntil };
+    const message = `the container exited successfully, but its termination message does not contain ${options.output?.description}`;
+    return observeFailedJob(scope, live, { ...complete, reason: 'JobResultMissing', message }, pods, involvedObject);
+  }
+  if (complete !== undefined || (failed === undefined && hasValidOutput && hasJobPodSucceeded(live, pods))) {
+    const successPatch = options.checkpointOnSuccess?.(scope) ?? {};
+    const outputPatch = options.output === undefined ? {} : { jobOutputs: { [options.id]: terminationOutput } };
+    return {
+      ...succeededObservation(involvedObject),
+      checkpointPatch: { ...successPatch, ...outputPatch, jobs: { ...successPatch.jobs, [options.id]: desired } },
+      ...repairJobMetadata(scope, resource, live),
+    };
+  }
+  if (failed !== undefined) return observeFailedJob(scope, live, failed, pods, involvedObject);
+  const containerFailure = pods
+    .map((pod) => (isPodOwnedByJob(pod, live) ? findMainContainerFailure(pod) : undefined))
+    .find((exit) => exit !== undefined);
+  if (containerFailure !== undefined)
+    return observeFailedJob(
+      scope,
+      live,
+      containerFailure.finishedAt === undefined ? {} : { lastTransitionTime: containerFailure.finishedAt },
+      pods,
+      involvedObject,
+    );
+  const podFailure = findPodFailure(pods);
+  const metadataRepair = repairJobMetadata(scope, resource, live);
+  if (conditionOf(live, 'Suspended') !== undefined) {
+    // The operator does not resume the Job, because a queueing controller may hold it until there is capacity.
+    const message =
+      `Job/${name} was suspended by a user or a Job queueing controller. To resume it, run: ` +
+      `kubectl patch job ${name} --type merge -p '{"spec":{"suspend":false}}'`;
+    return {
+      health: 'progressing',
+      completed: false,
+      reason: 'JobSuspended',
+      message,
+      involvedObject,
+      warning: true,
+      ...metadataRepair,
+    };
+  }
+  if (podFailure !== undefined) {
+    return {
+      health: 'progressing',
+      completed: false,
+      reason: podFailure.reason,
+      message: `Job/${name} is blocked: ${podFailure.message}`,
+      involvedObject: podFailure.involvedObject,
+      since: podFailure.since,
+      ...escalatePodFailure(podFailure, scope.now),
+      ...metadataRepair,
+    };
+  }
+  const missing = diagnoseMissingPods(scope, Builtin.Job, live, pods);
+  if (missing?.denialMessage !== undefined) {
+    const message = `Job/${name} cannot create its Pod: ${missing.denialMessage}`;
+    const { denialMessage: _, ...rest } = missing;
+    return {
+      health: 'progressing',
+      completed: false,
+      message,
+      involvedObject,
+      ...podAdmissionDenied,
+      ...rest,
+      ...metadataRepair,
+    };
+  }
+  return {
+    health: 'progressing',
+    completed: false,
+    involvedObject,
+    ...describeRunningJob(scope, live, pods, options.isMigration === true),
+    ...missing,
+    ...metadataRepair,
+  };
+}
+
+/**
+ * Given a Job with other inputs, returns it if it invalidates the recorded run. A Job does not invalidate the run if it
+ * has another owner, or if it finished against a database that has since been replaced.
+ */
+function findSupersedingJob<Spec>(
+  scope: RenderContext<Spec>,
+  resource: ManagedResource<Spec>,
+  live: KubeObject,
+  pods: readonly KubeObject[],
+  desired: JobInputs,
+): KubeObject | undefined {
+  if (!isOwned(live, buildManagedObject(scope, resource, resource.id))) return undefined;
+  const { database } = parseJobInputs(live.metadata.annotations?.[Annotation.key]) ?? {};
+  const isForOtherDatabase =
+    database !== undefined && desired['database'] !== undefined && database !== desired['database'];
+  const isFinished = isJobFinished(live) || hasJobPodSucceeded(live, pods);
+  return isForOtherDatabase && isFinished ? undefined : live;
+}
+
+function describeRunReason(recorded: JobInputs | undefined, changed: readonly string[]): string {
+  if (recorded === undefined) return 'no successful run of the Job is recorded';
+  if (changed.length > 0) return `its inputs have changed (${changed.join(', ')})`;
+  return isInvalidatedForNewData(recorded)
+    ? 'the data was replaced or restored after the Job last ran'
+    : 'another run of the Job was started after the last successful run';
+}
+
+function succeededObservation(involvedObject: Observation['involvedObject']): Observation {
+  return {
+    health: 'ready',
+    completed: true,
+    reason: 'Succeeded',
+    message: `Job/${involvedObject.name} has succeeded`,
+    involvedObject,
+  };
+}
+
+/** Returns an observation for a managed resource that is progressing and needs no action. */
+export function waitingObservation(
+  involvedObject: Observation['involvedObject'],
+  message: string,
+  reason: string,
+): Observation {
+  return { health: 'progressing', completed: false, reason, message, involvedObject };
+}
+
+/** Reverts drift in the labels and the ownership of a Job. It uses a metadata patch and never sends the spec again. */
+function repairJobMetadata<Spec>(
+  scope: RenderContext<Spec>,
+  resource: ManagedResource<Spec>,
+  live: KubeObject | undefined,
+): Partial<Observation> {
+  if (live === undefined || live.metadata.deletionTimestamp !== undefined) return {};
+  const object = buildManagedObject(scope, resource, resource.id);
+  if (!isOwned(live, object)) return {};
+  const difference = findObjectDifference(live, object);
+  if (difference === undefined) return {};
+  const patch = metadataPatch(live, object);
+  const { action } = revertDrift(scope, live, {
+    verb: 'patch',
+    type: Builtin.Job,
+    ref: refOf(live),
+    patch,
+    ...difference,
+  });
+  // Only the action is returned, so that metadata drift does not affect the health of the Job.
+  return action === undefined ? {} : { action };
+}
+
+/** Within this time, a stalled watch is restarted and delivers the events that it missed. */
+const maxWatchDelayMs = 120_000;
+
+/** Disables sidecar injection by service meshes. A Job with a proxy sidecar would never complete. */
+const serviceMeshOptOut = {
+  labels: { 'sidecar.istio.io/inject': 'false', 'kuma.io/sidecar-injection': 'disabled' },
+  annotations: { 'linkerd.io/inject': 'disabled' },
+};
+
+function buildJobManifest<Spec>(
+  scope: RenderContext<Spec>,
+  options: JobOptions<Spec>,
+  resource: ManagedResource<Spec>,
+  inputs: JobInputs,
+): KubeObject {
+  const retryNonce = scope.pendingRequest('retry');
+  const previous = scope.attempts[options.id];
+  const attempt = previous?.key === serializeJobInputs(inputs) ? previous.failures + 1 : 1;
+  const object = buildManagedObject(scope, resource, options.id);
+  const { metadata } = object;
+  const [container, timeoutEnv] = [options.container(scope), jobDatabaseTimeoutEnv(scope)];
+  const protection = options.isMigration === true ? migrationPodSettings : undefined;
+  const env = timeoutEnv && { env: { ...timeoutEnv, ...container.env } };
+  return {
+    ...object,
+    metadata: {
+      ...metadata,
+      annotations: {
+        ...metadata.annotations,
+        [Annotation.key]: serializeJobInputs(inputs),
+        [Annotation.attempt]: String(attempt),
+        ...(retryNonce === undefined ? {} : { [Annotation.retriedFor]: retryNonce }),
+      },
+    },
+    spec: {
+      backoffLimit: 0,
+      completions: 1,
+      parallelism: 1,
+      podReplacementPolicy: 'Failed',
+      ...(protection === undefined ? { activeDeadlineSeconds: scope.settings.jobDeadlineSeconds } : {}),
+      template: {
+        metadata: {
+          labels: {
+            ...selectorLabels(scope, options.id),
+            [Label.managedBy]: MANAGED_BY,
+            ...serviceMeshOptOut.labels,
+            ...protection?.labels,
+          },
+          annotations: { ...serviceMeshOptOut.annotations, ...protection?.annotations },
+        },
+        spec: restrictedPodSpec(
+          scope,
+          { scheduling: scope.cr.spec as PodScheduling, ...container, ...env, ...protection?.container },
+          'Never',
+        ),
+      },
+    },
+  };
+}
+
+/**
+ * Returns the parts of a Job that affect reconciliation: its metadata and its `Complete`, `Failed` and `Suspended`
+ * conditions. Changes to Pod counts and interim conditions do not change the result.
+ */
+export function jobFingerprint({ metadata, ...job }: KubeObject): unknown {
+  const { conditions = [] } = (job['status'] ?? {}) as JobStatus;
+  const relevantConditions = conditions.filter(
+    ({ type }) => type === 'Complete' || type === 'Failed' || type === 'Suspended',
+  );
+  return [{ ...metadata, resourceVersion: '' }, relevantConditions];
+}

@@ -1,0 +1,67 @@
+import { type KubeObject, refOf, type ResourceType } from '../../kube/object.ts';
+import { Annotation } from '../engine/annotations.ts';
+import type { Observation, PendingDiagnosis } from '../engine/managed-resource.ts';
+import type { RenderContext } from '../engine/render-context.ts';
+import { isPodReady } from './pods.ts';
+
+/**
+ * Observation fields for a Pod that admission rejects. An administrator must raise the quota or fix the admission
+ * policy.
+ */
+export const podAdmissionDenied = { reason: 'FailedCreate', stalled: true } as const;
+
+const podCreationRetryMs = 60_000;
+
+/**
+ * Makes Kubernetes retry a rejected Pod creation once a minute. The workload controllers back off for up to about 15
+ * minutes, but retry immediately after any write to the object, so this function patches an annotation.
+ */
+export function retryPodCreation(
+  type: ResourceType,
+  live: KubeObject,
+  now: number,
+): Pick<Observation, 'action' | 'requeueAt'> {
+  const { annotations = {}, creationTimestamp = '' } = live.metadata;
+  const last = Date.parse(annotations[Annotation.askedAgain] ?? creationTimestamp);
+  // A timestamp in the future must not postpone the retry. The patch overwrites it.
+  if (last <= now && now - last < podCreationRetryMs) return { requeueAt: last + podCreationRetryMs };
+  const patch = { metadata: { annotations: { [Annotation.askedAgain]: new Date(now).toISOString() } } };
+  return {
+    action: {
+      verb: 'patch',
+      type,
+      ref: refOf(live),
+      patch,
+      why: 'updating an annotation so that Kubernetes retries the creation of the missing Pod',
+    },
+  };
+}
+
+/**
+ * Diagnoses a workload or Job that has fewer Pods than desired, with no cause visible in the existing Pods. The result
+ * requests an Event lookup, and includes the rejection message if an earlier lookup found one.
+ */
+export function diagnoseMissingPods<Spec>(
+  { lookup, namespace, now }: RenderContext<Spec>,
+  type: ResourceType,
+  live: KubeObject,
+  pods: readonly KubeObject[],
+):
+  | (Pick<Observation, 'action' | 'requeueAt'> & {
+      readonly pendingDiagnosis: PendingDiagnosis;
+      readonly denialMessage?: string;
+    })
+  | undefined {
+  const { uid = '' } = live.metadata;
+  const { desiredNumberScheduled } = (live['status'] ?? {}) as { desiredNumberScheduled?: number };
+  const { replicas = 1 } = (live['spec'] ?? {}) as { replicas?: number };
+  const activePods = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+  // An unready Pod explains the shortfall, because the controller may wait for it before it creates the next Pod.
+  if (activePods.length >= (desiredNumberScheduled ?? replicas) || !activePods.every(isPodReady)) return undefined;
+  const denialMessage = lookup.diagnosis(uid);
+  const createdAt = Date.parse(live.metadata.creationTimestamp ?? '');
+  return {
+    pendingDiagnosis: { uid, namespace, ...(Number.isNaN(createdAt) ? {} : { createdAt }) },
+    ...(denialMessage === undefined ? {} : { denialMessage, ...retryPodCreation(type, live, now) }),
+  };
+}

@@ -1,0 +1,62 @@
+import { Builtin } from '../../kube/object.ts';
+import { Label } from '../engine/annotations.ts';
+import type { ManagedResource } from '../engine/managed-resource.ts';
+import { buildManagedObject } from '../engine/ownership.ts';
+import type { RenderContext } from '../engine/render-context.ts';
+import { serverSideAppliedResource } from './applied-resource.ts';
+import { nonBlockingResource, optionalResource } from './optional-resource.ts';
+import type { NetworkPolicySpec } from '../openstack/spec-fields.ts';
+
+/**
+ * Declares a NetworkPolicy that admits only the expected clients to the Pods of a custom resource, if
+ * `spec.networkPolicy` is set. NetworkPolicies are additive, so users can admit their own Pods with another policy.
+ */
+export function ingressNetworkPolicy<Spec extends NetworkPolicySpec>(): ManagedResource<Spec> {
+  const resource = serverSideAppliedResource<Spec>({
+    id: 'network-policy',
+    suffix: '',
+    type: Builtin.NetworkPolicy,
+    desired: (scope, self) => ({
+      object: {
+        ...buildManagedObject(scope, self, self.id),
+        spec: { podSelector: ownPodsSelector(scope), policyTypes: ['Ingress'], ingress: ingressRulesFor(scope) },
+      },
+    }),
+  });
+  return optionalResource(nonBlockingResource(resource), ({ cr }) =>
+    cr.spec.networkPolicy === undefined ? { reason: 'NotNeeded', message: 'spec.networkPolicy is not set' } : undefined,
+  );
+}
+
+function ownPodsSelector({ kind, name }: Pick<RenderContext<unknown>, 'kind' | 'name'>) {
+  return { matchLabels: { [Label.name]: kind.toLowerCase(), [Label.instance]: name } };
+}
+
+function ingressRulesFor<Spec extends NetworkPolicySpec>(scope: RenderContext<Spec>): readonly object[] {
+  const { publicPorts, dependents, otherKinds = {}, nodes, dependentKinds } = scope.ingressRules;
+  const ranges = scope.cr.spec.networkPolicy?.nodeCIDRs ?? [];
+  return [
+    { from: [{ podSelector: ownPodsSelector(scope) }] },
+    ...ingressRule(dependents, dependentKinds.length === 0 ? [] : [peerForKinds(dependentKinds)]),
+    ...Object.entries(otherKinds).flatMap(([kind, ports]) => ingressRule(ports, [peerForKinds([kind])])),
+    ...ingressRule(
+      nodes,
+      ranges.map((cidr) => ({ ipBlock: { cidr } })),
+    ),
+    ...ingressRule(publicPorts),
+  ];
+}
+
+function peerForKinds(kinds: readonly string[]): object {
+  const values = kinds.map((kind) => kind.toLowerCase()).toSorted();
+  return { podSelector: { matchExpressions: [{ key: Label.name, operator: 'In', values }] } };
+}
+
+/**
+ * A rule without `from` admits all sources. Kubernetes treats an empty `from` the same way, so an empty list yields no
+ * rule.
+ */
+function ingressRule(portNumbers: readonly number[] = [], from?: readonly object[]): readonly object[] {
+  if (portNumbers.length === 0 || from?.length === 0) return [];
+  return [{ ...(from === undefined ? {} : { from }), ports: portNumbers.map((port) => ({ protocol: 'TCP', port })) }];
+}

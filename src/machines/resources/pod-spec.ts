@@ -1,0 +1,314 @@
+import type {
+  V1Container,
+  V1PodSpec,
+  V1Probe,
+  V1ResourceRequirements,
+  V1Toleration,
+  V1Volume,
+  V1VolumeMount,
+} from '@kubernetes/client-node';
+import type { CelValidationRule } from '../engine/kind.ts';
+import { selectorLabels } from '../engine/ownership.ts';
+import type { RenderContext } from '../engine/render-context.ts';
+import { desiredRelease, dependencyRelease, versionInImageTag, type ImageSpec } from '../openstack/releases.ts';
+import type { Quantity } from '../openstack/spec-fields.ts';
+import { tcpKeepaliveSysctls } from '../openstack/timeouts.ts';
+
+/** CPU and memory requests and limits, as specified in a custom resource. */
+type Resources = Readonly<
+  Partial<Record<'requests' | 'limits', Readonly<Partial<Record<string, Quantity>>> | undefined>>
+>;
+
+/** The only Pod settings that users can specify in a custom resource. */
+export interface PodScheduling {
+  readonly resources?: Resources | undefined;
+  readonly nodeSelector?: Record<string, string> | undefined;
+  readonly tolerations?: readonly object[] | undefined;
+  readonly priorityClassName?: string | undefined;
+  readonly topologyKey?: string | undefined;
+}
+
+/**
+ * A container from a Kolla image that runs an explicit command as a non-root user, bypassing the image's entry point.
+ */
+export interface ContainerOptions {
+  readonly name: string;
+  readonly image: string;
+  /** The UID that Kolla assigns to the service. It is also used as the GID. */
+  readonly user: number;
+  readonly command: readonly string[];
+  readonly env?: Readonly<Record<string, string | { readonly secret: string; readonly key: string }>>;
+  readonly mounts: readonly ContainerMount[];
+  readonly ports?: Readonly<Record<string, number>>;
+  readonly startup?: V1Probe;
+  readonly readiness?: V1Probe;
+  readonly liveness?: V1Probe;
+  /** A command that runs before SIGTERM, for example to hand over the work of a cluster member. */
+  readonly preStop?: readonly string[];
+  /** Seconds between SIGTERM and SIGKILL. */
+  readonly gracePeriodSeconds?: number;
+  readonly scheduling?: PodScheduling;
+  /**
+   * Overrides the default requests with the idle usage of this container. See docs/configure/resources.md for the
+   * measurements.
+   */
+  readonly requests?: Partial<ResourceRequests>;
+}
+
+export interface ResourceRequests {
+  readonly cpu: string;
+  readonly memory: string;
+}
+
+export type ContainerMount =
+  /** A writable `emptyDir` volume. */
+  | { readonly path: string; readonly empty: true }
+  /** A whole Secret as a directory. Changes to the Secret appear without a restart. */
+  | { readonly path: string; readonly secret: string }
+  /** One key of a Secret as a single file, so that the other files in the directory stay visible. */
+  | { readonly path: string; readonly secret: string; readonly file: string }
+  /** A PersistentVolumeClaim that the operator manages. */
+  | { readonly path: string; readonly claim: string }
+  /** A volume that is declared elsewhere, such as a claim template. */
+  | { readonly path: string; readonly volume: string; readonly subPath?: string };
+
+/**
+ * Returns a Pod spec that meets the `restricted` Pod Security Standard. The Pod runs as non-root, with a read-only root
+ * filesystem, no capabilities and no API token.
+ */
+export function restrictedPodSpec<Spec>(
+  scope: RenderContext<Spec>,
+  options: ContainerOptions,
+  restartPolicy: 'Always' | 'Never' = 'Always',
+): V1PodSpec {
+  const { volumes, mounts } = volumesFor(options.mounts);
+  const container: V1Container = {
+    name: options.name,
+    image: options.image,
+    command: [...options.command],
+    ...(options.env === undefined ? {} : { env: Object.entries(options.env).map(envVar) }),
+    ...(options.ports === undefined
+      ? {}
+      : {
+          ports: Object.entries(options.ports).map(([name, containerPort]) => ({
+            name,
+            containerPort,
+            protocol: 'TCP',
+          })),
+        }),
+    ...containerResourcesFor(options),
+    ...(options.startup === undefined ? {} : { startupProbe: options.startup }),
+    ...(options.readiness === undefined ? {} : { readinessProbe: options.readiness }),
+    ...(options.liveness === undefined ? {} : { livenessProbe: options.liveness }),
+    ...(options.preStop === undefined ? {} : { lifecycle: { preStop: { exec: { command: [...options.preStop] } } } }),
+    securityContext: {
+      allowPrivilegeEscalation: false,
+      readOnlyRootFilesystem: true,
+      capabilities: { drop: ['ALL'] },
+    },
+    terminationMessagePolicy: 'FallbackToLogsOnError',
+    volumeMounts: mounts,
+  };
+  return {
+    restartPolicy,
+    automountServiceAccountToken: false,
+    enableServiceLinks: false,
+    terminationGracePeriodSeconds: options.gracePeriodSeconds ?? 30,
+    securityContext: {
+      runAsNonRoot: true,
+      runAsUser: options.user,
+      runAsGroup: options.user,
+      fsGroup: options.user,
+      fsGroupChangePolicy: 'OnRootMismatch',
+      seccompProfile: { type: 'RuntimeDefault' },
+      ...(restartPolicy === 'Always' ? tcpKeepaliveSysctls(scope) : {}),
+    },
+    ...(scope.settings.pullSecret === undefined ? {} : { imagePullSecrets: [{ name: scope.settings.pullSecret }] }),
+    ...(options.scheduling?.nodeSelector === undefined ? {} : { nodeSelector: options.scheduling.nodeSelector }),
+    ...(options.scheduling?.tolerations === undefined
+      ? {}
+      : { tolerations: options.scheduling.tolerations as V1Toleration[] }),
+    ...(options.scheduling?.priorityClassName === undefined
+      ? {}
+      : { priorityClassName: options.scheduling.priorityClassName }),
+    containers: [container],
+    ...(volumes.length === 0 ? {} : { volumes }),
+  };
+}
+
+/**
+ * Returns an anti-affinity that spreads the Pods of a component across nodes and across the domains of
+ * `spec.topologyKey`. With `Preferred`, Pods may share a node or a domain if no other is available.
+ */
+export function podAntiAffinityFor<Spec>(
+  scope: RenderContext<Spec>,
+  component: string,
+  mode: 'Required' | 'Preferred' = 'Required',
+): Pick<V1PodSpec, 'affinity'> {
+  const host = 'kubernetes.io/hostname';
+  const { topologyKey: zone = host } = scope.cr.spec as PodScheduling;
+  // The hostname term is always included, because a zone term has no effect on nodes without the zone label.
+  const terms = [...new Set([host, zone])].map((topologyKey) => ({
+    topologyKey,
+    labelSelector: { matchLabels: selectorLabels(scope, component) },
+  }));
+  const weightedTerms = terms.map((podAffinityTerm) => ({ weight: 100, podAffinityTerm }));
+  const podAntiAffinity =
+    mode === 'Required'
+      ? { requiredDuringSchedulingIgnoredDuringExecution: terms }
+      : { preferredDuringSchedulingIgnoredDuringExecution: weightedTerms };
+  return { affinity: { podAntiAffinity } };
+}
+
+/** Requests for a lightweight process, such as a small C daemon. */
+export const minimalResourceRequests: ResourceRequests = { cpu: '20m', memory: '64Mi' };
+
+/** Requests for one Python process that has loaded an OpenStack service. */
+const defaultRequests: ResourceRequests = { cpu: '50m', memory: '192Mi' };
+
+/**
+ * Returns the resources from the spec, with default requests for whatever the spec omits. A container without requests
+ * is evicted first, and a namespace with a quota rejects it. No limits are set by default.
+ */
+export function containerResourcesFor({ scheduling, requests }: Pick<ContainerOptions, 'scheduling' | 'requests'>): {
+  resources: V1ResourceRequirements;
+} {
+  const configured = scheduling?.resources === undefined ? undefined : stringifyQuantities(scheduling.resources);
+  // If only a limit is set, Kubernetes uses it as the request, so no default is added.
+  const defaults = Object.entries({ ...defaultRequests, ...requests }).filter(
+    ([name]) => configured?.requests?.[name] === undefined && configured?.limits?.[name] === undefined,
+  );
+  return { resources: { ...configured, requests: { ...Object.fromEntries(defaults), ...configured?.requests } } };
+}
+
+/** Converts numeric quantities to strings, which is how the API server stores them. */
+function stringifyQuantities(resources: Resources): V1ResourceRequirements {
+  const entries = Object.entries(resources).map(([bound, amounts = {}]) => {
+    const strings = Object.entries(amounts).map(([name, amount]) => [name, String(amount)]);
+    return [bound, Object.fromEntries(strings)];
+  });
+  return Object.fromEntries(entries) as V1ResourceRequirements;
+}
+
+function envVar([name, value]: [string, string | { secret: string; key: string }]): NonNullable<
+  V1Container['env']
+>[number] {
+  if (typeof value === 'string') return { name, value };
+  return { name, valueFrom: { secretKeyRef: { name: value.secret, key: value.key } } };
+}
+
+function volumesFor(mounts: readonly ContainerMount[]): { volumes: V1Volume[]; mounts: V1VolumeMount[] } {
+  const volumes = new Map<string, V1Volume>();
+  const volumeMounts = mounts.map((mount, index): V1VolumeMount => {
+    if ('volume' in mount) {
+      return {
+        name: mount.volume,
+        mountPath: mount.path,
+        ...(mount.subPath === undefined ? {} : { subPath: mount.subPath }),
+      };
+    }
+    if ('claim' in mount) {
+      volumes.set(mount.claim, { name: mount.claim, persistentVolumeClaim: { claimName: mount.claim } });
+      return { name: mount.claim, mountPath: mount.path };
+    }
+    if ('empty' in mount) {
+      const name = `empty-${index}`;
+      volumes.set(name, { name, emptyDir: {} });
+      return { name, mountPath: mount.path };
+    }
+    // Only root and the service's group can read the files.
+    volumes.set(mount.secret, { name: mount.secret, secret: { secretName: mount.secret, defaultMode: 0o440 } });
+    return {
+      name: mount.secret,
+      mountPath: mount.path,
+      readOnly: true,
+      ...('file' in mount ? { subPath: mount.file } : {}),
+    };
+  });
+  return { volumes: [...volumes.values()], mounts: volumeMounts };
+}
+
+/** Returns an HTTP probe. Kubernetes treats the status codes 200–399 as success. */
+function httpProbe(httpGet: NonNullable<V1Probe['httpGet']>, timing: Partial<V1Probe> = {}): V1Probe {
+  return { httpGet, timeoutSeconds: 5, ...timing };
+}
+
+/**
+ * Returns the startup, readiness and liveness probes of an HTTP API. The API has five minutes to start, becomes unready
+ * after 30 s of failures, and is restarted after three minutes of failures.
+ *
+ * The thresholds are generous so that a busy API stays in service. It may be the only replica, and a restart costs more
+ * CPU than any request.
+ */
+export function httpProbes(
+  port: number,
+  readinessPath: string,
+  livenessPath = readinessPath,
+  scheme: 'HTTP' | 'HTTPS' = 'HTTP',
+): Pick<ContainerOptions, 'startup' | 'readiness' | 'liveness'> {
+  return {
+    startup: httpProbe({ path: readinessPath, port, scheme }, { periodSeconds: 1, failureThreshold: 300 }),
+    readiness: httpProbe({ path: readinessPath, port, scheme }, { periodSeconds: 5, failureThreshold: 6 }),
+    liveness: httpProbe(
+      { path: livenessPath, port, scheme },
+      { periodSeconds: 10, failureThreshold: 18, timeoutSeconds: 10 },
+    ),
+  };
+}
+
+/** Returns `spec.image` if it is set, and otherwise the Kolla image `<prefix>/<name>:<release>-<distro>`. */
+export function imageFor<Spec extends ImageSpec>(scope: RenderContext<Spec>, name: string): string {
+  return scope.cr.spec.image ?? kollaImage(scope, name, desiredRelease(scope));
+}
+
+/**
+ * Returns the image of a dependency. A Pod that receives a password of the dependency must run this image. The user who
+ * chose it already has access to that password, whereas the user who chooses this resource's image must not obtain it.
+ */
+export function dependencyImage<Spec>(scope: RenderContext<Spec>, dependency: string, name: string): string {
+  const spec = scope.dependency(dependency).object?.['spec'] as { image?: string } | undefined;
+  return spec?.image ?? kollaImage(scope, name, dependencyRelease(scope, dependency));
+}
+
+function kollaImage<Spec>({ settings }: RenderContext<Spec>, name: string, release: string): string {
+  return `${settings.imagePrefix}/${name}:${release}-${settings.distro}`;
+}
+
+/**
+ * Returns the image `name` of a service that has several images. It is derived from `spec.image` by replacing the
+ * repository name `base`. If `spec.image` has another repository name, it is used for all containers.
+ */
+export function relatedServiceImage<Spec extends ImageSpec>(
+  scope: RenderContext<Spec>,
+  base: string,
+  name: string,
+): string {
+  const { image } = scope.cr.spec;
+  if (image === undefined) return kollaImage(scope, name, desiredRelease(scope));
+  const [, before, after] = new RegExp(`^((?:.*/)?)${base}((?::[^/]*)?)$`).exec(image) ?? [];
+  return before === undefined ? image : `${before}${name}${after}`;
+}
+
+/**
+ * Like `relatedServiceImage`, for a container that cannot run from `spec.image`. Falls back to the Kolla image if no
+ * name can be derived.
+ */
+export function auxiliaryImage<Spec extends ImageSpec>(scope: RenderContext<Spec>, base: string, name: string): string {
+  const related = relatedServiceImage(scope, base, name);
+  // A server version in the tag, such as 10.11, does not apply to another image.
+  const isVersioned = Number(versionInImageTag(related)) < 2000;
+  return isVersioned || related === scope.cr.spec.image ? kollaImage(scope, name, desiredRelease(scope)) : related;
+}
+
+/**
+ * Returns a CEL rule that forbids a digest in `spec.image`. A digest identifies one image, so related images cannot be
+ * derived from it.
+ */
+export function imageTagRequiredRules(base: string): readonly CelValidationRule[] {
+  return [
+    {
+      rule: `!has(self.image) || !self.image.matches('(^|/)${base}(:[^/@]*)?@')`,
+      message: `image must use a tag instead of a digest, because the operator derives the names of related images from the ${base} image`,
+    },
+  ];
+}

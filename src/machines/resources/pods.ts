@@ -1,0 +1,452 @@
+import { Builtin, type KubeObject } from '../../kube/object.ts';
+import { KubernetesLabel, Label } from '../engine/annotations.ts';
+import type { RenderContext } from '../engine/render-context.ts';
+
+/** A problem with a Pod, as a condition reason and message. */
+export interface PodFailure {
+  readonly reason: string;
+  readonly message: string;
+  readonly involvedObject: { readonly kind: string; readonly name: string };
+  /** When the problem started, in milliseconds since the epoch. */
+  readonly since?: number | undefined;
+  /** True if the container has restarted so often that it is unlikely to recover without intervention. */
+  readonly isPersistent?: boolean;
+  /** The container status messages that `message` quotes, unmodified. They may contain secrets. */
+  readonly quotedMessages?: readonly (string | undefined)[];
+}
+
+interface PodStatus {
+  phase?: string;
+  reason?: string;
+  message?: string;
+  conditions?: { type: string; status: string; reason?: string; message?: string; lastTransitionTime?: string }[];
+  initContainerStatuses?: ContainerStatus[];
+  containerStatuses?: ContainerStatus[];
+}
+
+interface ContainerStatus {
+  name: string;
+  image?: string;
+  ready?: boolean;
+  restartCount?: number;
+  state?: ContainerState;
+  lastState?: ContainerState;
+}
+
+interface ContainerState {
+  waiting?: { reason?: string; message?: string };
+  running?: { startedAt?: string };
+  terminated?: { exitCode?: number; reason?: string; message?: string; finishedAt?: string };
+}
+
+/**
+ * Returns the status of the main container of a Job's Pod, which is named after the component. Injected sidecars are
+ * ignored, because they may start earlier or never exit.
+ */
+function mainContainerStatus(pod: KubeObject): ContainerStatus | undefined {
+  const { containerStatuses = [] } = statusOf(pod);
+  return containerStatuses.find(({ name }) => name === pod.metadata.labels?.[Label.component]);
+}
+
+/** Returns the exit state of the main container if sidecars keep the Pod running. Returns undefined otherwise. */
+function mainContainerExit(pod: KubeObject): ContainerState['terminated'] {
+  return statusOf(pod).phase === 'Running' ? mainContainerStatus(pod)?.state?.terminated : undefined;
+}
+
+/**
+ * Detects a failed main container in a Pod that sidecars keep running. The Job controller does not report such a
+ * failure.
+ */
+export function findMainContainerFailure(pod: KubeObject): { readonly finishedAt: string | undefined } | undefined {
+  const exit = mainContainerExit(pod);
+  return exit === undefined || exit.exitCode === 0 ? undefined : { finishedAt: exit.finishedAt };
+}
+
+/** Returns the cached Pods of one component of the custom resource. */
+export function listComponentPods<Spec>(scope: RenderContext<Spec>, component: string): readonly KubeObject[] {
+  return scope.lookup.pods(scope.namespace, {
+    [Label.name]: scope.kind.toLowerCase(),
+    [Label.instance]: scope.name,
+    [Label.component]: component,
+  });
+}
+
+/**
+ * Returns the first failure of the newest failing Pod. Terminating Pods are skipped. Pods in the `Failed` phase, such
+ * as evicted ones, are checked last.
+ */
+export function findPodFailure(pods: readonly KubeObject[]): PodFailure | undefined {
+  for (const pod of newestFirst(pods)) {
+    if (pod.metadata.deletionTimestamp !== undefined) continue;
+    const failure = diagnosePod(pod);
+    if (failure !== undefined) return failure;
+  }
+  return undefined;
+}
+
+function newestFirst(pods: readonly KubeObject[]): readonly KubeObject[] {
+  const failedRank = (pod: KubeObject): number => (statusOf(pod).phase === 'Failed' ? 1 : 0);
+  const createdAt = ({ metadata }: KubeObject): number => Date.parse(metadata.creationTimestamp ?? '') || 0;
+  return pods.length < 2
+    ? pods
+    : [...pods].sort((a, b) => failedRank(a) - failedRank(b) || createdAt(b) - createdAt(a));
+}
+
+/** A Pod counts as stuck if it is still running this long after its `deletionTimestamp`. */
+const stuckTerminatingAfterMs = 30_000;
+
+/**
+ * Reports a Pod that is stuck terminating. Usually its node is down, and only an administrator can determine whether
+ * that is permanent. A StatefulSet does not replace the Pod in the meantime.
+ *
+ * If a Pod is terminating but not overdue yet, returns the time at which to check again, in milliseconds since the
+ * epoch.
+ */
+export function findStuckTerminatingPod(pods: readonly KubeObject[], now: number): PodFailure | number | undefined {
+  const terminating = pods.flatMap((pod) => {
+    const since = pod.metadata.deletionTimestamp;
+    return since === undefined || hasPodFinished(pod)
+      ? []
+      : [{ pod, since, stuckAt: Date.parse(since) + stuckTerminatingAfterMs }];
+  });
+  const [first] = terminating.sort((a, b) => a.stuckAt - b.stuckAt);
+  if (first === undefined || first.stuckAt > now) return first?.stuckAt;
+  const { name } = first.pod.metadata;
+  const node = String(first.pod['nodeName'] ?? '');
+  const message =
+    `Pod/${name} has been stuck terminating since ${first.since}. Check its node with 'kubectl get node ${node}'. ` +
+    `If the node is Ready, check the Pod for finalizers. If the node is permanently lost, run 'kubectl delete node ${node}'`;
+  return { reason: 'PodStuckTerminating', message, involvedObject: { kind: Builtin.Pod.kind, name } };
+}
+
+/** Returns true if the Pod's node is unreachable. Its container statuses are stale and it may still be running. */
+export function isNodeUnreachable(pod: KubeObject): boolean {
+  const ready = statusOf(pod).conditions?.find(({ type }) => type === 'Ready');
+  // The kubelet always sets a reason, so a condition without one was written by the node controller.
+  return ready?.status === 'False' && ready.reason === undefined && areContainersReady(pod);
+}
+
+/**
+ * Returns the newest running Pod that is not ready. `uid` is set if the node is reachable, so that the caller can
+ * search the Pod's Events for a probe failure.
+ */
+export function findUnreadyPod(
+  pods: readonly KubeObject[],
+): (Pick<PodFailure, 'message' | 'involvedObject'> & { readonly uid?: string }) | undefined {
+  const unready = newestFirst(pods).find((pod) => {
+    const { phase, conditions = [] } = statusOf(pod);
+    const isMarkedUnready = conditions.some(({ type, status }) => type === 'Ready' && status === 'False');
+    return phase === 'Running' && isMarkedUnready && pod.metadata.deletionTimestamp === undefined;
+  });
+  if (unready === undefined) return undefined;
+  const { name, uid = '' } = unready.metadata;
+  const message = `Pod/${name} on Node/${String(unready['nodeName'])} is not ready`;
+  const involvedObject = { kind: Builtin.Pod.kind, name };
+  return isNodeUnreachable(unready)
+    ? { message: `${message} because the node is unreachable`, involvedObject }
+    : { uid, message, involvedObject };
+}
+
+/**
+ * Returns the time of the Pod's last readiness transition and of its last container exit, in milliseconds since the
+ * epoch. If `ready` is given and the Pod's readiness differs, the result is empty, because the caller's replica counts
+ * are stale.
+ */
+export function podReadinessTimes(
+  pod: KubeObject,
+  ready?: boolean,
+): { readonly since?: number; readonly interruptedAt?: number } {
+  const { conditions = [], containerStatuses = [] } = statusOf(pod);
+  const readyCondition = conditions.find(({ type }) => type === 'Ready');
+  if (ready !== undefined && (readyCondition?.status === 'True') !== ready) return {};
+  const since = Date.parse(readyCondition?.lastTransitionTime ?? '');
+  const exitTimes = containerStatuses.map(({ lastState }) => Date.parse(lastState?.terminated?.finishedAt ?? ''));
+  const brokeOffAt = Math.max(...exitTimes.filter((exitTime) => !Number.isNaN(exitTime)));
+  return {
+    ...(Number.isNaN(since) ? {} : { since }),
+    ...(Number.isFinite(brokeOffAt) ? { interruptedAt: brokeOffAt } : {}),
+  };
+}
+
+/** A Pod failure that lasts this long rarely resolves without intervention. */
+const stalledAfterMs = 5 * 60_000;
+
+/**
+ * Returns the severity of a Pod failure. It starts as a warning and becomes stalled after five minutes, or for a crash
+ * loop after five restarts.
+ */
+export function escalatePodFailure(
+  { reason, since, isPersistent }: PodFailure,
+  now: number,
+  stuckAt = Infinity,
+): { readonly warning: true; readonly stalled?: true; readonly requeueAt?: number } {
+  if (isPersistent === true) return { warning: true, stalled: true };
+  if (since === undefined || reason === crashLoopBackOff) return { warning: true };
+  const stalledAt = since + stalledAfterMs;
+  return stalledAt <= now
+    ? { warning: true, stalled: true }
+    : { warning: true, requeueAt: Math.min(stalledAt, stuckAt) };
+}
+
+function diagnosePod(pod: KubeObject): PodFailure | undefined {
+  const status = statusOf(pod);
+  const involvedObject = { kind: Builtin.Pod.kind, name: pod.metadata.name };
+  const podRef = `Pod/${pod.metadata.name}`;
+  const { since } = podReadinessTimes(pod);
+  for (const container of [...(status.initContainerStatuses ?? []), ...(status.containerStatuses ?? [])]) {
+    const { waiting, terminated } = container.state ?? {};
+    const last = container.lastState?.terminated;
+    if (waiting?.reason === crashLoopBackOff && last === undefined)
+      return {
+        reason: crashLoopBackOff,
+        message: `${podRef}: ${crashLoopBackOff}${describeWaiting(container, waiting.message)}`,
+        quotedMessages: [waiting.message],
+        involvedObject,
+        since,
+      };
+    // A crash loop gets the same message in every phase, so that restarts and back-off changes do not cause status
+    // updates.
+    if (waiting?.reason === crashLoopBackOff || isUnreadySinceCrash(container, since))
+      return { ...describeCrashLoop(podRef, container), involvedObject, since };
+    if (waiting?.reason !== undefined && !['ContainerCreating', 'PodInitializing'].includes(waiting.reason)) {
+      const previousExit = last === undefined ? '' : `; the previous container ${describeExit(last)}`;
+      return {
+        reason: waiting.reason,
+        message: `${podRef}: ${waiting.reason}${describeWaiting(container, waiting.message)}${previousExit}`,
+        quotedMessages: [waiting.message, last?.message],
+        involvedObject,
+        since,
+      };
+    }
+    if (terminated !== undefined && terminated.exitCode !== 0) {
+      return {
+        reason: terminated.reason ?? 'Error',
+        message: `${podRef} ${describeExit(terminated)}`,
+        quotedMessages: [terminated.message],
+        involvedObject,
+        since,
+      };
+    }
+  }
+  if (status.phase === 'Failed') {
+    const reason = status.reason ?? 'Failed';
+    return {
+      reason,
+      message: `${podRef}: ${reason}${status.message === undefined ? '' : `, ${status.message}`}`,
+      involvedObject,
+      since,
+    };
+  }
+  const scheduled = status.conditions?.find((condition) => condition.type === 'PodScheduled');
+  if (scheduled?.status === 'False') {
+    return {
+      reason: scheduled.reason ?? 'Unschedulable',
+      message: `${podRef} cannot be scheduled: ${scheduled.message ?? 'no reason reported'}`,
+      involvedObject,
+      since: Date.parse(scheduled.lastTransitionTime ?? '') || undefined,
+    };
+  }
+  return undefined;
+}
+
+const crashLoopBackOff = 'CrashLoopBackOff';
+
+/** After this many restarts, a crash loop is considered persistent. */
+const persistentRestartCount = 5;
+
+function describeCrashLoop(
+  podRef: string,
+  { restartCount = 0, lastState }: ContainerStatus,
+): Omit<PodFailure, 'involvedObject'> {
+  const last = lastState?.terminated ?? {};
+  const { reason: exitReason = 'Error' } = last;
+  // OOMKilled is kept as the reason regardless of the restart count, because it names the cause.
+  const reason =
+    exitReason !== 'OOMKilled' && (exitReason === 'Error' || restartCount > 1) ? crashLoopBackOff : exitReason;
+  return {
+    reason,
+    message: `${podRef}: ${reason}; the container ${describeExit(last)}`,
+    quotedMessages: [last.message],
+    ...(restartCount < persistentRestartCount ? {} : { isPersistent: true }),
+  };
+}
+
+/** Returns true if the container is running and its previous run exited with an error. */
+function isRestartedAfterFailure({ state, lastState }: ContainerStatus): boolean {
+  return state?.running !== undefined && (lastState?.terminated?.exitCode ?? 0) !== 0;
+}
+
+/**
+ * A restarted container must stay ready this long, because a crash-looping container is often ready briefly between
+ * crashes.
+ */
+const stabilizationMs = 10_000;
+
+/**
+ * Returns true if the container has not been stably ready since it crashed. If it has, the crash may be months old and
+ * does not explain the current state.
+ */
+function isUnreadySinceCrash(container: ContainerStatus, unreadySince = NaN): boolean {
+  const startedAt = Date.parse(container.state?.running?.startedAt ?? '');
+  return (
+    container.ready === false && isRestartedAfterFailure(container) && !(unreadySince > startedAt + stabilizationMs)
+  );
+}
+
+/**
+ * Finds a Pod that has crashed and has not been ready long enough to count as recovered. `until` is the end of that
+ * period. Also finds a Pod that has crashed again, because the workload status may still count it as ready.
+ */
+export function findRecentlyCrashedPod(
+  pods: readonly KubeObject[],
+  now: number,
+): (PodFailure & { readonly until?: number }) | undefined {
+  for (const pod of pods) {
+    const { since = 0 } = podReadinessTimes(pod);
+    const { containerStatuses = [] } = statusOf(pod);
+    const down = containerStatuses.find(
+      (container) => container.state?.waiting?.reason === crashLoopBackOff || isUnreadySinceCrash(container, since),
+    );
+    const failed =
+      down ?? containerStatuses.find((container) => container.ready !== false && isRestartedAfterFailure(container));
+    const until = since + stabilizationMs;
+    if (failed === undefined || pod.metadata.deletionTimestamp !== undefined) continue;
+    if (down === undefined && until <= now) continue;
+    const involvedObject = { kind: Builtin.Pod.kind, name: pod.metadata.name };
+    return {
+      ...describeCrashLoop(`Pod/${pod.metadata.name}`, failed),
+      involvedObject,
+      since,
+      ...(down === undefined ? { until } : {}),
+    };
+  }
+  return undefined;
+}
+
+function describeWaiting(container: ContainerStatus, message: string | undefined): string {
+  const image = container.image === undefined ? '' : ` (image ${container.image})`;
+  return `${image}${message === undefined ? '' : `: ${message}`}`;
+}
+
+function describeExit(terminated: NonNullable<ContainerState['terminated']>): string {
+  const log = terminated.message?.trim();
+  const reasonSuffix =
+    terminated.reason === undefined || terminated.reason === 'Error' ? '' : ` (${terminated.reason})`;
+  return `exited with code ${terminated.exitCode ?? 'unknown'}${reasonSuffix}${log === undefined || log === '' ? '' : `: ${log}`}`;
+}
+
+/**
+ * Returns a failing Pod of an outdated revision. The operator must delete it, because a StatefulSet waits indefinitely
+ * for it to become ready before replacing it.
+ */
+export function findFailingOutdatedPod(
+  pods: readonly KubeObject[],
+  revision: string | undefined,
+): KubeObject | undefined {
+  return pods.find((pod) => {
+    const podRevision = pod.metadata.labels?.[KubernetesLabel.revision];
+    return (
+      revision !== undefined &&
+      podRevision !== undefined &&
+      podRevision !== revision &&
+      findPodFailure([pod]) !== undefined
+    );
+  });
+}
+
+/** Returns true if a Pod is terminating and fewer than `desiredReplicas` Pods are ready. */
+export function isDegradedByPodDeletion(pods: readonly KubeObject[], desiredReplicas: number): boolean {
+  const hasTerminatingPod = pods.some(({ metadata }) => metadata.deletionTimestamp !== undefined);
+  return hasTerminatingPod && pods.filter(isPodReady).length < desiredReplicas;
+}
+
+/** Returns the sorted names of the nodes on which one of these Pods is ready. */
+export function nodesWithReadyPods(pods: readonly KubeObject[]): string[] {
+  const names = pods.filter(isPodReady).map((pod) => pod['nodeName']);
+  return [...new Set(names.filter((name) => typeof name === 'string'))].sort();
+}
+
+/** Returns true if all containers of the Pod are ready and the Pod is not terminating. */
+export function isPodReady(pod: KubeObject): boolean {
+  return areContainersReady(pod) && pod.metadata.deletionTimestamp === undefined;
+}
+
+function areContainersReady(pod: KubeObject): boolean {
+  const { containerStatuses = [] } = statusOf(pod);
+  return containerStatuses.length > 0 && containerStatuses.every(({ ready }) => ready === true);
+}
+
+/**
+ * Returns true if a container of any of these Pods has started, and so may have had side effects. Only the main
+ * container counts if it can be identified.
+ */
+export function hasAnyPodStarted(pods: readonly KubeObject[]): boolean {
+  return pods.some((pod) => {
+    const { containerStatuses = [], initContainerStatuses = [] } = statusOf(pod);
+    const main = mainContainerStatus(pod);
+    return (main === undefined ? [...initContainerStatuses, ...containerStatuses] : [main]).some(
+      (container) =>
+        container.state?.running !== undefined ||
+        container.state?.terminated !== undefined ||
+        container.lastState?.terminated !== undefined,
+    );
+  });
+}
+
+/** Returns true if the Pod, or at least its main container, has terminated. */
+export function hasPodFinished(pod: KubeObject): boolean {
+  return ['Succeeded', 'Failed'].includes(statusOf(pod).phase ?? '') || mainContainerExit(pod) !== undefined;
+}
+
+export function hasPodSucceeded(pod: KubeObject): boolean {
+  return statusOf(pod).phase === 'Succeeded' || mainContainerExit(pod)?.exitCode === 0;
+}
+
+/** Returns true if this Job created the Pod. The UID comparison excludes earlier Jobs with the same name. */
+export function isPodOwnedByJob(pod: KubeObject, job: KubeObject): boolean {
+  return pod.metadata.labels?.[KubernetesLabel.job] === job.metadata.uid;
+}
+
+/** Returns the termination message of the first Pod whose main container exited successfully. */
+export function terminationMessage(pods: readonly KubeObject[]): string | undefined {
+  for (const pod of pods) {
+    const { exitCode, message } = mainContainerStatus(pod)?.state?.terminated ?? {};
+    if (exitCode === 0 && message !== undefined) return message;
+  }
+  return undefined;
+}
+
+/**
+ * Serializes everything that reconciliation reads from a Pod. A Pod update that leaves this value unchanged needs no
+ * reconcile.
+ */
+export function podFingerprint(pod: KubeObject): string {
+  const pods = [pod];
+  return JSON.stringify([
+    podOutcomeFingerprint(pod),
+    hasAnyPodStarted(pods),
+    nodesWithReadyPods(pods),
+    findUnreadyPod(pods),
+  ]);
+}
+
+/**
+ * Returns values that identify how a Pod has terminated or failed. The list is empty for a Pod that is starting or
+ * running normally, so such a Pod compares equal to no Pod.
+ */
+export function podOutcomeFingerprint(pod: KubeObject): readonly unknown[] {
+  const isBeingDeleted = pod.metadata.deletionTimestamp !== undefined;
+  const results = [diagnosePod(pod), findMainContainerFailure(pod), terminationMessage([pod])].filter(
+    (result) => result !== undefined,
+  );
+  const hasOutcome = isBeingDeleted || hasPodFinished(pod) || results.length > 0;
+  return hasOutcome ? [pod.metadata.uid, isBeingDeleted, hasPodFinished(pod), hasPodSucceeded(pod), ...results] : [];
+}
+
+function statusOf(pod: KubeObject): PodStatus {
+  return (pod['status'] ?? {}) as PodStatus;
+}
+
+export function isPodTerminating({ metadata }: KubeObject): boolean {
+  return metadata.deletionTimestamp !== undefined;
+}

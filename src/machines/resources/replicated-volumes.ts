@@ -1,0 +1,201 @@
+import { Builtin } from '../../kube/object.ts';
+import type { ManagedResource, Observation, EventSpec } from '../engine/managed-resource.ts';
+import type { RenderContext } from '../engine/render-context.ts';
+import type { UndeterminedState } from './applied-resource.ts';
+import { currentClusterSize, liveReplicas } from './cluster-members.ts';
+import { isPodReady, listComponentPods } from './pods.ts';
+import { requiredClaimCount, getQuorumClusterState, type QuorumClusterOptions } from './stateful-set.ts';
+import { listStatefulSetClaims, verifyVolumeDataID, perReplicaVolumes } from './volume.ts';
+
+type ReplicatedVolumeOptions<Spec> = Parameters<typeof perReplicaVolumes<Spec>>[0] & {
+  /** The StatefulSet of the members. */
+  readonly statefulSet: QuorumClusterOptions<Spec>;
+  /**
+   * True if another component can rebuild the data. The loss of all volumes then needs no confirmation from the user.
+   */
+  readonly isRebuildable?: true;
+};
+
+/** The PVCs of a cluster's members, including those that a scale-down has not removed yet. */
+export function clusterMemberVolumes<Spec>(options: ReplicatedVolumeOptions<Spec>): ManagedResource<Spec> {
+  return perReplicaVolumes(options, (scope) => {
+    const cluster = getQuorumClusterState(scope, options.statefulSet);
+    // Stopping a cluster releases its terminating PVCs, so they are observed until the StatefulSet is scaled to 0.
+    return requiredClaimCount(cluster) || liveReplicas(cluster);
+  });
+}
+
+/**
+ * Declares the PVCs of a cluster in which every member has a full copy of the data. A member that loses its volume
+ * copies the data from the others, without user confirmation. The data ID is the UID of the original first volume, and
+ * stays valid while at least one volume with that data exists.
+ */
+export function replicatedVolumes<Spec>(options: ReplicatedVolumeOptions<Spec>): ManagedResource<Spec> {
+  const volumes = clusterMemberVolumes(options);
+  return {
+    ...volumes,
+    instances: (scope) =>
+      isLostWhileStopped(scope, options)
+        ? [
+            {
+              ...volumes,
+              id: `${options.id}-0`,
+              observe: (memberScope) => observeLostWhileStopped(memberScope, volumes),
+            },
+          ]
+        : (volumes.instances?.(scope) ?? []).map((volume) => ({
+            ...volume,
+            observe: (memberScope) => observeMemberVolume(memberScope, options, volume),
+          })),
+  };
+}
+
+/** A stopped cluster needs no PVC, so its PVCs are not checked individually. */
+function isLostWhileStopped<Spec>(scope: RenderContext<Spec>, options: ReplicatedVolumeOptions<Spec>): boolean {
+  const cluster = getQuorumClusterState(scope, options.statefulSet);
+  const isStopped = cluster.desired === 0 && liveReplicas(cluster) === 0;
+  const isInUse = scope.cr.metadata.deletionTimestamp === undefined && scope.checkpoint.dataID !== undefined;
+  return options.isRebuildable !== true && isStopped && isInUse && cluster.claims() === 0;
+}
+
+function observeLostWhileStopped<Spec>(scope: RenderContext<Spec>, volumes: ManagedResource<Spec>): Observation {
+  const message = `${scope.kind}/${scope.name} is stopped and all of its PVCs were deleted. Restore the PVCs, or increase the number of replicas and then restore a backup`;
+  const involvedObject = { kind: 'PersistentVolumeClaim', name: volumes.name(scope) };
+  return { health: 'failed', completed: true, stalled: true, reason: 'VolumeLost', message, involvedObject };
+}
+
+/**
+ * Returns an error if a standalone server would start on volumes that a cluster has written, and undefined otherwise.
+ * `clusterField` is the spec field that enables clustering.
+ */
+export function rejectStandaloneOnClusterData<Spec>(
+  scope: RenderContext<Spec>,
+  options: Pick<ReplicatedVolumeOptions<Spec>, 'id' | 'statefulSetName'>,
+  clusterField: string,
+): UndeterminedState | undefined {
+  // Without a checkpoint, the PVCs of the other members identify a cluster.
+  const hasOtherClaims = listStatefulSetClaims(scope, options.statefulSetName(scope)).length > 1;
+  if (scope.checkpoint.volumes[`${options.id}-0`] === undefined && !hasOtherClaims) return undefined;
+  const message = `${scope.kind}/${scope.name} has volumes that were written by a cluster, and a standalone server cannot use them. Set spec.${clusterField}`;
+  const involvedObject = { kind: scope.kind, name: scope.name };
+  return { unknown: { stalled: true, reason: 'ClusteringRequired', message, involvedObject } };
+}
+
+/** Returns the data ID of the current volumes, or undefined if no volume exists and none is recorded. */
+export function getReplicatedDataID<Spec>(
+  scope: RenderContext<Spec>,
+  options: ReplicatedVolumeOptions<Spec>,
+): string | undefined {
+  const recorded = getRecordedDataID(scope, options);
+  return hasRecordedVolume(scope, options) ? recorded : (getClaimUid(scope, options, 0) ?? recorded);
+}
+
+function getRecordedDataID<Spec>(
+  { checkpoint }: RenderContext<Spec>,
+  options: ReplicatedVolumeOptions<Spec>,
+): string | undefined {
+  return options.isRebuildable === true ? checkpoint.volumes[options.id] : checkpoint.dataID;
+}
+
+function observeMemberVolume<Spec>(
+  scope: RenderContext<Spec>,
+  options: ReplicatedVolumeOptions<Spec>,
+  volume: ManagedResource<Spec>,
+): Observation {
+  const observation = volume.observe(scope);
+  const cluster = getQuorumClusterState(scope, options.statefulSet);
+  // The volume of a removed member is out of date, so it no longer counts as a copy of the data.
+  if (
+    liveReplicas(cluster) > 0 &&
+    ordinalOf(options, volume.id) >= currentClusterSize(cluster) &&
+    volume.id in scope.checkpoint.volumes
+  )
+    return { ...observation, checkpointPatch: { volumes: { [volume.id]: undefined } } };
+  if (observation.reason === 'VolumeTerminating' && hasSurvivingCopy(scope, options)) {
+    const message = `PersistentVolumeClaim/${volume.name(scope)} is being deleted. The cluster member that uses this PVC keeps running until its Pod is deleted. The replacement Pod copies the data from the other members`;
+    return { health: 'ready', completed: true, reason: 'Bound', message, involvedObject: observation.involvedObject };
+  }
+  const uid = observation.checkpointPatch?.volumes?.[volume.id];
+  if (uid === undefined) return observation;
+  const { events: _, ...rest }: Observation = observation;
+  const isFirst = volume.id === `${options.id}-0`;
+  const claimLabel = `PersistentVolumeClaim/${volume.name(scope)}`;
+  const hasKnownData = hasRecordedVolume(scope, options);
+  const recorded = getRecordedDataID(scope, options);
+  const dataID = hasKnownData ? (recorded ?? uid) : uid;
+  const result: Observation = !isFirst
+    ? rest
+    : options.isRebuildable === true
+      ? { ...rest, checkpointPatch: { volumes: { [volume.id]: uid, [options.id]: dataID } } }
+      : verifyVolumeDataID(scope, rest, { claimLabel, uid: dataID, involvedObject: observation.involvedObject });
+  const recordedUid = scope.checkpoint.volumes[volume.id];
+  // A volume that is older than the checkpoint can hold data, even if its member is not ready.
+  const isAdopted = recorded === undefined && (isFirst || cluster.recorded === undefined);
+  if (recordedUid === uid || result.health === 'failed' || isAdopted) return result;
+  // Record the volume as a copy of the data only after its member is ready. Until then it is empty or holds a partial
+  // copy.
+  const { [volume.id]: _1, ...volumes } = result.checkpointPatch?.volumes ?? {};
+  const events = [
+    ...(result.events ?? []),
+    ...(hasKnownData && recordedUid !== undefined ? staleCopyWarning(scope, options, claimLabel) : []),
+  ];
+  // mutation-site: loss-of-all-volumes-ignored
+  if (!hasKnownData || !isMemberReady(scope, options, volume))
+    return { ...result, events, checkpointPatch: { ...result.checkpointPatch, volumes } };
+  if (recordedUid === undefined) return result;
+  const message = `${claimLabel} is a new volume (${uid}). The cluster member that uses this volume copies the data from the other members`;
+  return { ...result, events: [...(result.events ?? []), { type: 'Normal', reason: 'VolumeReplaced', message }] };
+}
+
+/**
+ * Returns a warning if a volume was replaced while no member was ready. A ready member has every write, but without one
+ * the lost volume may have held the only copy of the latest writes.
+ */
+function staleCopyWarning<Spec>(
+  scope: RenderContext<Spec>,
+  options: ReplicatedVolumeOptions<Spec>,
+  claim: string,
+): EventSpec[] {
+  if (options.isRebuildable === true || listComponentPods(scope, options.component).some(isPodReady)) return [];
+  const message = `${claim} was replaced while no cluster member was ready. The cluster restarts from the remaining volumes, which may lack recent writes. Check the data. If your latest backup is more recent than the data, restore the backup`;
+  return [{ type: 'Warning', reason: 'DataMayBeOutdated', message }];
+}
+
+function isMemberReady<Spec>(
+  scope: RenderContext<Spec>,
+  options: ReplicatedVolumeOptions<Spec>,
+  volume: ManagedResource<Spec>,
+): boolean {
+  const name = volume.name(scope).slice('data-'.length);
+  return listComponentPods(scope, options.component).some((pod) => pod.metadata.name === name && isPodReady(pod));
+}
+
+/** Returns true if at least one volume that is recorded as holding the data still exists. */
+function hasRecordedVolume<Spec>(scope: RenderContext<Spec>, options: ReplicatedVolumeOptions<Spec>): boolean {
+  const { volumes } = scope.checkpoint;
+  const known = Object.entries(volumes).filter(([id]) => id.startsWith(`${options.id}-`));
+  const uids = known.map(([id, uid]) => [getClaimUid(scope, options, ordinalOf(options, id)), uid]);
+  return (
+    uids.some(([live, uid]) => live !== undefined && live === uid) ||
+    getClaimUid(scope, options, 0) === getRecordedDataID(scope, options)
+  );
+}
+
+/** Returns true if a PVC that holds the data is not being deleted. */
+function hasSurvivingCopy<Spec>(scope: RenderContext<Spec>, options: ReplicatedVolumeOptions<Spec>): boolean {
+  const { claims, holdsData } = getQuorumClusterState(scope, options.statefulSet);
+  return Array.from({ length: claims() }, (_, ordinal) => holdsData(ordinal)).includes(true);
+}
+
+function ordinalOf<Spec>(options: ReplicatedVolumeOptions<Spec>, id: string): number {
+  return Number(id.slice(options.id.length + 1));
+}
+
+function getClaimUid<Spec>(
+  scope: RenderContext<Spec>,
+  options: ReplicatedVolumeOptions<Spec>,
+  ordinal: number,
+): string | undefined {
+  const name = `data-${options.statefulSetName(scope)}-${ordinal}`;
+  return scope.lookup.get(Builtin.PersistentVolumeClaim, { namespace: scope.namespace, name })?.metadata.uid;
+}

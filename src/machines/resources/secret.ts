@@ -1,0 +1,463 @@
+import { Builtin } from '../../kube/object.ts';
+import { Annotation } from '../engine/annotations.ts';
+import type { ManagedResource, Observation, SecretGenerator, SecretGenerators } from '../engine/managed-resource.ts';
+import { findOwnershipConflict, isTrustedSecret, buildManagedObject } from '../engine/ownership.ts';
+import {
+  managedResourceName,
+  matchesSecretDigest,
+  hasMultipleRotationTargets,
+  type userSecretKeys,
+  type RenderContext,
+  type CachedSecret,
+} from '../engine/render-context.ts';
+import type { SecretValueRef } from '../engine/secret-template.ts';
+import { findObjectDifference } from './applied-resource.ts';
+import { detectForeignFields, correctDrift } from './drift.ts';
+
+/** Returns a generator for a random alphanumeric password. With 62 symbols, 22 characters give 130 bits of entropy. */
+export function passwordGenerator(length: number): SecretGenerator {
+  return { make: 'password', length };
+}
+
+/**
+ * Specifies whether to regenerate a Secret. If `reason` is set, `keys` (by default all keys) are regenerated now.
+ * `requeueAt` is the time of the next check.
+ */
+export interface SecretRenewal {
+  readonly reason?: string;
+  readonly keys?: SecretGenerators;
+  readonly requeueAt?: number;
+}
+
+/** Hides a pending rotation request from a resource that cannot act on it yet. The request stays pending. */
+export function withoutRotationRequest<Spec>(scope: RenderContext<Spec>): RenderContext<Spec> {
+  return {
+    ...scope,
+    pendingRequest: (annotation) => (annotation === 'rotate' ? undefined : scope.pendingRequest(annotation)),
+  };
+}
+
+interface GeneratedSecretOptions<Spec> {
+  readonly id: string;
+  readonly keys: SecretGenerators | ((spec: Spec, scope: RenderContext<Spec>) => SecretGenerators);
+  /** Returns true if this spec does not need the Secret, for example because the user provides one. */
+  readonly isUnused?: (spec: Spec) => boolean;
+  /**
+   * For a key that cannot be replaced: returns a description of existing data that depends on the key, or undefined if
+   * there is none. A missing Secret is generated only while no such data exists.
+   */
+  readonly findDependentData?: (scope: RenderContext<Spec>) => string | undefined;
+  /**
+   * True if the Secret holds an encryption key. A value that another client writes is not used until the user confirms
+   * it with an annotation.
+   */
+  readonly encryptsData?: true;
+  /** Decides whether to replace data that is outdated or damaged. */
+  readonly renewal?: (scope: RenderContext<Spec>) => SecretRenewal;
+  /**
+   * Enables rotation. `target` is the name to use in the `openstack.k8s.io/rotate` annotation, and `everyHours` adds a
+   * schedule.
+   */
+  readonly rotate?: {
+    readonly target: string;
+    readonly everyHours?: (spec: Spec) => number;
+    /**
+     * Returns the reason why a rotation would have no effect, for example because a user-provided Secret is used
+     * instead.
+     */
+    readonly noEffectReason?: (spec: Spec) => string | undefined;
+    /** See `rotationRestarts`. */
+    readonly restarts?: ManagedResource<Spec>['rotationRestarts'];
+    /** The keys to regenerate. Defaults to all keys. */
+    readonly keys?: readonly string[];
+    /** Other keys that can be rotated on request. Each of them is a rotation target with the name of the key. */
+    readonly separateKeys?: readonly string[];
+  };
+}
+
+/**
+ * Declares a Secret with generated data, which stays unchanged until it is rotated. A deleted Secret is regenerated
+ * unless existing data depends on it. Changes by other clients are reported. The Secret is retained when its custom
+ * resource is deleted.
+ */
+export function generatedSecret<Spec>(options: GeneratedSecretOptions<Spec>): ManagedResource<Spec> {
+  const resource: ManagedResource<Spec> = {
+    id: options.id,
+    type: Builtin.Secret,
+    verb: 'generate',
+    holds: 'data',
+    ...(options.rotate === undefined
+      ? {}
+      : { rotationTargets: [options.rotate.target, ...(options.rotate.separateKeys ?? [])] }),
+    rotationRestarts: options.rotate?.restarts,
+    name: (scope) => managedResourceName(scope, options.id),
+    observe: (scope) => observeGeneratedSecret(scope, options, resource),
+  };
+  return resource;
+}
+
+function observeGeneratedSecret<Spec>(
+  scope: RenderContext<Spec>,
+  options: GeneratedSecretOptions<Spec>,
+  resource: ManagedResource<Spec>,
+): Observation {
+  const name = resource.name(scope);
+  const involvedObject = { kind: 'Secret', name };
+  if (options.isUnused?.(scope.cr.spec) === true) {
+    const message = `Secret/${name} is not needed`;
+    return {
+      health: 'ready',
+      completed: true,
+      reason: 'NotNeeded',
+      message,
+      involvedObject,
+      ...declinedRotation(scope, options, name),
+    };
+  }
+  const keys = typeof options.keys === 'function' ? options.keys(scope.cr.spec, scope) : options.keys;
+  const object = buildManagedObject(scope, resource, resource.id);
+  const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name }) as CachedSecret | undefined;
+  if (live === undefined) {
+    const existedBefore = Object.keys(keys).some((key) => `${options.id}/${key}` in scope.checkpoint.digests);
+    const evidence = options.findDependentData?.(scope);
+    if (evidence !== undefined) {
+      return {
+        health: 'lost',
+        completed: false,
+        stalled: true,
+        reason: 'SecretLost',
+        message:
+          `Secret/${name} is missing and cannot be regenerated, because ${evidence}. ` +
+          `Restore the Secret from a backup. Required keys: ${Object.keys(keys).join(', ')}`,
+        involvedObject,
+        action: { verb: 'reclaim', type: Builtin.Secret, object },
+        // Poll, because a restored Secret may lack the labels that the watch selects.
+        requeueAt: scope.now + 10_000,
+      };
+    }
+    return {
+      health: existedBefore ? 'lost' : 'absent',
+      completed: false,
+      reason: existedBefore ? 'SecretLost' : 'Absent',
+      message: `Secret/${name} ${existedBefore ? 'was deleted and will be regenerated' : 'does not exist yet'}`,
+      involvedObject,
+      action: { verb: 'generate', type: Builtin.Secret, object, keys, isRecreation: existedBefore },
+    };
+  }
+  if (live.metadata.deletionTimestamp !== undefined) {
+    return {
+      health: 'absent',
+      completed: false,
+      reason: 'Terminating',
+      message: `Secret/${name} is being deleted`,
+      involvedObject,
+    };
+  }
+  const conflict = findOwnershipConflict(scope, resource, live, object);
+  if (conflict !== undefined) return conflict;
+  const { reason, keys: renewed = keys, requeueAt = Infinity } = options.renewal?.(scope) ?? {};
+  const missing = Object.keys(keys).find((key) => !hasKey(live, key, keys[key]));
+  if (missing !== undefined && reason === undefined) {
+    return {
+      health: 'failed',
+      completed: false,
+      stalled: true,
+      reason: 'KeyMissing',
+      message: `Secret/${name} has no key '${missing}'. Restore the key, or delete the Secret so that the operator regenerates it`,
+      involvedObject,
+    };
+  }
+  const invalidKey = live.invalidKeys?.find((key) => isGeneratedKey(keys, key));
+  if (invalidKey !== undefined && reason === undefined) {
+    const message = `Secret/${name} was modified, and its key '${invalidKey}' ${keys['0']?.make === 'fernet' ? invalidFernetKeyMessage : invalidValueMessage}`;
+    return { health: 'failed', completed: true, stalled: true, reason: 'SecretInvalid', message, involvedObject };
+  }
+  const digestChanges = observeDigestChanges(scope, options.id, keys, name, live);
+  const resourceLabel = `${scope.kind}/${scope.name}`;
+  // A regenerated Secret also has a new value, but no other client has written to it, so it needs no confirmation.
+  const isReplaced =
+    options.encryptsData === true && digestChanges.events !== undefined && live.externallyModifiedAt !== undefined;
+  if (isReplaced && live.metadata.annotations?.[Annotation.allowAdoptionBy] !== resourceLabel) {
+    const message =
+      `The encryption key in Secret/${name} was modified. Existing data can be decrypted only with the previous key. Restore the Secret ` +
+      `from a backup. If the new key is correct, annotate Secret/${name} with ${Annotation.allowAdoptionBy}=${resourceLabel}`;
+    return { health: 'failed', completed: true, stalled: true, reason: 'KeyReplaced', message, involvedObject };
+  }
+  const rotation: Partial<Observation> | undefined =
+    reason === undefined
+      ? planRotation(scope, options, keys, live)
+      : { action: rotateAction(scope, live, renewed, reason) };
+  const difference = findObjectDifference(live, object);
+  const extraFields = detectForeignFields(live, object);
+  const uid = live.metadata.uid ?? '';
+  const apply =
+    difference === undefined
+      ? undefined
+      : ({ verb: 'apply', type: Builtin.Secret, object, uid, ...difference } as const);
+  const repair = correctDrift(scope, resource.type, live, extraFields, apply);
+  const action = rotation?.action ?? repair.action;
+  return {
+    health: 'ready',
+    completed: true,
+    reason: 'Exists',
+    message: `Secret/${name} exists`,
+    involvedObject,
+    ...(requeueAt === Infinity ? {} : { requeueAt }),
+    ...digestChanges,
+    ...rotation,
+    ...repair,
+    checkpointPatch: { ...digestChanges.checkpointPatch, ...rotation?.checkpointPatch },
+    ...(action === undefined ? {} : { action }),
+  };
+}
+
+/** Reports a request to rotate a Secret that the current spec does not use. */
+function declinedRotation<Spec>(
+  scope: RenderContext<Spec>,
+  { rotate }: GeneratedSecretOptions<Spec>,
+  name: string,
+): Partial<Observation> {
+  const request = scope.pendingRequest('rotate');
+  if (request === undefined || request.split('=')[0] !== rotate?.target) return {};
+  const message = `The rotation request '${request}' has no effect, because the current spec does not use Secret/${name}`;
+  return {
+    checkpointPatch: { handledRequests: { rotate: request } },
+    events: [{ type: 'Warning', reason: 'UnknownRotation', message }],
+  };
+}
+
+function hasKey(live: CachedSecret, key: string, generator: SecretGenerator | undefined): boolean {
+  if (generator?.make !== 'fernet') return live.digests[key] !== undefined;
+  return Object.keys(live.digests).some((name) => /^[0-9]+$/.test(name));
+}
+
+/** Returns true if the operator generates this key, and false if another client added it. */
+function isGeneratedKey(keys: SecretGenerators, key: string): boolean {
+  return key in keys || (keys['0']?.make === 'fernet' && /^[0-9]{1,9}$/.test(key));
+}
+
+const invalidValueMessage =
+  'is empty or contains a line break. Store the value without a trailing newline, for example with printf';
+const invalidFernetKeyMessage =
+  'is not a valid Fernet key. Generate one with `openssl rand -base64 32 | tr -- +/ -_`, and store it without a trailing newline';
+
+/**
+ * The checkpoint entry that records which rotation the digests belong to. It cannot collide with a Secret key, because
+ * `@` is not allowed in one.
+ */
+const rotationMarkerKey = '@rotated';
+
+/** Records the current digests of the Secret, and emits a warning Event if another client changed a value. */
+function observeDigestChanges<Spec>(
+  scope: RenderContext<Spec>,
+  id: string,
+  keys: SecretGenerators,
+  name: string,
+  live: CachedSecret,
+): Partial<Observation> {
+  // Keys that other clients added are not recorded, because the checkpoint must fit in an annotation.
+  const generatedEntries = Object.entries(live.digests).filter(([key]) => isGeneratedKey(keys, key));
+  const digests = Object.fromEntries(generatedEntries.map(([key, digest]) => [`${id}/${key}`, digest]));
+  const recordedDigests = Object.entries(scope.checkpoint.digests).filter(
+    ([path]) => path.startsWith(`${id}/`) && !path.endsWith(rotationMarkerKey),
+  );
+  const changed = recordedDigests
+    .map(([path, digest]) => [path.slice(id.length + 1), digest] as const)
+    .filter(([key, digest]) => !isGeneratedKey(keys, key) || !matchesSecretDigest(live, key, digest))
+    // A new value that no other client wrote was regenerated by the operator.
+    .filter(([key]) => live.externallyModifiedAt !== undefined || live.digests[key] === undefined)
+    .map(([key]) => key);
+  const rotatedAt = live.metadata.annotations?.[Annotation.rotatedAt];
+  const markerPath = `${id}/${rotationMarkerKey}`;
+  const isRotatedByOperator = rotatedAt !== scope.checkpoint.digests[markerPath];
+  const clearedDigests = Object.fromEntries(recordedDigests.map(([path]) => [path, undefined]));
+  return {
+    checkpointPatch: { digests: { ...clearedDigests, ...digests, [markerPath]: rotatedAt } },
+    ...(changed.length === 0 || isRotatedByOperator
+      ? {}
+      : {
+          events: [
+            {
+              type: 'Warning',
+              reason: 'SecretChanged',
+              message: `Secret/${name} was modified by another client. Changed keys: ${changed.map((key) => `'${key}'`).join(', ')}`,
+            },
+          ],
+        }),
+  };
+}
+
+function planRotation<Spec>(
+  scope: RenderContext<Spec>,
+  options: GeneratedSecretOptions<Spec>,
+  keys: SecretGenerators,
+  live: CachedSecret,
+): Partial<Observation> | undefined {
+  const { rotate } = options;
+  if (rotate === undefined) return undefined;
+  const request = scope.pendingRequest('rotate');
+  const lastRotationTime = Date.parse(
+    live.metadata.annotations?.[Annotation.rotatedAt] ?? live.metadata.creationTimestamp ?? '',
+  );
+  const intervalMs = (rotate.everyHours?.(scope.cr.spec) ?? Infinity) * 3_600_000;
+  // A timestamp that is invalid or far in the future would stop scheduled rotations. A rotation overwrites it.
+  const nextRotationTime =
+    lastRotationTime <= scope.now + intervalMs || intervalMs === Infinity ? lastRotationTime + intervalMs : scope.now;
+  const target = request?.split('=')[0];
+  const separateKey = rotate.separateKeys?.find((key) => key === target);
+  const isRequestForThisSecret =
+    (target === rotate.target || separateKey !== undefined) && !hasMultipleRotationTargets(request ?? '');
+  if (isRequestForThisSecret && live.metadata.annotations?.[Annotation.rotatedFor] === request)
+    return { checkpointPatch: { handledRequests: { rotate: request } } };
+  const isRequested = isRequestForThisSecret && request !== undefined;
+  const noEffect = isRequested ? rotate.noEffectReason?.(scope.cr.spec) : undefined;
+  if (noEffect !== undefined) {
+    const event = {
+      type: 'Warning',
+      reason: 'UnknownRotation',
+      message: `The rotation request '${request}' has no effect: ${noEffect}`,
+    } as const;
+    return { checkpointPatch: { handledRequests: { rotate: request } }, events: [event] };
+  }
+  if (!isRequested && !(scope.now >= nextRotationTime))
+    return Number.isFinite(nextRotationTime) ? { requeueAt: nextRotationTime } : undefined;
+  const selected = isRequested && separateKey !== undefined ? [separateKey] : rotate.keys;
+  const selectedKeys = Object.entries(keys).filter(([key]) => selected?.includes(key) !== false);
+  const reason = isRequested
+    ? `rotation requested with the annotation ${Annotation.rotate}`
+    : `scheduled rotation (every ${intervalMs / 3_600_000} h)`;
+  return {
+    action: {
+      ...rotateAction(scope, live, Object.fromEntries(selectedKeys), reason),
+      ...(isRequested ? { nonce: request } : {}),
+    },
+  };
+}
+
+function rotateAction<Spec>(
+  { namespace, now }: RenderContext<Spec>,
+  { metadata }: CachedSecret,
+  keys: SecretGenerators,
+  reason: string,
+) {
+  const { name, uid = '' } = metadata;
+  const previous = metadata.annotations?.[Annotation.rotatedAt];
+  // The timestamp identifies the rotation, so it must differ from the previous one.
+  const at = new Date(Date.parse(previous ?? '') === now ? now + 1 : now).toISOString();
+  return {
+    verb: 'rotate',
+    type: Builtin.Secret,
+    ref: { namespace, name },
+    uid,
+    keys,
+    at,
+    previous,
+    why: reason,
+  } as const;
+}
+
+/**
+ * Declares a user-provided Secret that must contain `key`. It lacks the operator's labels, so it is watched by name.
+ * `name` returns undefined if the spec references no Secret.
+ */
+export function userSecret<Spec>(options: {
+  readonly id: string;
+  readonly name: (spec: Spec) => string | undefined;
+  readonly key: (typeof userSecretKeys)[number];
+  readonly field: string;
+}): ManagedResource<Spec> {
+  return {
+    id: options.id,
+    type: Builtin.Secret,
+    verb: 'require',
+    holds: 'data',
+    name: (scope) => options.name(scope.cr.spec) ?? '',
+    watches: (scope) => {
+      const name = options.name(scope.cr.spec);
+      return name === undefined ? [] : [{ type: Builtin.Secret, ref: { namespace: scope.namespace, name } }];
+    },
+    observe: (scope) => {
+      const name = options.name(scope.cr.spec);
+      if (name === undefined) {
+        return {
+          health: 'ready',
+          completed: true,
+          reason: 'NotNeeded',
+          message: `spec.${options.field} is not set`,
+          involvedObject: { kind: scope.kind, name: scope.name },
+        };
+      }
+      const involvedObject = { kind: 'Secret', name };
+      const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name }) as CachedSecret | undefined;
+      if (live === undefined && scope.lookup.isExistenceUnknown(Builtin.Secret, { namespace: scope.namespace, name })) {
+        const message = `Secret/${name} (spec.${options.field}) has not been read yet, or the operator lacks permission to read it. If this persists, check the operator's log`;
+        return { health: 'blocked', completed: false, reason: 'SecretUnreadable', message, involvedObject };
+      }
+      if (live === undefined) {
+        const message = `Secret/${name} (spec.${options.field}) does not exist. Create it with the key '${options.key}'`;
+        return { health: 'blocked', completed: false, reason: 'SecretNotFound', message, involvedObject };
+      }
+      if (live.digests[options.key] === undefined) {
+        const message = `Secret/${name} (spec.${options.field}) has no key '${options.key}'. Add the key to the Secret`;
+        return { health: 'blocked', completed: false, reason: 'SecretKeyNotFound', message, involvedObject };
+      }
+      if (live.invalidKeys?.includes(options.key) === true) {
+        const message =
+          `Secret/${name} (spec.${options.field}): the key '${options.key}' is empty or contains a line break. ` +
+          'Store the value without a trailing newline, for example with printf or echo -n';
+        return { health: 'blocked', completed: false, stalled: true, reason: 'SecretInvalid', message, involvedObject };
+      }
+      return {
+        health: 'ready',
+        completed: true,
+        reason: 'Exists',
+        message: `Secret/${name} has the key '${options.key}'`,
+        involvedObject,
+      };
+    },
+  };
+}
+
+/**
+ * Returns the keyed digest of one value in a Secret. Returns undefined if the value is missing, or if the Secret should
+ * be operator-managed but has no valid ownership signature.
+ */
+export function secretDigest<Spec>(
+  scope: RenderContext<Spec>,
+  ref: Omit<SecretValueRef, 'encoding'>,
+): string | undefined {
+  const secret = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: ref.secret });
+  if (secret === undefined || (ref.providedBy !== 'user' && !isTrustedSecret(scope, secret, ref.owner)))
+    return undefined;
+  return (secret as CachedSecret).digests[ref.key];
+}
+
+interface DatabaseSpec {
+  readonly database: { readonly secretName?: string | undefined };
+}
+
+/**
+ * Declares the Secrets for the database password: the optional user-provided one, and the generated `-db-password`
+ * Secret, which also stores the checkpoint.
+ */
+export function databasePasswordSecrets<Spec extends DatabaseSpec>(): ManagedResource<Spec>[] {
+  return [
+    userSecret<Spec>({
+      id: 'database-secret',
+      name: (cr) => cr.database.secretName,
+      key: 'password',
+      field: 'database.secretName',
+    }),
+    generatedSecret<Spec>({
+      id: 'db-password',
+      keys: { password: passwordGenerator(32) },
+      rotate: {
+        target: 'db-password',
+        restarts: 'self',
+        noEffectReason: ({ database: { secretName } }) =>
+          secretName &&
+          `the password comes from Secret/${secretName} (spec.database.secretName). Change the password in that Secret`,
+      },
+    }),
+  ];
+}

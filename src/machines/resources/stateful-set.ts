@@ -1,0 +1,252 @@
+import { Builtin, type KubeObject } from '../../kube/object.ts';
+import { toStoredMilliValue } from '../../kube/quantity.ts';
+import { Annotation, Label, MANAGED_BY } from '../engine/annotations.ts';
+import type { ManagedResource, Action, Observation } from '../engine/managed-resource.ts';
+import { selectorLabels } from '../engine/ownership.ts';
+import { managedResourceName, type RenderContext, type CachedSecret } from '../engine/render-context.ts';
+import { withCheckpointOutputs, withWriteAheadOutputs } from './checkpoint-outputs.ts';
+import { buildDeleteAction } from './delete-action.ts';
+import { persistentVolumeClaimSpec, listStatefulSetClaims, findMissingClaim, type StorageSpec } from './volume.ts';
+import type { Quantity } from '../openstack/spec-fields.ts';
+import { findPodWithUnusableCertificate } from '../tls/pod-certificates.ts';
+import {
+  type QuorumClusterState,
+  formatMemberCount,
+  currentClusterSize,
+  hasQuorum,
+  usesOnDeleteStrategy,
+  liveReplicas,
+  nextMemberCount,
+  clusterRolloutStatus,
+  findUnreachableMembers,
+  nextMemberToReplace,
+  nextClusterReplicas,
+} from './cluster-members.ts';
+import { listComponentPods, findFailingOutdatedPod } from './pods.ts';
+import { type WorkloadStatus, statefulSetRolloutStatus } from './rollout.ts';
+import { workloadResource, type ReplicatedWorkloadOptions } from './workload.ts';
+
+interface StatefulSetOptions<Spec> extends ReplicatedWorkloadOptions<Spec> {
+  readonly service: (scope: RenderContext<Spec>) => string;
+  readonly storage: (spec: Spec) => StorageSpec;
+  /**
+   * Returns true if the Pods form a quorum-based cluster. They then start in parallel, and a minority does not count as
+   * available.
+   */
+  readonly isQuorumCluster?: (spec: Spec) => boolean;
+  /** Set if a surplus member leaves the cluster itself before its Pod is deleted. */
+  readonly scaleDownMode?: 'by itself';
+}
+
+/** Declares a StatefulSet with one volume claim template, named `data`. */
+export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): ManagedResource<Spec> {
+  const isQuorumCluster = (scope: RenderContext<Spec>): boolean => options.isQuorumCluster?.(scope.cr.spec) === true;
+  const resource = workloadResource(
+    options,
+    Builtin.StatefulSet,
+    (live, pods, { cr }) =>
+      usesOnDeleteStrategy(live)
+        ? clusterRolloutStatus(live, pods, options.replicas(cr.spec))
+        : statefulSetRolloutStatus(live),
+    (scope) => ({
+      replicas: isQuorumCluster(scope)
+        ? nextClusterReplicas(getQuorumClusterState(scope, options))
+        : options.replicas(scope.cr.spec),
+      serviceName: options.service(scope),
+      volumeClaimTemplates: [claimTemplate(scope, options.id, options.storage(scope.cr.spec))],
+      // The operator replaces the Pods itself, because a rolling update would replace one member while another is down.
+      ...(isQuorumCluster(scope) ? { podManagementPolicy: 'Parallel', updateStrategy: { type: 'OnDelete' } } : {}),
+    }),
+  );
+  return {
+    ...resource,
+    observe: (scope) => {
+      const live = getLiveStatefulSet(scope, options);
+      const pods = listComponentPods(scope, options.id);
+      const cluster = isQuorumCluster(scope) ? getQuorumClusterState(scope, options) : undefined;
+      const claims = cluster === undefined ? options.replicas(scope.cr.spec) : requiredClaimCount(cluster);
+      const afterClaims = waitForClaims(
+        scope,
+        options.id,
+        resource.name(scope),
+        { from: liveReplicas({ live }), to: claims },
+        resource.observe(scope),
+      );
+      const observation =
+        cluster === undefined
+          ? afterClaims
+          : withQuorumCheck(withRecordedSize(afterClaims, options.id, cluster), live, pods);
+      if (
+        live === undefined ||
+        observation.health === 'absent' ||
+        observation.health === 'failed' ||
+        observation.health === 'blocked'
+      )
+        return observation;
+      const action =
+        recreateForImmutableFields(live, options.storage(scope.cr.spec).size, isQuorumCluster(scope)) ??
+        replaceUnusableCertificate(live, pods, scope.now) ??
+        replaceOutdatedPod(live, pods);
+      return action === undefined ? observation : { ...observation, action };
+    },
+  };
+}
+
+/** The checkpoint entry with the member count of the StatefulSet `id`. */
+function sizeCheckpointKey(id: string): string {
+  return `${id}-size`;
+}
+
+/** Records the member count. A change is saved before the StatefulSet is scaled. */
+function withRecordedSize(observation: Observation, id: string, cluster: QuorumClusterState): Observation {
+  const [next, replicas] = [nextClusterReplicas(cluster), liveReplicas(cluster)];
+  if (next === 0 && replicas === 0) return observation;
+  const entry = { [sizeCheckpointKey(id)]: String(next || currentClusterSize(cluster)) };
+  const isCurrent = next === replicas || (replicas === 0 && cluster.recorded === undefined);
+  return isCurrent ? withCheckpointOutputs(observation, entry) : withWriteAheadOutputs(observation, entry);
+}
+
+/** Returns the number of PVCs that a cluster needs now. During a scale-down, this exceeds the replicas in the spec. */
+export function requiredClaimCount(cluster: QuorumClusterState): number {
+  return cluster.desired === 0 ? 0 : Math.max(cluster.desired, currentClusterSize(cluster));
+}
+
+/** Marks a cluster without quorum as unavailable, even if some of its Pods are ready. */
+function withQuorumCheck(
+  observation: Observation,
+  live: KubeObject | undefined,
+  pods: readonly KubeObject[],
+): Observation {
+  if (live === undefined || hasQuorum(live, pods)) return observation;
+  return {
+    ...observation,
+    ...(observation.health === 'progressing' ? findUnreachableMembers(live, pods) : {}),
+    available: false,
+  };
+}
+
+export type QuorumClusterOptions<Spec> = Pick<StatefulSetOptions<Spec>, 'id' | 'suffix' | 'replicas' | 'scaleDownMode'>;
+
+/**
+ * Returns the member count to publish to the Pods now. During scaling, it approaches the replicas in the spec step by
+ * step.
+ */
+export function memberCountToPublish<Spec>(scope: RenderContext<Spec>, options: QuorumClusterOptions<Spec>): number {
+  return nextMemberCount(getQuorumClusterState(scope, options));
+}
+
+/** Returns the observed and the desired state of the cluster that a StatefulSet runs. */
+export function getQuorumClusterState<Spec>(
+  scope: RenderContext<Spec>,
+  options: QuorumClusterOptions<Spec>,
+): QuorumClusterState {
+  const { id, suffix = id, scaleDownMode } = options;
+  const recorded = Number(scope.checkpoint.jobOutputs[sizeCheckpointKey(id)]);
+  const claims = () => listStatefulSetClaims(scope, managedResourceName(scope, suffix));
+  return {
+    live: getLiveStatefulSet(scope, options),
+    pods: listComponentPods(scope, id),
+    desired: options.replicas(scope.cr.spec),
+    publishedCount: () => {
+      const ref = { namespace: scope.namespace, name: `${managedResourceName(scope, suffix)}-members` };
+      const { digests } = (scope.lookup.get(Builtin.Secret, ref) ?? {}) as Partial<CachedSecret>;
+      return [1, 2, 3, 4, 5].find((count) => scope.digest(btoa(formatMemberCount(count))) === digests?.['count']);
+    },
+    scaleDownMode,
+    recorded: recorded > 0 ? recorded : undefined,
+    claims: () => claims().length,
+    holdsData: (ordinal) => {
+      const { uid = '', deletionTimestamp } = claims()[ordinal]?.metadata ?? {};
+      return deletionTimestamp === undefined && Object.values(scope.checkpoint.volumes).includes(uid);
+    },
+  };
+}
+
+function getLiveStatefulSet<Spec>(
+  scope: RenderContext<Spec>,
+  { id, suffix = id }: Pick<StatefulSetOptions<Spec>, 'id' | 'suffix'>,
+) {
+  return scope.lookup.get(Builtin.StatefulSet, {
+    namespace: scope.namespace,
+    name: managedResourceName(scope, suffix),
+  });
+}
+
+/**
+ * Withholds a create or apply action until all PVCs exist and belong to this custom resource. A StatefulSet would
+ * otherwise mount any PVC with a matching name.
+ */
+function waitForClaims<Spec>(
+  scope: RenderContext<Spec>,
+  id: string,
+  statefulSetName: string,
+  ordinals: { readonly from: number; readonly to: number },
+  observation: Observation,
+): Observation {
+  const { action, ...rest } = observation;
+  if (action?.verb !== 'create' && action?.verb !== 'apply') return observation;
+  const claim = findMissingClaim(scope, statefulSetName, id, ordinals);
+  if (claim === undefined) return observation;
+  const message = `StatefulSet/${statefulSetName} is waiting for PersistentVolumeClaim/${claim}`;
+  return action.verb === 'create' ? { ...rest, reason: 'Waiting', message } : rest;
+}
+
+function claimTemplate<Spec>(scope: RenderContext<Spec>, component: string, storage: StorageSpec) {
+  return {
+    metadata: {
+      name: 'data',
+      labels: { ...selectorLabels(scope, component), [Label.managedBy]: MANAGED_BY },
+      annotations: { [Annotation.owner]: `${scope.kind}/${scope.name}` },
+    },
+    spec: persistentVolumeClaimSpec(storage),
+  };
+}
+
+interface StatefulSetSpec {
+  readonly podManagementPolicy?: string;
+  readonly volumeClaimTemplates?: readonly { spec?: { resources?: { requests?: { storage?: string } } } }[];
+}
+
+/**
+ * Returns a delete action if an immutable field must change. The Pods are orphaned, and a later reconcile recreates the
+ * StatefulSet.
+ */
+function recreateForImmutableFields(live: KubeObject, size: Quantity, isQuorumCluster: boolean): Action | undefined {
+  const { volumeClaimTemplates: templates = [], podManagementPolicy: policy } = (live['spec'] ?? {}) as StatefulSetSpec;
+  const currentSizeRequest = templates[0]?.spec?.resources?.requests?.storage;
+  const why =
+    currentSizeRequest !== undefined && toStoredMilliValue(currentSizeRequest) !== toStoredMilliValue(size)
+      ? `the storage size in volumeClaimTemplates must change from ${currentSizeRequest} to ${size}`
+      : isQuorumCluster && policy !== 'Parallel'
+        ? 'clustering requires podManagementPolicy: Parallel, and that field is immutable'
+        : undefined;
+  if (why === undefined) return undefined;
+  return buildDeleteAction(
+    Builtin.StatefulSet,
+    live,
+    'Orphan',
+    `recreating the StatefulSet because ${why}. The existing Pods keep running`,
+  );
+}
+
+function replaceUnusableCertificate(live: KubeObject, pods: readonly KubeObject[], now: number): Action | undefined {
+  const pod = findPodWithUnusableCertificate(live, pods, now);
+  const why =
+    'replacing the Pod because updated Pods cannot connect to it: its TLS certificate has expired or was signed by a CA that has been replaced';
+  return pod === undefined ? undefined : buildDeleteAction(Builtin.Pod, pod, 'Background', why);
+}
+
+function replaceOutdatedPod(live: KubeObject, pods: readonly KubeObject[]): Action | undefined {
+  const { updateRevision } = (live['status'] ?? {}) as WorkloadStatus;
+  const stuck = findFailingOutdatedPod(pods, updateRevision);
+  const pod = stuck ?? (usesOnDeleteStrategy(live) ? nextMemberToReplace(live, pods) : undefined);
+  if (pod === undefined) return undefined;
+  const why =
+    stuck === undefined
+      ? 'replacing the outdated Pod now that all other cluster members are ready'
+      : 'replacing the outdated Pod, because it is failing and blocks the rollout of the StatefulSet';
+  // The precondition prevents the deletion of a Pod that has become ready in the meantime. That Pod follows the normal
+  // rollout order.
+  const { resourceVersion } = pod.metadata;
+  return { ...buildDeleteAction(Builtin.Pod, pod, 'Background', why), resourceVersion };
+}

@@ -1,0 +1,464 @@
+import { Builtin, refOf, type KubeObject } from '../../kube/object.ts';
+import { toStoredMilliValue } from '../../kube/quantity.ts';
+import { Annotation } from '../engine/annotations.ts';
+import type { ManagedResource, Action, Observation } from '../engine/managed-resource.ts';
+import {
+  findOwnershipConflict,
+  getControllerRef,
+  ownedObjectExists,
+  metadataPatch,
+  buildManagedObject,
+} from '../engine/ownership.ts';
+import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
+import { findObjectDifference } from './applied-resource.ts';
+import { detectForeignFields, correctDrift } from './drift.ts';
+import { optionalResource } from './optional-resource.ts';
+import type { Quantity } from '../openstack/spec-fields.ts';
+
+interface ClaimStatus {
+  phase?: string;
+  capacity?: { storage?: string };
+  conditions?: { type: string; status: string; message?: string }[];
+}
+
+/** Returns the reason why a PVC could not be resized, or undefined if it reports no resize error. */
+function describeResizeFailure(live: KubeObject): string | undefined {
+  const { conditions = [], capacity } = (live['status'] ?? {}) as ClaimStatus;
+  const resizeError = conditions.find(
+    ({ type, status }) => /^(Controller|Node)ResizeError$/.test(type) && status === 'True',
+  );
+  if (resizeError === undefined) return undefined;
+  const currentSize = capacity?.storage ?? 'unknown';
+  return `could not be resized to ${storageRequestOf(live) ?? 'the requested size'} (current capacity: ${currentSize}): ${resizeError.message ?? resizeError.type}`;
+}
+
+/** The `storage` section of a spec. */
+export interface StorageSpec {
+  readonly size: Quantity;
+  readonly storageClassName?: string | undefined;
+}
+
+interface VolumeOptions<Spec> {
+  readonly id: string;
+  /** The ID of the workload that mounts the volume. */
+  readonly component: string;
+  readonly storage: (spec: Spec) => StorageSpec;
+  /**
+   * True if the PVC's UID is the data ID of the custom resource. A replaced PVC then blocks progress until the user
+   * confirms it with `accept-data`.
+   */
+  readonly definesDataID?: boolean;
+  /**
+   * Names the irreplaceable files on the volume, for messages. If set, a replaced PVC is reported until the user
+   * confirms it, but does not block later steps.
+   */
+  readonly contentDescription?: string;
+}
+
+/**
+ * Declares the PVC of a StatefulSet with one replica. The operator creates the PVC first, because the StatefulSet would
+ * use any PVC with that name. If the PVC is deleted later, the StatefulSet controller recreates it together with the
+ * Pod.
+ */
+export function singleReplicaVolume<Spec>(
+  options: VolumeOptions<Spec> & {
+    /** The name of the StatefulSet. */
+    readonly statefulSetName: (scope: RenderContext<Spec>) => string;
+    readonly replicas: (spec: Spec) => number;
+  },
+): ManagedResource<Spec> {
+  const resource = claimResource(
+    options,
+    (scope) => `data-${options.statefulSetName(scope)}-0`,
+    options.statefulSetName,
+  );
+  return {
+    ...resource,
+    observe: (scope) => {
+      const observation = resource.observe(scope);
+      const { action, ...rest } = observation;
+      return action?.verb === 'create' && options.replicas(scope.cr.spec) === 0 ? rest : observation;
+    },
+  };
+}
+
+/**
+ * Returns the name of the first PVC in the ordinal range that is missing or unowned, or undefined if there is none. The
+ * StatefulSet must not create those Pods until all PVCs are owned.
+ */
+export function findMissingClaim<Spec>(
+  scope: RenderContext<Spec>,
+  setName: string,
+  component: string,
+  ordinals: { readonly from: number; readonly to: number },
+): string | undefined {
+  for (let ordinal = ordinals.from; ordinal < ordinals.to; ordinal++) {
+    const name = `data-${setName}-${ordinal}`;
+    if (!ownedObjectExists(scope, { id: component, type: Builtin.PersistentVolumeClaim, holds: 'data', name }))
+      return name;
+  }
+  return undefined;
+}
+
+/** The largest size of a cluster. */
+const maxMembers = 5;
+
+/** Returns the PVCs of a cluster's StatefulSet by ordinal, up to the last one that exists. */
+export function listStatefulSetClaims<Spec>(
+  scope: RenderContext<Spec>,
+  setName: string,
+): readonly (KubeObject | undefined)[] {
+  const claims = Array.from({ length: maxMembers }, (_, ordinal) =>
+    scope.lookup.get(Builtin.PersistentVolumeClaim, { namespace: scope.namespace, name: `data-${setName}-${ordinal}` }),
+  );
+  return claims.slice(0, claims.findLastIndex((candidate) => candidate !== undefined) + 1);
+}
+
+/** The number of StatefulSet ordinals that are checked for PVCs. */
+const maxReplicas = 32;
+
+/**
+ * Declares one PVC per replica of a StatefulSet. The PVCs of removed replicas are retained, and are deleted only with
+ * the rest of the resource's data.
+ */
+export function perReplicaVolumes<Spec>(
+  options: VolumeOptions<Spec> & {
+    readonly statefulSetName: (scope: RenderContext<Spec>) => string;
+    readonly replicas: (spec: Spec) => number;
+  },
+  count = (scope: RenderContext<Spec>): number => options.replicas(scope.cr.spec),
+): ManagedResource<Spec> {
+  const volumes = Array.from({ length: maxReplicas }, (_, ordinal) =>
+    optionalResource(
+      claimResource(
+        { ...options, id: `${options.id}-${ordinal}` },
+        (scope) => `data-${options.statefulSetName(scope)}-${ordinal}`,
+        options.statefulSetName,
+      ),
+      (scope) =>
+        ordinal < count(scope)
+          ? undefined
+          : { reason: 'NotNeeded', message: 'This PVC is not needed with the current number of replicas' },
+    ),
+  );
+  return {
+    ...claimResource(options, (scope) => `data-${options.statefulSetName(scope)}-0`, options.statefulSetName),
+    instances: (scope) => {
+      const exists = (volume: ManagedResource<Spec>): boolean =>
+        scope.lookup.get(volume.type, { namespace: scope.namespace, name: volume.name(scope) }) !== undefined;
+      const needed = count(scope);
+      return volumes.filter((volume, ordinal) => ordinal < needed || exists(volume));
+    },
+  };
+}
+
+/**
+ * Declares the PVC of a Deployment with one replica. The operator creates and expands the PVC, and reports if it was
+ * replaced by a new one.
+ */
+export function deploymentVolume<Spec>(options: VolumeOptions<Spec>): ManagedResource<Spec> {
+  return claimResource(options, (scope) => managedResourceName(scope, options.id));
+}
+
+/** Declares a PVC. `statefulSetName` is set if the PVC belongs to a StatefulSet. */
+function claimResource<Spec>(
+  options: VolumeOptions<Spec>,
+  getName: ManagedResource<Spec>['name'],
+  statefulSetName?: (scope: RenderContext<Spec>) => string,
+): ManagedResource<Spec> {
+  const resource: ManagedResource<Spec> = {
+    id: options.id,
+    type: Builtin.PersistentVolumeClaim,
+    verb: 'claim',
+    holds: 'data',
+    name: getName,
+    watches: (scope) => {
+      const name = options.storage(scope.cr.spec).storageClassName;
+      return name === undefined ? [] : [{ type: Builtin.StorageClass, ref: { name } }];
+    },
+    ...(statefulSetName === undefined
+      ? {}
+      : {
+          isRecreatedByStatefulSet: (scope, live) =>
+            isRecreatedFromTemplate(scope, options, live, buildManagedObject(scope, resource, options.component)),
+        }),
+    observe: (scope) => observeClaim(scope, resource, options, statefulSetName?.(scope)),
+  };
+  return resource;
+}
+
+/** Returns the spec for a PVC or a volume claim template. */
+export function persistentVolumeClaimSpec({ size, storageClassName }: StorageSpec): object {
+  return {
+    accessModes: ['ReadWriteOnce'],
+    resources: { requests: { storage: String(size) } },
+    ...(storageClassName === undefined ? {} : { storageClassName }),
+  };
+}
+
+function observeClaim<Spec>(
+  scope: RenderContext<Spec>,
+  resource: ManagedResource<Spec>,
+  options: VolumeOptions<Spec>,
+  setName: string | undefined,
+): Observation {
+  const storage = options.storage(scope.cr.spec);
+  const name = resource.name(scope);
+  const involvedObject = { kind: 'PersistentVolumeClaim', name };
+  const claimLabel = `PersistentVolumeClaim/${name}`;
+  const live = withoutStatefulSetOwner(
+    scope,
+    scope.lookup.get(resource.type, { namespace: scope.namespace, name }),
+    setName,
+  );
+  const object = buildManagedObject(scope, resource, options.component);
+  const recorded = options.definesDataID === true ? scope.checkpoint.dataID : scope.checkpoint.volumes[options.id];
+  const desiredClass = storage.storageClassName;
+  const isBound = claimPhase(live) === 'Bound';
+  if (!isBound && desiredClass !== undefined && isStorageClassMissing(scope, desiredClass)) {
+    const message = `StorageClass/${desiredClass} is specified in storageClassName but does not exist. Create the StorageClass`;
+    return {
+      health: 'blocked',
+      completed: false,
+      reason: 'StorageClassNotFound',
+      message,
+      involvedObject: { kind: 'StorageClass', name: desiredClass },
+    };
+  }
+  const willSetRecreateClaim = recorded !== undefined && setName !== undefined && hasDesiredReplicas(scope, setName);
+  if (live === undefined && !willSetRecreateClaim) {
+    const action: Action = {
+      verb: 'create',
+      type: resource.type,
+      object: { ...object, spec: persistentVolumeClaimSpec(storage) },
+    };
+    const message =
+      recorded === undefined
+        ? `${claimLabel} does not exist yet`
+        : `${claimLabel} was deleted and will be recreated with an empty volume`;
+    const health = recorded === undefined ? 'absent' : 'lost';
+    return {
+      health,
+      completed: false,
+      reason: health === 'lost' ? 'VolumeLost' : 'Absent',
+      message,
+      involvedObject,
+      action,
+    };
+  }
+  if (live === undefined) {
+    const message = `${claimLabel} was deleted, and its data is no longer available`;
+    const action: Action = { verb: 'reclaim', type: Builtin.PersistentVolumeClaim, object };
+    return { health: 'lost', completed: false, reason: 'VolumeLost', message, involvedObject, action };
+  }
+  const conflict = findOwnershipConflict(scope, resource, live, object);
+  const isRecreatedBySet =
+    setName !== undefined && hasStatefulSet(scope, setName) && isRecreatedFromTemplate(scope, options, live, object);
+  if (conflict !== undefined && !isRecreatedBySet) return conflict;
+  if (claimPhase(live) === 'Lost') {
+    const message = `${claimLabel} is in phase Lost because its PersistentVolume no longer exists. Restore the PersistentVolume, or delete the PVC to start with an empty volume`;
+    return { health: 'failed', completed: false, stalled: true, reason: 'VolumeLost', message, involvedObject };
+  }
+  if (!isBound) {
+    const message = `${claimLabel} is ${claimPhase(live) ?? 'Pending'}: waiting for a volume of StorageClass ${desiredClass ?? '(default)'}`;
+    return { health: 'progressing', completed: false, reason: 'VolumePending', message, involvedObject };
+  }
+  if (live.metadata.deletionTimestamp !== undefined) {
+    const message = `${claimLabel} is being deleted, which cannot be undone. Its data will be lost when the Pod that uses it is deleted. Back up the data now`;
+    const settled = recorded === live.metadata.uid;
+    return {
+      health: 'progressing',
+      completed: settled,
+      stalled: true,
+      reason: 'VolumeTerminating',
+      message,
+      involvedObject,
+    };
+  }
+  const uid = live.metadata.uid ?? '';
+  const requestedSize = storageRequestOf(live);
+  const desiredSize = toStoredMilliValue(storage.size) ?? 0n;
+  const difference = findObjectDifference(live, object);
+  const extraFields = detectForeignFields(live, object);
+  const patch =
+    difference === undefined
+      ? undefined
+      : ({
+          verb: 'patch',
+          type: resource.type,
+          ref: refOf(live),
+          patch: metadataPatch(live, object),
+          ...difference,
+        } as const);
+  const repair = correctDrift(scope, resource.type, live, extraFields, patch);
+  const action: Action | undefined =
+    desiredSize > (toStoredMilliValue(requestedSize) ?? 0n)
+      ? {
+          verb: 'patch',
+          type: Builtin.PersistentVolumeClaim,
+          ref: { namespace: scope.namespace, name },
+          patch: { metadata: { uid }, spec: { resources: { requests: { storage: String(storage.size) } } } },
+          why: `resizing the volume from ${requestedSize ?? 'an unknown size'} to ${storage.size}`,
+        }
+      : repair.action;
+  const accepted = scope.pendingRequest('acceptData');
+  const isAccepted = isDataAccepted(accepted, uid);
+  const observation: Observation = {
+    ...observeBoundClaim(claimLabel, involvedObject, live),
+    ...repair,
+    ...(action === undefined ? {} : { action }),
+  };
+  if (options.definesDataID !== true) {
+    if (options.contentDescription !== undefined && recorded !== undefined && recorded !== uid && !isAccepted) {
+      const message =
+        `${claimLabel} is a new volume (${uid}) that lacks the ${options.contentDescription} of the previous volume (${recorded}). Restore the files, and then ` +
+        `annotate ${scope.kind}/${scope.name} with openstack.k8s.io/accept-data=${uid}=restored. To continue without the files, use the value ${uid}=empty`;
+      return { health: 'failed', completed: true, stalled: true, reason: 'VolumeReplaced', message, involvedObject };
+    }
+    const message = `${claimLabel} is a new volume (${uid}). The data of the previous volume (${recorded}) is lost`;
+    return {
+      ...observation,
+      checkpointPatch: {
+        volumes: { [options.id]: uid },
+        ...(isAccepted ? { handledRequests: { acceptData: accepted } } : {}),
+      },
+      ...(recorded === undefined || recorded === uid || isAccepted
+        ? {}
+        : { events: [{ type: 'Warning', reason: 'VolumeReplaced', message }] }),
+    };
+  }
+  return verifyVolumeDataID(scope, observation, { claimLabel, uid, involvedObject });
+}
+
+/**
+ * Compares a volume's UID with the recorded data ID. The UID is recorded if it matches, if none is recorded yet, or if
+ * the user accepted it. Otherwise, the result is a `DataReplaced` failure that blocks progress.
+ */
+export function verifyVolumeDataID<Spec>(
+  scope: RenderContext<Spec>,
+  observation: Observation,
+  {
+    claimLabel,
+    uid,
+    involvedObject,
+  }: { readonly claimLabel: string; readonly uid: string; readonly involvedObject: Observation['involvedObject'] },
+): Observation {
+  const recorded = scope.checkpoint.dataID;
+  const patch = { ...observation.checkpointPatch, dataID: uid };
+  const accepted = scope.pendingRequest('acceptData');
+  // Handle the annotation even if the UID matches. Services that use this resource may have recorded an older data ID
+  // and wait for the confirmation.
+  if (isDataAccepted(accepted, uid)) {
+    const message = `The accept-data annotation confirmed that ${claimLabel} (${uid}) is ${accepted?.split(/[=:]/)[1]}. The operator now uses this volume`;
+    const event = { type: 'Warning', reason: 'DataAccepted', message } as const;
+    return {
+      ...observation,
+      checkpointPatch: { ...patch, handledRequests: { acceptData: accepted } },
+      events: [event],
+    };
+  }
+  if (recorded === undefined || recorded === uid) return { ...observation, checkpointPatch: patch };
+  const message =
+    `${claimLabel} is a new volume (${uid}), not the volume that held the data (${recorded}). Restore a backup, and then annotate this ` +
+    `resource with openstack.k8s.io/accept-data=${uid}=restored. To start without the data, use the value ${uid}=empty`;
+  return { health: 'failed', completed: false, stalled: true, reason: 'DataReplaced', message, involvedObject };
+}
+
+function isDataAccepted(accepted: string | undefined, uid: string): boolean {
+  const [acceptedUid = '', mode = ''] = accepted?.split(/[=:]/) ?? [];
+  return acceptedUid === uid && ['restored', 'empty'].includes(mode);
+}
+
+/**
+ * Returns true if the StatefulSet controller recreated this PVC from the immutable claim template. Such a PVC has the
+ * operator's labels and owner annotation, but no signature. It is reported as `DataReplaced` or `VolumeReplaced` and
+ * does not need to be adopted.
+ */
+function isRecreatedFromTemplate<Spec>(
+  scope: RenderContext<Spec>,
+  options: VolumeOptions<Spec>,
+  live: KubeObject,
+  desired: KubeObject,
+): boolean {
+  const recordedUid =
+    options.definesDataID === true ? scope.statusCheckpoint?.dataID : scope.statusCheckpoint?.volumes[options.id];
+  const { annotations = {}, labels = {}, ownerReferences = [] } = live.metadata;
+  const { annotations: desiredAnnotations = {}, labels: desiredLabels = {} } = desired.metadata;
+  const matchesTemplate =
+    annotations[Annotation.owner] === desiredAnnotations[Annotation.owner] &&
+    annotations[Annotation.proof] === undefined &&
+    Object.entries(desiredLabels).every(([name, value]) => labels[name] === value);
+  return (
+    recordedUid !== undefined &&
+    live.metadata.name === desired.metadata.name &&
+    ownerReferences.length === 0 &&
+    matchesTemplate
+  );
+}
+
+/**
+ * Returns true only if the StorageClass is known not to exist. A namespace-scoped operator cannot read StorageClasses,
+ * and relies on the PVC's status instead.
+ */
+function isStorageClassMissing<Spec>({ lookup }: RenderContext<Spec>, storageClass: string): boolean {
+  const ref = { name: storageClass };
+  return lookup.get(Builtin.StorageClass, ref) === undefined && !lookup.isExistenceUnknown(Builtin.StorageClass, ref);
+}
+
+/**
+ * Returns the PVC without owner references if its own StatefulSet controls it. That happens when another client sets
+ * the PVC retention policy to `Delete`. The operator reverts the policy, and the PVC still counts as owned until then.
+ */
+function withoutStatefulSetOwner<Spec>(
+  scope: RenderContext<Spec>,
+  claim: KubeObject | undefined,
+  setName = '',
+): KubeObject | undefined {
+  const owner = claim && getControllerRef(claim);
+  const live = scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name: setName });
+  if (claim === undefined || owner === undefined || live?.metadata.uid !== owner.uid) return claim;
+  const { ownerReferences: _, ...metadata } = claim.metadata;
+  return { ...claim, metadata };
+}
+
+/**
+ * Returns true if the StatefulSet exists and is not scaled to zero. A StatefulSet without replicas creates no PVC, and
+ * is not scaled up until the PVC exists.
+ */
+function hasDesiredReplicas<Spec>(scope: RenderContext<Spec>, name: string): boolean {
+  const statefulSet = scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name });
+  return statefulSet !== undefined && (statefulSet['spec'] as { replicas?: number } | undefined)?.replicas !== 0;
+}
+
+function hasStatefulSet<Spec>(scope: RenderContext<Spec>, name: string): boolean {
+  return scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name }) !== undefined;
+}
+
+function observeBoundClaim(
+  claimLabel: string,
+  involvedObject: Observation['involvedObject'],
+  live: KubeObject,
+): Observation {
+  const resizeFailure = describeResizeFailure(live);
+  if (resizeFailure !== undefined) {
+    const message = `${claimLabel} ${resizeFailure}`;
+    return {
+      health: 'progressing',
+      completed: true,
+      stalled: true,
+      reason: 'VolumeResizeFailed',
+      message,
+      involvedObject,
+    };
+  }
+  return { health: 'ready', completed: true, reason: 'Bound', message: `${claimLabel} is bound`, involvedObject };
+}
+
+function claimPhase(live: KubeObject | undefined): string | undefined {
+  return ((live?.['status'] ?? {}) as ClaimStatus).phase;
+}
+
+function storageRequestOf(live: KubeObject): string | undefined {
+  return (live['spec'] as { resources?: { requests?: { storage?: string } } } | undefined)?.resources?.requests
+    ?.storage;
+}

@@ -1,0 +1,338 @@
+import type { V1PodSpec } from '@kubernetes/client-node';
+import { isSameImage } from '../../kube/difference.ts';
+import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import { Annotation, Label, MANAGED_BY } from '../engine/annotations.ts';
+import type { ManagedResource, Observation } from '../engine/managed-resource.ts';
+import { isSameInputValue } from '../engine/checkpoint.ts';
+import { buildManagedObject, selectorLabels } from '../engine/ownership.ts';
+import type { RenderContext } from '../engine/render-context.ts';
+import {
+  serverSideAppliedResource,
+  isLastApplied,
+  type HealthResult,
+  type UndeterminedState,
+} from './applied-resource.ts';
+import { mountedCertificatesAnnotation } from '../tls/pod-certificates.ts';
+import { withConnectionDraining } from './connection-draining.ts';
+import { podAntiAffinityFor } from './pod-spec.ts';
+import { retryPodCreation, diagnoseMissingPods, podAdmissionDenied } from './missing-pods.ts';
+import {
+  isDegradedByPodDeletion,
+  escalatePodFailure,
+  findStuckTerminatingPod,
+  findUnreadyPod,
+  listComponentPods,
+  findRecentlyCrashedPod,
+  podReadinessTimes,
+  findPodFailure,
+} from './pods.ts';
+import {
+  type WorkloadStatus,
+  deploymentRolloutStatus,
+  workloadImage,
+  admissionDenialGraceMs,
+  type RolloutStatus,
+  specReplicas,
+} from './rollout.ts';
+
+export interface WorkloadOptions<Spec> {
+  readonly id: string;
+  readonly suffix?: string;
+  /**
+   * Returns a reason if the Pod template cannot be computed at the moment. An existing workload is then left unchanged.
+   */
+  readonly blockedBy?: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
+  readonly image: (scope: RenderContext<Spec>) => string;
+  readonly pod: (scope: RenderContext<Spec>) => V1PodSpec;
+  /** The digest of the configuration that the Pods read at startup. A new digest restarts them. */
+  readonly config?: (scope: RenderContext<Spec>) => string | undefined;
+  /** Set if the custom resource stays available while this workload is down. */
+  readonly isAuxiliary?: true;
+}
+
+export interface ReplicatedWorkloadOptions<Spec> extends WorkloadOptions<Spec> {
+  readonly replicas: (spec: Spec) => number;
+}
+
+/**
+ * Declares a Deployment. It counts as completed for an image once it has been fully rolled out with that image. A later
+ * Pod restart does not reset this.
+ */
+export function deploymentResource<Spec>(
+  options: ReplicatedWorkloadOptions<Spec> & {
+    readonly strategy?: 'Recreate';
+    /** Whether a terminating Pod waits for its open connections. Do not set it for servers with pooled connections. */
+    readonly drainsConnections?: true;
+  },
+): ManagedResource<Spec> {
+  const podWithAntiAffinity = (scope: RenderContext<Spec>): V1PodSpec => ({
+    // Spread the replicas, so that the loss of one node does not affect several of them.
+    ...podAntiAffinityFor(scope, options.id, 'Preferred'),
+    ...options.pod(scope),
+  });
+  const pod =
+    options.strategy === 'Recreate'
+      ? podWithAntiAffinity
+      : (scope: RenderContext<Spec>) =>
+          withConnectionDraining(podWithAntiAffinity(scope), options.drainsConnections ?? false);
+  return workloadResource({ ...options, pod }, Builtin.Deployment, deploymentRolloutStatus, (scope) => ({
+    replicas: options.replicas(scope.cr.spec),
+    ...strategyOf(options.strategy, options.replicas(scope.cr.spec)),
+  }));
+}
+
+/**
+ * Returns a strategy that never removes a Pod before its replacement is ready. Up to three replicas need no setting,
+ * because the default `maxUnavailable` of 25% rounds down to zero.
+ */
+function strategyOf(type: 'Recreate' | undefined, replicas: number): object {
+  if (type !== undefined) return { strategy: { type } };
+  return replicas < 4 ? {} : { strategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 0 } } };
+}
+
+type RolloutStatusReader<Spec> = (
+  live: KubeObject,
+  pods: readonly KubeObject[],
+  scope: RenderContext<Spec>,
+) => RolloutStatus;
+
+/**
+ * Declares a Deployment, StatefulSet or DaemonSet. `spec` returns the fields that are specific to the type, without the
+ * selector and the Pod template.
+ */
+export function workloadResource<Spec>(
+  options: WorkloadOptions<Spec>,
+  type: ResourceType,
+  getRolloutStatus: RolloutStatusReader<Spec>,
+  spec: (scope: RenderContext<Spec>) => object,
+): ManagedResource<Spec> {
+  const resource = serverSideAppliedResource<Spec>({
+    id: options.id,
+    ...(options.suffix === undefined ? {} : { suffix: options.suffix }),
+    type,
+    desired: (scope, self) =>
+      options.blockedBy?.(scope) ?? { object: buildWorkloadManifest(scope, self, options, spec(scope)) },
+    assessHealth: (scope, live, desired) =>
+      assessWorkloadHealth(scope, options, type, live, getRolloutStatus, isLastApplied(live, desired)),
+  });
+  if (options.isAuxiliary === true || type === Builtin.DaemonSet) return resource;
+  return {
+    ...resource,
+    observe: (scope) => {
+      const live = scope.lookup.get(type, { namespace: scope.namespace, name: resource.name(scope) });
+      const observation = resource.observe(scope);
+      const { until = Infinity, ...availability } = assessAvailability(
+        live,
+        listComponentPods(scope, options.id),
+        scope.now,
+      );
+      const requeueAt = Math.min(observation.requeueAt ?? Infinity, until);
+      return { ...observation, ...availability, ...(requeueAt === Infinity ? {} : { requeueAt }) };
+    },
+  };
+}
+
+/**
+ * Reports whether a Pod of any revision is ready. The transition times are known only for a single replica. `until` is
+ * the time at which the result can change without a watch event.
+ */
+function assessAvailability(
+  live: KubeObject | undefined,
+  pods: readonly KubeObject[],
+  now: number,
+): Pick<Observation, 'available' | 'since' | 'interruptedAt'> & { readonly until?: number } {
+  if (live === undefined) return { available: false };
+  const { readyReplicas = 0, conditions } = (live['status'] ?? {}) as WorkloadStatus;
+  const recentCrash = readyReplicas === 1 ? findRecentlyCrashedPod(pods, now) : undefined;
+  const isAvailable = readyReplicas > 0 && recentCrash === undefined;
+  const until = recentCrash?.until === undefined ? {} : { until: recentCrash.until };
+  const [pod] = pods;
+  if (specReplicas(live) !== 1 || pod === undefined || pods.length > 1) return { available: isAvailable, ...until };
+  const times = podReadinessTimes(pod, isAvailable);
+  // Prefer the workload's `Available` condition, because the Pod may have replaced another one without an outage.
+  const availableCondition = conditions?.find(({ type }) => type === 'Available');
+  const since =
+    (availableCondition?.status === 'True') === isAvailable
+      ? Date.parse(availableCondition?.lastTransitionTime ?? '')
+      : NaN;
+  return { available: isAvailable, ...until, ...times, ...(Number.isNaN(since) ? {} : { since }) };
+}
+
+function buildWorkloadManifest<Spec>(
+  scope: RenderContext<Spec>,
+  self: ManagedResource<Spec>,
+  options: WorkloadOptions<Spec>,
+  spec: object,
+): KubeObject {
+  const live = scope.lookup.get(self.type, { namespace: scope.namespace, name: self.name(scope) });
+  const labels = { ...selectorLabels(scope, options.id), [Label.managedBy]: MANAGED_BY };
+  const { podDigest, equivalentDigest } = getConfigDigests(scope, options, live);
+  const pod = options.pod(scope);
+  const annotations = {
+    ...configDigestMetadata(podDigest).annotations,
+    ...mountedCertificatesAnnotation(scope, pod, live),
+  };
+  const template = {
+    metadata: { labels, ...(Object.keys(annotations).length === 0 ? {} : { annotations }) },
+    spec: pod,
+  };
+  return {
+    ...buildManagedObject(scope, self, options.id, configDigestMetadata(equivalentDigest).annotations),
+    spec: { ...spec, selector: { matchLabels: selectorLabels(scope, options.id) }, template },
+  };
+}
+
+function configDigestMetadata(config: string | undefined): { readonly annotations?: Readonly<Record<string, string>> } {
+  return config === undefined ? {} : { annotations: { [Annotation.config]: config } };
+}
+
+/**
+ * `podDigest` is the configuration digest in the Pod template. After a digest key change, `equivalentDigest` is the
+ * digest of the same configuration under the new key.
+ */
+interface ConfigDigests {
+  readonly podDigest?: string | undefined;
+  readonly equivalentDigest?: string;
+}
+
+/**
+ * Digests made with different digest keys cannot be compared. After a key change the Pods keep their digest, so they do not
+ * restart. The workload records the equivalent new digest, so that the next configuration change is detected.
+ */
+function getConfigDigests<Spec>(
+  scope: RenderContext<Spec>,
+  options: WorkloadOptions<Spec>,
+  live: KubeObject | undefined,
+): ConfigDigests {
+  const desired = options.config?.(scope);
+  const spec = live?.['spec'] as { template?: { metadata?: { annotations?: Record<string, string> } } } | undefined;
+  const templateDigest = spec?.template?.metadata?.annotations?.[Annotation.config];
+  if (desired === undefined || templateDigest === undefined || templateDigest === desired)
+    return { podDigest: desired };
+  if (!isSameInputValue(templateDigest, desired)) return { podDigest: desired };
+  const recorded = live?.metadata.annotations?.[Annotation.config] ?? desired;
+  return isSameInputValue(recorded, desired)
+    ? { podDigest: templateDigest, equivalentDigest: desired }
+    : { podDigest: desired };
+}
+
+function assessWorkloadHealth<Spec>(
+  scope: RenderContext<Spec>,
+  options: WorkloadOptions<Spec>,
+  type: ResourceType,
+  live: KubeObject,
+  getRolloutStatus: RolloutStatusReader<Spec>,
+  isDesiredUnchanged: boolean,
+): HealthResult {
+  const image = options.image(scope);
+  const workloadRef = `${live.kind}/${live.metadata.name}`;
+  const hasDesiredImage = isSameImage(image, workloadImage(live));
+  const completedImage = scope.checkpoint.completed[options.id];
+  const allPods = listComponentPods(scope, options.id);
+  const rollout = getRolloutStatus(live, allPods, scope);
+  const pods = rollout.pods ?? allPods;
+  const wasReady = completedImage === image && hasDesiredImage && !rollout.rolling;
+  const recentCrash = wasReady ? findRecentlyCrashedPod(pods, scope.now) : undefined;
+  if (recentCrash !== undefined) {
+    const { reason, message, involvedObject, until } = recentCrash;
+    return {
+      health: 'progressing',
+      completed: true,
+      reason,
+      message: `${workloadRef}: ${message}`,
+      involvedObject,
+      ...escalatePodFailure(recentCrash, scope.now),
+      ...(until === undefined ? {} : { requeueAt: until }),
+    };
+  }
+  if (rollout.complete && hasDesiredImage) {
+    return {
+      health: 'ready',
+      completed: true,
+      reason: 'Available',
+      message: `${workloadRef}: ${rollout.message}`,
+      checkpointPatch: { completed: { [options.id]: image } },
+    };
+  }
+  // Once the workload has received another image, the recorded completion is invalid, even if the change is reverted.
+  const isCompletionStale =
+    completedImage !== undefined && !isSameImage(completedImage, workloadImage(live)) && !isDesiredUnchanged;
+  const isCompleted = completedImage === image && !isCompletionStale;
+  const isLost = isCompleted && !rollout.rolling && isDegradedByPodDeletion(pods, specReplicas(live));
+  const rolloutFields = {
+    ...(isCompletionStale ? { checkpointPatch: { completed: { [options.id]: undefined } } } : {}),
+    ...(rollout.rolling ? { rollingOut: true } : {}),
+    ...(isLost ? { podsLost: true } : {}),
+  };
+  const stuck = findStuckTerminatingPod(pods, scope.now);
+  if (typeof stuck === 'object') {
+    const { reason, message, involvedObject } = stuck;
+    return {
+      health: 'progressing',
+      completed: isCompleted,
+      stalled: true,
+      reason,
+      message: `${workloadRef}: ${rollout.message}; ${message}`,
+      involvedObject,
+      ...rolloutFields,
+    };
+  }
+  const stuckRequeue = stuck === undefined ? {} : { requeueAt: stuck };
+  const podFailure = findPodFailure(pods);
+  if (podFailure !== undefined) {
+    const { reason, message, involvedObject } = podFailure;
+    return {
+      health: 'progressing',
+      completed: isCompleted,
+      reason,
+      message: `${workloadRef}: ${rollout.message}; ${message}`,
+      involvedObject,
+      ...rolloutFields,
+      ...stuckRequeue,
+      ...escalatePodFailure(podFailure, scope.now, stuck),
+    };
+  }
+  if (rollout.failed !== undefined) {
+    const { reason, message, deniedAt = Infinity } = rollout.failed;
+    const isDenied = deniedAt + admissionDenialGraceMs <= scope.now;
+    const denialRequeue = isDenied || deniedAt === Infinity ? {} : { requeueAt: deniedAt + admissionDenialGraceMs };
+    return {
+      health: 'progressing',
+      completed: isCompleted,
+      reason,
+      message: `${workloadRef}: ${rollout.message}; ${message}`,
+      ...(isDenied ? { stalled: true, ...retryPodCreation(type, live, scope.now) } : {}),
+      ...rolloutFields,
+      ...stuckRequeue,
+      ...denialRequeue,
+    };
+  }
+  const reason = isCompleted && !rollout.rolling ? 'Degraded' : 'RollingOut';
+  const missing = diagnoseMissingPods(scope, type, live, pods);
+  if (missing !== undefined) {
+    const { denialMessage, ...diagnosis } = missing;
+    return {
+      health: 'progressing',
+      completed: isCompleted,
+      message: `${workloadRef}: ${rollout.message}${denialMessage === undefined ? '' : `; cannot create a Pod: ${denialMessage}`}`,
+      ...(denialMessage === undefined ? { reason } : podAdmissionDenied),
+      ...diagnosis,
+      ...rolloutFields,
+      ...stuckRequeue,
+    };
+  }
+  // An unready Pod is expected during the first rollout, so the message names it only after the workload has completed
+  // once.
+  const unreadyPod = isCompleted ? findUnreadyPod(pods) : undefined;
+  const cause = unreadyPod?.uid === undefined ? undefined : scope.lookup.diagnosis(unreadyPod.uid);
+  return {
+    health: 'progressing',
+    completed: isCompleted,
+    reason,
+    message: `${workloadRef}: ${rollout.message}${unreadyPod === undefined ? '' : `; ${unreadyPod.message}`}${cause === undefined ? '' : `: ${cause}`}`,
+    ...(unreadyPod === undefined ? {} : { involvedObject: unreadyPod.involvedObject }),
+    ...(unreadyPod?.uid === undefined ? {} : { pendingDiagnosis: { uid: unreadyPod.uid, namespace: scope.namespace } }),
+    ...rolloutFields,
+    ...stuckRequeue,
+  };
+}

@@ -1,0 +1,213 @@
+import { z } from 'zod';
+import { Builtin } from '../../kube/object.ts';
+import { CertificateSecretID } from '../engine/certificates.ts';
+import type { ManagedResource, Observation } from '../engine/managed-resource.ts';
+import type { ConditionInput } from '../engine/kind.ts';
+import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
+import { generatedSecret, withoutRotationRequest, type SecretRenewal } from '../resources/secret.ts';
+import { subtractPemBundle } from './ca-bundle.ts';
+import { certManagerCertificate } from './cert-manager.ts';
+import { dayMs } from './lifetime.ts';
+import { apiCertificateSecretName, getServedCertificate } from './served-certificate.ts';
+import {
+  certManagerCertificateId,
+  buildCandidateCertificate,
+  getCachedSecret,
+  type CertificateExpiry,
+  type CandidateCertificate,
+} from './candidate-certificate.ts';
+import type { TlsSpec } from '../openstack/spec-fields.ts';
+
+/**
+ * Declares the resources for the TLS certificate of an API. Pods mount the operator-managed Secret
+ * `<name>-internal-tls`, never the Secret of the issuer. A candidate certificate comes from a CA in a Secret or from
+ * cert-manager. It replaces the current certificate only after it is valid and all clients trust its CA.
+ *
+ * @param serviceSuffixes The name suffixes of the Services that route to the API.
+ */
+export function apiCertificateResources(...serviceSuffixes: readonly string[]): readonly ManagedResource<TlsSpec>[] {
+  const dnsNames = (scope: RenderContext<TlsSpec>): string[] =>
+    serviceSuffixes.map((suffix) => `${managedResourceName(scope, suffix)}.${scope.namespace}.svc`);
+  const certManagerRequest = certManagerCertificate(dnsNames);
+  const secret = generatedSecret<TlsSpec>({
+    id: CertificateSecretID.api,
+    isUnused: ({ tls }) => tls === undefined,
+    keys: (_, scope) => buildCandidateCertificate(scope, dnsNames(scope)).keys,
+    renewal: (scope) => planRenewal(scope, buildCandidateCertificate(scope, dnsNames(scope))),
+    rotate: {
+      target: CertificateSecretID.api,
+      noEffectReason: ({ tls }) =>
+        tls?.issuerRef && 'cert-manager issues this certificate. Renew it with `cmctl renew`',
+    },
+  });
+  const observe = (scope: RenderContext<TlsSpec>): Observation => {
+    if (scope.cr.spec.tls === undefined) return secret.observe(scope);
+    const candidate = buildCandidateCertificate(scope, dnsNames(scope));
+    const { problem } = candidate;
+    const liveSecret = scope.lookup.get(secret.type, { namespace: scope.namespace, name: secret.name(scope) });
+    if (problem !== undefined && liveSecret === undefined) return { ...problem, health: 'blocked', completed: false };
+    const observation = secret.observe(isUsable(scope, candidate) ? scope : withoutRotationRequest(scope));
+    // The damaged Secret is reissued as soon as the fault of its source is resolved, so report that fault.
+    if (problem !== undefined && ['SecretInvalid', 'KeyMissing'].includes(observation.reason)) {
+      const message = `Secret/${observation.involvedObject.name} is damaged and cannot be reissued: ${problem.message}`;
+      return { ...observation, message, involvedObject: problem.involvedObject };
+    }
+    if (observation.health !== 'ready') return observation;
+    const expiring = observeExpiry(scope);
+    const requeueAt = Math.min(observation.requeueAt ?? Infinity, expiring.requeueAt ?? Infinity);
+    return {
+      ...observation,
+      ...expiring,
+      ...(requeueAt === Infinity ? {} : { requeueAt }),
+      ...(problem === undefined ? {} : { ...problem, health: 'blocked' }),
+    };
+  };
+  return [
+    { ...certManagerRequest, observe: (scope) => withoutBlockingIfServing(scope, certManagerRequest.observe(scope)) },
+    watchedSecret('authority', ({ cr }) => cr.spec.tls?.caSecretName),
+    watchedSecret(
+      'issued-secret',
+      (scope) => scope.cr.spec.tls?.issuerRef && managedResourceName(scope, certManagerCertificateId),
+    ),
+    { ...secret, observe },
+  ];
+}
+
+/** Returns true if the candidate certificate is valid and the clients of the API trust its CA. */
+function isUsable(scope: RenderContext<TlsSpec>, candidate: CandidateCertificate): boolean {
+  if (candidate.problem !== undefined) return false;
+  const served = getServedCertificate(scope);
+  // Without a valid certificate there is no working state to preserve.
+  if (served === undefined || (served.expiry?.expiresAt ?? Infinity) <= scope.now) return true;
+  const { caBundle } = scope.cr.spec.tls ?? {};
+  return (
+    candidate.caBundle === served.caBundle ||
+    caBundle === undefined ||
+    subtractPemBundle(candidate.caBundle, caBundle) === ''
+  );
+}
+
+function planRenewal(scope: RenderContext<TlsSpec>, candidate: CandidateCertificate): SecretRenewal {
+  if (!isUsable(scope, candidate)) return {};
+  const served = getServedCertificate(scope);
+  const { digests = {} } = getCachedSecret(scope, apiCertificateSecretName(scope)) ?? {};
+  if (served === undefined || Object.keys(candidate.keys).some((key) => digests[key] === undefined))
+    return { reason: 'reissuing the certificate because the certificate or its private key is missing or invalid' };
+  if (candidate.caBundle !== served.caBundle) return { reason: 'reissuing the certificate because the CA has changed' };
+  const requeueAt = candidate.replaceAt(served.certificate);
+  return scope.now < requeueAt
+    ? { requeueAt }
+    : { reason: 'reissuing the certificate because it is outdated or due for renewal' };
+}
+
+/**
+ * Marks the observation as completed if the API already has a certificate, so that a problem with the next certificate
+ * does not block later steps.
+ */
+function withoutBlockingIfServing(scope: RenderContext<TlsSpec>, observation: Observation): Observation {
+  return observation.completed || getServedCertificate(scope) === undefined
+    ? observation
+    : { ...observation, completed: true };
+}
+
+/**
+ * Watches a Secret that the operator does not manage. Problems with its contents are reported on the API's certificate
+ * Secret.
+ */
+function watchedSecret(
+  id: string,
+  getName: (scope: RenderContext<TlsSpec>) => string | undefined,
+): ManagedResource<TlsSpec> {
+  return {
+    id,
+    type: Builtin.Secret,
+    verb: 'require',
+    holds: 'data',
+    name: (scope) => getName(scope) ?? '',
+    watches: (scope) => {
+      const name = getName(scope);
+      return name === undefined ? [] : [{ type: Builtin.Secret, ref: { namespace: scope.namespace, name } }];
+    },
+    observe: ({ kind, name }) => ({
+      health: 'ready',
+      completed: true,
+      reason: 'NotNeeded',
+      message: 'The operator reads this Secret but does not manage it',
+      involvedObject: { kind, name },
+    }),
+  };
+}
+
+/** Returns the fields that the certificate's expiry adds to the observation of its Secret. */
+function observeExpiry(scope: RenderContext<TlsSpec>): Partial<Observation> {
+  const expiry = getServedCertificate(scope)?.expiry;
+  if (expiry === undefined) return {};
+  const { status, reason, message } = expiringCondition(expiry, scope.now);
+  if (expiry.expiresAt <= scope.now) return { available: false };
+  const requeueAt = Math.min(status === 'True' ? expiry.expiresAt : expiry.overdueAt, scope.now + dayMs);
+  return { message, requeueAt, ...(status === 'True' ? { events: [{ type: 'Warning', reason, message }] } : {}) };
+}
+
+/** Returns the `CertificateExpiring` condition, or no condition if the API has no certificate with an expiry time. */
+export function certificateExpiryConditions(scope: RenderContext<TlsSpec>): readonly ConditionInput[] {
+  const expiry = getServedCertificate(scope)?.expiry;
+  return expiry === undefined ? [] : [expiringCondition(expiry, scope.now)];
+}
+
+function expiringCondition(
+  { description, expiresAt, timestamp, overdueAt }: CertificateExpiry,
+  now: number,
+): ConditionInput {
+  const type = 'CertificateExpiring';
+  if (now < overdueAt)
+    return { type, status: 'False', reason: 'Valid', message: `${description} is valid until ${timestamp}` };
+  if (now >= expiresAt)
+    return { type, status: 'True', reason: 'CertificateExpired', message: `${description} expired at ${timestamp}` };
+  return {
+    type,
+    status: 'True',
+    reason: 'RenewalOverdue',
+    message: `${description} expires at ${timestamp} and has not been renewed`,
+  };
+}
+
+/** Schema of `status.certificate`. */
+export const certificateStatusField = z
+  .object({
+    caBundle: z
+      .string()
+      .max(16_384)
+      .describe('PEM-encoded CA certificates that clients must trust to connect to the API.'),
+    nextCABundle: z
+      .string()
+      .max(16_384)
+      .optional()
+      .describe(
+        'PEM-encoded certificate of the CA that will sign the next API certificate. The operator switches to the new API certificate after this CA is added to spec.tls.caBundle.',
+      ),
+    notAfter: z
+      .string()
+      .max(20)
+      .optional()
+      .describe('Expiry time of the API certificate, or of a CA certificate in its chain if that expires first.'),
+  })
+  .optional()
+  .describe('TLS certificate that the API currently serves.');
+
+export interface CertificateStatus {
+  readonly certificate?: z.output<typeof certificateStatusField>;
+}
+
+/** Returns `status.certificate`. It includes the next CA while a CA change is pending. */
+export function certificateStatus(scope: RenderContext<TlsSpec>): CertificateStatus {
+  const served = getServedCertificate(scope);
+  if (served === undefined) return {};
+  const { certificate, caBundle, expiry } = served;
+  const candidate = buildCandidateCertificate(
+    scope,
+    certificate.dnsNames.filter((name) => name.endsWith(`.${scope.namespace}.svc`)),
+  );
+  const next =
+    candidate.problem === undefined && candidate.caBundle !== caBundle ? { nextCABundle: candidate.caBundle } : {};
+  return { certificate: { caBundle, ...next, ...(expiry === undefined ? {} : { notAfter: expiry.timestamp }) } };
+}

@@ -1,0 +1,276 @@
+import { Builtin } from '../../kube/object.ts';
+import { CertificateSecretID, type ParsedCertificate, type CertificateSubject } from '../engine/certificates.ts';
+import type { Observation, SecretGenerators } from '../engine/managed-resource.ts';
+import { managedResourceName, type RenderContext, type CachedSecret } from '../engine/render-context.ts';
+import { mergePemBundles } from './ca-bundle.ts';
+import {
+  earliestExpiryTime,
+  hourMs,
+  leafCertificateLifetime,
+  certificateRenewalTime,
+  certificateValidityPeriod,
+  type CertificateLifetime,
+} from './lifetime.ts';
+import type { TlsSpec } from '../openstack/spec-fields.ts';
+
+/** A certificate that an API could switch to now, from the CA or the issuer in its spec. */
+export interface CandidateCertificate {
+  /** The generators for the Secret that the API's Pods mount. */
+  readonly keys: SecretGenerators;
+  /** The PEM-encoded CA certificates that clients must trust. */
+  readonly caBundle: string;
+  /** When the served certificate of the same CA must be replaced, in milliseconds since the epoch. 0 if it is outdated. */
+  readonly replaceAt: (served: ParsedCertificate) => number;
+  /** The reason why the API cannot use this certificate, or undefined if it can. */
+  readonly problem: CertificateProblem | undefined;
+}
+
+export type CertificateProblem = Pick<Observation, 'reason' | 'message' | 'involvedObject' | 'stalled' | 'requeueAt'>;
+
+/** The ID of the cert-manager Certificate. It is also the name suffix of the Secret that cert-manager writes. */
+export const certManagerCertificateId = 'issued-tls';
+
+/** Returns the candidate certificate for an API that is reachable under `dnsNames`. */
+export function buildCandidateCertificate(
+  scope: RenderContext<TlsSpec>,
+  dnsNames: readonly string[],
+): CandidateCertificate {
+  return scope.cr.spec.tls?.issuerRef === undefined
+    ? candidateFromCASecret(scope, dnsNames)
+    : candidateFromCertManager(scope, dnsNames);
+}
+
+function candidateFromCASecret(scope: RenderContext<TlsSpec>, dnsNames: readonly string[]): CandidateCertificate {
+  const name = scope.cr.spec.tls?.caSecretName ?? '';
+  const secret = getCachedSecret(scope, name);
+  const chain = secret?.certificates?.chain ?? [];
+  const caBundle = mergePemBundles(...chain.map(({ pem }) => pem));
+  const source = { name, resourceVersion: secret?.metadata.resourceVersion };
+  const { certificate: options = {} } = scope.cr.spec.tls ?? {};
+  const { keyType = 'ECDSA-P256' } = options;
+  const lifetime = apiCertificateLifetime(scope);
+  const subject = {
+    ...defaultCertificateSubject(scope, apiCertificateCommonName(scope, dnsNames)),
+    ...options.subject,
+  };
+  const request = {
+    usage: 'server',
+    subject,
+    dnsNames,
+    ...certificateValidityPeriod(scope.now, lifetime, chain),
+  } as const;
+  const parameters = JSON.stringify({ subject, keyType, duration: lifetime.duration });
+  const stored = getCachedSecret(scope, managedResourceName(scope, CertificateSecretID.api))?.digests[parametersKey];
+  const isCurrent = (served: ParsedCertificate): boolean =>
+    stored === scope.digest(base64(parameters)) && dnsNames.every((dnsName) => served.dnsNames.includes(dnsName));
+  return {
+    keys: {
+      'tls.key': { make: 'signing key', type: keyType },
+      'tls.crt': { make: 'certificate', privateKey: 'tls.key', request, issuer: source },
+      'ca.crt': { make: 'text', text: caBundle },
+      [parametersKey]: { make: 'text', text: parameters },
+    },
+    caBundle,
+    replaceAt: (served) => (isCurrent(served) ? certificateRenewalTime(scope.now, served, lifetime, chain) : 0),
+    problem: findCertificateProblem(scope, name, 'spec.tls.caSecretName', chain, validateCAChain(chain)),
+  };
+}
+
+/** The key of the API's Secret that records how its certificate was requested, so that a change of the spec is detected. */
+const parametersKey = 'parameters.json';
+
+function base64(text: string): string {
+  return btoa(String.fromCodePoint(...new TextEncoder().encode(text)));
+}
+
+/** The default subject of the certificates that the operator issues. */
+export function defaultCertificateSubject(
+  { namespace }: { readonly namespace: string },
+  commonName: string,
+): CertificateSubject {
+  return { organizations: ['openstack-operator'], organizationalUnits: [namespace], commonName };
+}
+
+/** The upper bound from RFC 5280, appendix A.1. */
+const maxCommonNameLength = 64;
+
+/**
+ * Returns the common name of an API certificate. It defaults to the first DNS name, or to that name's first label if
+ * the name is too long.
+ */
+export function apiCertificateCommonName({ cr }: RenderContext<TlsSpec>, [dnsName = '']: readonly string[]): string {
+  return (
+    cr.spec.tls?.certificate?.commonName ?? (dnsName.length > maxCommonNameLength ? dnsName.split('.')[0]! : dnsName)
+  );
+}
+
+/** The lifetime of an API certificate according to the spec. */
+export function apiCertificateLifetime({ cr }: RenderContext<TlsSpec>): CertificateLifetime {
+  const { durationHours = leafCertificateLifetime.duration / hourMs, renewBeforeHours = durationHours / 3 } =
+    cr.spec.tls?.certificate ?? {};
+  return { duration: durationHours * hourMs, renewBefore: Math.round(renewBeforeHours * hourMs) };
+}
+
+function validateCAChain(chain: readonly ParsedCertificate[]): string | undefined {
+  const [nonCA, root] = [chain.find(({ isCA }) => !isCA), chain.at(-1)];
+  if (nonCA !== undefined)
+    return `'${nonCA.subject}' is not a CA certificate. A CA certificate requires CA:TRUE and the key usage keyCertSign`;
+  if (root?.issuer === root?.subject) return undefined;
+  return `the certificate chain is incomplete: '${root?.subject}' is signed by '${root?.issuer}'. Add the certificate of that CA to the key 'ca.crt'`;
+}
+
+function candidateFromCertManager(scope: RenderContext<TlsSpec>, dnsNames: readonly string[]): CandidateCertificate {
+  const name = managedResourceName(scope, certManagerCertificateId);
+  const secret = getCachedSecret(scope, name);
+  const { caSecretName = name } = scope.cr.spec.tls ?? {};
+  const trusted = getCachedSecret(scope, caSecretName)?.certificates?.caCertificates ?? [];
+  const chain = completeChain(secret?.certificates?.chain ?? [], caSecretName === name ? [] : trusted);
+  const caBundle = mergePemBundles(...trusted.map(({ pem }) => pem));
+  const source = { name, resourceVersion: secret?.metadata.resourceVersion };
+  const validateCertificate = (): string | undefined => {
+    const actualNames = chain[0]?.dnsNames ?? [];
+    const missingNames = dnsNames.filter((dnsName) => !actualNames.includes(dnsName));
+    if (missingNames.length > 0)
+      return `the certificate is valid for ${actualNames.join(', ') || 'no DNS name'}, but not for ${missingNames.join(', ')}`;
+    if (trusted.some(({ pem }) => pem === chain.at(-1)?.pem)) return validateCAChain(chain.slice(1));
+    const missingCAMessage = `the certificate is signed by the CA '${chain.at(-1)?.issuer}', which is missing from the key 'ca.crt'`;
+    return caSecretName === name
+      ? `${missingCAMessage}. Set spec.tls.caSecretName to a Secret whose 'ca.crt' contains this CA`
+      : `${missingCAMessage} of Secret/${caSecretName}`;
+  };
+  return {
+    keys: {
+      'tls.key': { make: 'copy', privateKey: source, key: 'tls.key' },
+      'tls.crt': { make: 'copy', privateKey: source, key: 'tls.crt' },
+      'ca.crt': { make: 'text', text: caBundle },
+      [parametersKey]: { make: 'text', text: JSON.stringify({ copiedFrom: name }) },
+    },
+    caBundle,
+    replaceAt: ({ pem }) => (pem === chain[0]?.pem ? Infinity : 0),
+    problem: findCertificateProblem(scope, name, 'issued by cert-manager', chain, validateCertificate()),
+  };
+}
+
+/**
+ * Extends a chain with issuers from `others`. Key IDs are compared as well as subjects, because a CA can change its key
+ * and keep its name.
+ */
+function completeChain(
+  chain: readonly ParsedCertificate[],
+  others: readonly ParsedCertificate[],
+): readonly ParsedCertificate[] {
+  const last = chain.at(-1);
+  if (last === undefined || last.issuer === last.subject) return chain;
+  const issuerCertificate = others.find(
+    ({ subject, subjectKeyID }) => subject === last.issuer && subjectKeyID === (last.authorityKeyID ?? subjectKeyID),
+  );
+  return issuerCertificate === undefined
+    ? chain
+    : completeChain(
+        [...chain, issuerCertificate],
+        others.filter((other) => other !== issuerCertificate),
+      );
+}
+
+/**
+ * Returns the first problem with a Secret that holds a certificate and its key, or undefined if there is none.
+ * `validationError` is the result of the caller's additional checks.
+ */
+function findCertificateProblem(
+  scope: RenderContext<TlsSpec>,
+  name: string,
+  origin: string,
+  chain: readonly ParsedCertificate[],
+  validationError: string | undefined,
+): CertificateProblem | undefined {
+  const [involvedObject, secretLabel] = [{ kind: 'Secret', name }, `Secret/${name} (${origin})`];
+  const secret = getCachedSecret(scope, name);
+  if (secret === undefined) {
+    if (scope.lookup.isExistenceUnknown(Builtin.Secret, { namespace: scope.namespace, name }))
+      return {
+        reason: 'SecretUnreadable',
+        message: `${secretLabel} has not been read yet, or the operator lacks permission to read it`,
+        involvedObject,
+      };
+    return { reason: 'SecretNotFound', message: `${secretLabel} does not exist`, involvedObject };
+  }
+  const invalid = (detail: string): CertificateProblem => ({
+    reason: 'CertificateInvalid',
+    message: `${secretLabel}: ${detail}`,
+    involvedObject,
+    stalled: true,
+  });
+  if (chain.length === 0)
+    return invalid("the key 'tls.crt' must contain PEM-encoded certificates of at most 8 KiB in total");
+  const isNotPem = (key: string): boolean => secret.invalidKeys?.includes(key) === true;
+  if (secret.certificates?.hasMatchingKey !== true) {
+    return invalid(
+      isNotPem('tls.key')
+        ? "the key 'tls.key' is not an unencrypted private key in PEM format. Replace it"
+        : "the key 'tls.key' does not match the first certificate in 'tls.crt'",
+    );
+  }
+  if (validationError !== undefined && isNotPem('ca.crt') && secret.certificates.caCertificates.length === 0)
+    return invalid(`the key 'ca.crt' contains no certificates in PEM format; ${validationError}`);
+  const expiry = chainExpiry(chain, apiCertificateLifetime(scope));
+  if (expiry !== undefined && expiry.expiresAt <= scope.now)
+    return {
+      reason: 'CertificateExpired',
+      message: `${secretLabel}: ${expiry.description} expired at ${expiry.timestamp}`,
+      involvedObject,
+      stalled: true,
+    };
+  if (validationError !== undefined) return invalid(validationError);
+  const validFrom = Math.max(...chain.map(({ notBefore }) => notBefore));
+  if (validFrom <= scope.now) return undefined;
+  const message = `${secretLabel}: the certificate is not valid before ${new Date(validFrom).toISOString()}`;
+  return { reason: 'CertificatePending', message, involvedObject, requeueAt: Math.min(validFrom, scope.now + 60_000) };
+}
+
+/** The expiry of a certificate chain. Times are in milliseconds since the epoch. */
+export interface CertificateExpiry {
+  /** Names the certificate that expires first, for use in messages. */
+  readonly description: string;
+  readonly expiresAt: number;
+  /** `expiresAt` in RFC 3339 format. */
+  readonly timestamp: string;
+  /**
+   * The time after which the renewal counts as overdue. cert-manager starts a renewal earlier, when one third of the
+   * lifetime is left.
+   */
+  readonly overdueAt: number;
+}
+
+const monthMs = 30 * 86_400_000;
+
+/** Returns the earliest expiry in a certificate chain, or undefined if none of its certificates expires. */
+export function chainExpiry(
+  chain: readonly ParsedCertificate[],
+  { renewBefore }: CertificateLifetime,
+): CertificateExpiry | undefined {
+  const expiresAt = earliestExpiryTime(chain);
+  // If a certificate expires together with its CA, the CA is the cause.
+  const firstToExpire = chain.findLast(({ notAfter }) => notAfter === expiresAt);
+  if (firstToExpire === undefined) return undefined;
+  return {
+    description: firstToExpire.isCA
+      ? `The CA certificate '${firstToExpire.subject}'`
+      : `The certificate for ${firstToExpire.dnsNames[0] ?? 'an unnamed host'}`,
+    expiresAt,
+    timestamp: `${new Date(expiresAt).toISOString().slice(0, 19)}Z`,
+    overdueAt:
+      expiresAt -
+      Math.min(
+        monthMs,
+        Math.round((expiresAt - firstToExpire.notBefore) / 6),
+        firstToExpire.isCA ? Infinity : renewBefore / 2,
+      ),
+  };
+}
+
+export function getCachedSecret<Spec>(
+  { lookup, namespace }: RenderContext<Spec>,
+  name: string,
+): CachedSecret | undefined {
+  return lookup.get(Builtin.Secret, { namespace, name }) as CachedSecret | undefined;
+}

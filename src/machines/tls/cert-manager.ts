@@ -1,0 +1,78 @@
+import { Certificate, type KubeObject } from '../../kube/object.ts';
+import type { ManagedResource } from '../engine/managed-resource.ts';
+import { buildManagedObject } from '../engine/ownership.ts';
+import type { RenderContext } from '../engine/render-context.ts';
+import { serverSideAppliedResource, type HealthResult } from '../resources/applied-resource.ts';
+import { optionalResource } from '../resources/optional-resource.ts';
+import { currentConditionsOfType, type ExternalCondition } from '../resources/conditions.ts';
+import { apiCertificateCommonName, certManagerCertificateId } from './candidate-certificate.ts';
+import type { TlsSpec } from '../openstack/spec-fields.ts';
+
+/**
+ * Declares the cert-manager Certificate of an API if the spec names an issuer. cert-manager renews the certificate
+ * automatically.
+ */
+export function certManagerCertificate(
+  getDnsNames: (scope: RenderContext<TlsSpec>) => readonly string[],
+): ManagedResource<TlsSpec> {
+  const resource = serverSideAppliedResource<TlsSpec>({
+    id: certManagerCertificateId,
+    type: Certificate,
+    desired: (scope, self) => ({
+      object: {
+        ...buildManagedObject(scope, self, self.id),
+        spec: {
+          secretName: self.name(scope),
+          issuerRef: scope.cr.spec.tls?.issuerRef,
+          dnsNames: getDnsNames(scope),
+          commonName: apiCertificateCommonName(scope, getDnsNames(scope)),
+          ...optionalFields(scope),
+          usages: ['digital signature', 'key encipherment', 'server auth'],
+        },
+      },
+    }),
+    // Additional fields are not drift, because a cluster policy may set the lifetime and the key type.
+    withDefaults: (_, live) => live,
+    assessHealth: assessCertificateHealth,
+  });
+  return optionalResource(resource, ({ cr }) =>
+    cr.spec.tls?.issuerRef === undefined
+      ? { reason: 'NotNeeded', message: 'spec.tls.issuerRef is not set' }
+      : undefined,
+  );
+}
+
+/** The fields of a cert-manager Certificate for `tls.certificate`. Fields that the spec omits are left to cert-manager. */
+function optionalFields({ cr }: RenderContext<TlsSpec>): object {
+  const { subject, durationHours, renewBeforeHours, keyType } = cr.spec.tls?.certificate ?? {};
+  const [, algorithm, size] = /^(\w+)-P?(\d+)$/.exec(keyType ?? '') ?? [];
+  return {
+    ...(subject === undefined ? {} : { subject }),
+    // cert-manager's webhook can rewrite durations in Go's canonical form, which would otherwise count as drift.
+    ...(durationHours === undefined ? {} : { duration: `${durationHours}h0m0s` }),
+    ...(renewBeforeHours === undefined ? {} : { renewBefore: `${renewBeforeHours}h0m0s` }),
+    // With the rotation policy Never, cert-manager refuses to change the type of an existing key.
+    ...(keyType === undefined ? {} : { privateKey: { algorithm, size: Number(size), rotationPolicy: 'Always' } }),
+  };
+}
+
+function assessCertificateHealth({ cr }: RenderContext<TlsSpec>, live: KubeObject): HealthResult {
+  const { kind, name } = cr.spec.tls?.issuerRef ?? {};
+  const [certificateLabel, issuer] = [`Certificate/${live.metadata.name}`, `${kind}/${name}`];
+  const { conditions = [] } = (live['status'] ?? {}) as { conditions?: readonly ExternalCondition[] };
+  const [[ready], [issuing]] = [
+    currentConditionsOfType(live, conditions, 'Ready'),
+    currentConditionsOfType(live, conditions, 'Issuing'),
+  ];
+  if (ready?.status === 'True')
+    return { health: 'ready', completed: true, reason: 'Ready', message: `${certificateLabel} is signed by ${issuer}` };
+  const detail = (issuing ?? ready)?.message?.slice(0, 300) ?? 'cert-manager has not reported a status yet';
+  const message = `${certificateLabel} is waiting to be signed by ${issuer}: ${detail}`;
+  return {
+    health: 'blocked',
+    completed: false,
+    reason: 'CertificatePending',
+    message,
+    stalled: issuing?.status === 'False',
+  };
+}

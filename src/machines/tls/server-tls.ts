@@ -1,0 +1,96 @@
+import { Builtin } from '../../kube/object.ts';
+import { CertificateSecretID } from '../engine/certificates.ts';
+import type { ManagedResource, FileTemplates } from '../engine/managed-resource.ts';
+import { managedResourceName, type RenderContext, type CachedSecret } from '../engine/render-context.ts';
+import type { SecretValueRef, SecretTemplate } from '../engine/secret-template.ts';
+import type { TlsSpec } from '../openstack/spec-fields.ts';
+import { certificateWithDedicatedCA } from './internal-certificate.ts';
+import { apiTrustBundleTemplate } from './served-certificate.ts';
+import { secretDigest } from '../resources/secret.ts';
+
+/** Connections to MariaDB and RabbitMQ always use TLS. Each server has a dedicated CA, which is the only one that its clients trust. */
+
+const id = CertificateSecretID.server;
+
+/** Declares the Secrets with the CA and the certificate of a MariaDB or RabbitMQ server. */
+export function serverCertificateSecrets<Spec>(): readonly ManagedResource<Spec>[] {
+  return certificateWithDedicatedCA<Spec>({
+    id,
+    usage: 'server',
+    dnsNames: ({ name, namespace }) => [`${name}.${namespace}.svc`],
+  });
+}
+
+/** Returns the server's certificate, key and CA bundle as files for its configuration Secret. */
+export function serverCertificateFiles<Spec>(scope: RenderContext<Spec>): FileTemplates {
+  const secret = managedResourceName(scope, id);
+  return Object.fromEntries(['tls.crt', 'tls.key', 'ca.crt'].map((key) => [key, [{ secret, key, encoding: 'pem' }]]));
+}
+
+/** A dependency that clients connect to over TLS. */
+type ServerDependency = 'database' | 'messaging';
+/** A server whose CA a service trusts. `apis` stands for all OpenStack APIs, which share one CA. */
+type TrustTarget = ServerDependency | 'apis';
+const trustTargets: readonly TrustTarget[] = ['database', 'messaging', 'apis'];
+
+/** Returns true if `spec.tls` is set, in which case the service trusts the CA of the OpenStack APIs. */
+export function hasApiTls<Spec>({ cr }: RenderContext<Spec>): boolean {
+  return (cr.spec as TlsSpec).tls !== undefined;
+}
+
+function getTrustTargets<Spec>(scope: RenderContext<Spec>): readonly TrustTarget[] {
+  return trustTargets.filter((target) => (target === 'apis' ? hasApiTls(scope) : hasServerCA(scope, target)));
+}
+
+/**
+ * Whether the client configuration includes the CA of a server. The file is omitted only until the server has generated
+ * its CA. The configuration requires TLS regardless, so a missing CA can never result in an unencrypted connection.
+ */
+function hasServerCA<Spec>(scope: RenderContext<Spec>, dependency: ServerDependency): boolean {
+  if (!scope.hasDependency(dependency)) return false;
+  const ref = { namespace: scope.namespace, name: managedResourceName(scope, 'config') };
+  const { digests } = (scope.lookup.get(Builtin.Secret, ref) ?? {}) as Partial<CachedSecret>;
+  return (
+    digests?.[caFileName(dependency)] !== undefined || secretDigest(scope, serverCARef(scope, dependency)) !== undefined
+  );
+}
+
+function serverCARef<Spec>(scope: RenderContext<Spec>, dependency: ServerDependency): SecretValueRef {
+  const { kind, name } = scope.dependency(dependency);
+  return { secret: managedResourceName({ name }, id), key: 'ca.crt', owner: `${kind}/${name}`, encoding: 'pem' };
+}
+
+/** Returns the key in the `-config` Secret that holds the CA bundle for a target. */
+export const caFileName = (target: TrustTarget): string => `${target}.crt`;
+
+/** Returns true if a configuration file is a CA bundle. Every workload of a service reads these files. */
+export function isCAFileName(name: string): boolean {
+  return trustTargets.some((target) => name === caFileName(target));
+}
+
+/** Returns the path of a target's CA bundle in client Pods. */
+export function caFilePath(target: TrustTarget): string {
+  return `/etc/openstack/${caFileName(target)}`;
+}
+
+/**
+ * Maps the mount path of each trusted CA bundle to its key in the `-config` Secret. If `targets` is given, only those
+ * are included.
+ */
+export function caFilesByMountPath<Spec>(
+  scope: RenderContext<Spec>,
+  ...targets: readonly TrustTarget[]
+): Readonly<Record<string, string>> {
+  const selected = getTrustTargets(scope).filter((target) => targets.length === 0 || targets.includes(target));
+  return Object.fromEntries(selected.map((target) => [caFilePath(target), caFileName(target)]));
+}
+
+/** Returns the CA bundles that a service trusts, as files for its `-config` Secret. */
+export function trustedCAFiles<Spec>(scope: RenderContext<Spec>): FileTemplates {
+  return Object.fromEntries(
+    getTrustTargets(scope).map((target): [string, SecretTemplate] => {
+      if (target === 'apis') return [caFileName(target), apiTrustBundleTemplate(scope as RenderContext<TlsSpec>)];
+      return [caFileName(target), [serverCARef(scope, target)]];
+    }),
+  );
+}

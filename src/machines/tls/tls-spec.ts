@@ -1,0 +1,68 @@
+import { z } from 'zod';
+import { objectNameField, celValidations, patternStringField } from '../resources/field-validation.ts';
+import { certificateOptionsField } from './certificate-options.ts';
+
+/** The TLS modes of an API, from least to most strict. */
+export const tlsModes = ['Optional', 'Preferred', 'Required'] as const;
+
+export const issuerRefField = z
+  .strictObject({
+    name: objectNameField('an issuer', 253).describe('Name of the cert-manager issuer.'),
+    kind: patternStringField(
+      63,
+      /^[A-Z][A-Za-z0-9]*$/,
+      'kind must start with an uppercase letter and contain only letters and digits, such as Issuer or ClusterIssuer',
+    )
+      .default('Issuer')
+      .describe('Kind of the issuer, such as Issuer or ClusterIssuer. Defaults to Issuer.'),
+    group: objectNameField('an API group', 253)
+      .default('cert-manager.io')
+      .describe('API group of the issuer. Defaults to cert-manager.io.'),
+  })
+  .optional()
+  .describe('Reference to the cert-manager issuer that issues and renews the API certificates.');
+
+export const caSecretNameField = objectNameField('a Secret in this namespace')
+  .optional()
+  .describe(
+    'Name of a Secret with the CA certificate and key (`tls.crt`, `tls.key`) that the operator uses to sign the API certificates. If issuerRef is also set, cert-manager signs the certificates instead, and the operator reads only `ca.crt` from this Secret. Set both fields if your issuer does not publish its CA certificate.',
+  );
+
+const pemBundleField = patternStringField(
+  32_768,
+  /^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$/,
+  'a CA bundle must contain only PEM-encoded certificates, each followed by a newline, and no private key',
+).optional();
+
+/** Schema of a service's `spec.tls`. */
+export const apiTlsField = z
+  .strictObject({
+    issuerRef: issuerRefField,
+    caSecretName: caSecretNameField,
+    certificate: certificateOptionsField,
+    caBundle: pemBundleField.describe(
+      'PEM-encoded CA certificates that this service and its clients trust. A new API certificate is used only if one of these CAs signed it. If omitted, the CA that signed the API certificate is trusted.',
+    ),
+    nextCABundle: pemBundleField.describe(
+      'Additional PEM-encoded CA certificates for this service to trust during a CA rotation. This field holds a new CA until all other services also trust that CA.',
+    ),
+    mode: z
+      .enum(tlsModes)
+      .default('Required')
+      .describe(
+        'How strictly the API enforces TLS. In Optional mode, the API serves HTTP and HTTPS, and other services connect over HTTP. In Preferred mode, the API serves both, and other services connect over HTTPS. In Required mode, the API serves only HTTPS. Defaults to Required.',
+      ),
+  })
+  .meta(
+    celValidations({
+      rule: 'has(self.issuerRef) || has(self.caSecretName)',
+      message: 'tls must specify a certificate issuer. Set issuerRef or caSecretName',
+    }),
+  )
+  .optional()
+  .describe('TLS configuration of the API. If omitted, the API serves plain HTTP.');
+
+/** The TLS part of the spec of a custom resource that serves an API. */
+export interface TlsSpec {
+  readonly tls?: z.output<typeof apiTlsField>;
+}

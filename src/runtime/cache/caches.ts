@@ -1,0 +1,268 @@
+import type { KubeClient } from '../../kube/client.ts';
+import {
+  Builtin,
+  refOf,
+  qualifiedResourceName,
+  type KubeObject,
+  type ObjectRef,
+  type ResourceType,
+} from '../../kube/object.ts';
+import type { Clock, Random } from '../../kube/clock.ts';
+import { Label, MANAGED_BY } from '../../machines/engine/annotations.ts';
+import type { ExternalRef } from '../../machines/engine/managed-resource.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { API_GROUP } from '../../machines/engine/custom-resource.ts';
+import { ExternalObjectCache } from './external-objects.ts';
+import { Reflector } from './reflector.ts';
+import type { VersionRegression } from './etcd-restore.ts';
+import { Store, type StoreChange } from './store.ts';
+
+/**
+ * The maximum number of unsigned objects cached per type and namespace. They may belong to the operator if its key was lost.
+ * Further objects are read by name, like unowned objects.
+ */
+const maxUnsignedObjects = 500;
+
+/**
+ * The operator's in-memory view of the cluster. Custom resources are cached in full and managed resources are selected
+ * by label. An external object, such as a user's Secret, is watched by name and only while a custom resource refers to
+ * it, so memory use does not grow with unrelated objects.
+ */
+export class Caches {
+  readonly #options: CachesOptions;
+  readonly #stores = new Map<string, Store>();
+  readonly #reflectors: Reflector[] = [];
+  readonly #external: ExternalObjectCache;
+  /** Maps a custom resource key to the unowned objects that occupy names it needs. */
+  readonly #nameConflicts = new Map<string, readonly ExternalRef[]>();
+  readonly #running: Promise<void>[] = [];
+
+  constructor(options: CachesOptions) {
+    this.#options = options;
+    this.#external = new ExternalObjectCache(options);
+    for (const kind of options.kinds) this.#add(kind.type, undefined, { ...indexByNamespace, ...indexByOwner });
+    const managedTypes = new Map(
+      options.kinds
+        .flatMap((kind) => kind.managedResources)
+        .filter(({ type }) => type.group !== API_GROUP)
+        .map((managed) => [qualifiedResourceName(managed.type), managed.type]),
+    );
+    for (const type of [...managedTypes.values(), Builtin.Pod]) {
+      this.#add(
+        type,
+        `${Label.managedBy}=${MANAGED_BY}`,
+        type === Builtin.Pod ? { ...indexByNamespace, ...indexByOwner } : indexByOwner,
+      );
+    }
+  }
+
+  /** Starts all reflectors. `onChange` is called for every change, with the type of the changed object. */
+  start(signal: AbortSignal, onChange: (type: ResourceType, change: StoreChange) => void): void {
+    for (const reflector of this.#reflectors) {
+      this.#store(reflector.type)?.onChange((change) => onChange(reflector.type, change));
+      this.#running.push(reflector.start(signal));
+    }
+    signal.addEventListener('abort', () => void this.#external.stop(), { once: true });
+  }
+
+  get reflectors(): readonly Reflector[] {
+    return this.#reflectors;
+  }
+
+  async waitForSync(): Promise<void> {
+    await Promise.all(this.#reflectors.map((reflector) => reflector.synced));
+  }
+
+  /** Relists every type whose last list is older than `maxAgeMs`. Resolves when those lists are complete. */
+  async relistStale(maxAgeMs: number): Promise<void> {
+    await Promise.all(this.#reflectors.map((reflector) => reflector.relist(maxAgeMs)));
+  }
+
+  /**
+   * Discards all known resourceVersions and relists everything, as required after an etcd restore. Resolves when every
+   * reflector that was already synced has finished its new list.
+   */
+  async invalidateAndRelist(): Promise<void> {
+    await Promise.all(
+      [...this.#reflectors, ...this.#external.reflectors].map((reflector) => reflector.invalidateAndRelist()),
+    );
+  }
+
+  /** Resolves when all watches have stopped. */
+  async waitForStop(): Promise<void> {
+    await Promise.all([...this.#running, this.#external.stop()]);
+  }
+
+  /** Returns an object from the cache of its type, or from its dedicated watch if it is an external object. */
+  get(type: ResourceType, ref: ObjectRef): KubeObject | undefined {
+    return this.#store(type)?.get(ref) ?? this.#external.get(type, ref);
+  }
+
+  /** Returns true if no read of this external object has succeeded yet, so it is unknown whether it exists. */
+  isUnsynced(type: ResourceType, ref: ObjectRef): boolean {
+    return this.#external.isUnsynced(type, ref);
+  }
+
+  /** Returns true if the API server serves this type. A type is not served while its CRD is missing. */
+  isServed(type: ResourceType): boolean {
+    return this.#reflectors.some(
+      (candidate) => qualifiedResourceName(candidate.type) === qualifiedResourceName(type) && candidate.isServed,
+    );
+  }
+
+  /** Returns the objects whose labels assign them to the given custom resource. */
+  listByOwner(type: ResourceType, namespace: string, kind: string, name: string): KubeObject[] {
+    return this.#store(type)?.byIndex('owner', `${namespace}/${kind.toLowerCase()}/${name}`) ?? [];
+  }
+
+  /** Returns the objects with the same owner and component labels as `object`, for example the Pods of a Job. */
+  listByComponent(type: ResourceType, object: KubeObject): KubeObject[] {
+    const componentOf = ({ metadata }: KubeObject): string | undefined => metadata.labels?.[Label.component];
+    const all = ownerIndexKeys(object).flatMap((owner) => this.#store(type)?.byIndex('owner', owner) ?? []);
+    return all.filter((candidate) => componentOf(candidate) === componentOf(object));
+  }
+
+  /** Returns all cached objects of a type in a namespace. Only custom resources and Pods have this index. */
+  inNamespace(type: ResourceType, namespace: string): KubeObject[] {
+    return this.#store(type)?.byIndex('namespace', namespace) ?? [];
+  }
+
+  all(type: ResourceType): KubeObject[] {
+    return this.#store(type)?.list() ?? [];
+  }
+
+  /** Stores the response to a write or a live read, so that later cache reads do not return an older version. */
+  upsert(type: ResourceType, object: KubeObject): void {
+    const isManaged =
+      object.metadata.labels?.[Label.managedBy] === MANAGED_BY ||
+      this.#options.kinds.some((kind) => kind.type === type);
+    // A manually adopted object does not have the operator's labels yet, so it is still watched by name.
+    const store = isManaged ? this.#store(type) : this.#external.storeOf(type, object.metadata);
+    if (store === undefined) return;
+    if (store.wasMissedByWatch(object))
+      this.#options.onVersionRegression(describeMissedVersion(type, object), { type, ref: refOf(object) });
+    store.upsert(object);
+  }
+
+  /**
+   * Records an unowned object that occupies a name which the custom resource `key` needs. The object is watched until
+   * it is deleted.
+   */
+  trackNameConflict(key: string, { metadata: { namespace, name }, ...object }: KubeObject): void {
+    const type = this.#reflectors.find((candidate) => candidate.type.kind === object.kind)?.type;
+    if (type === undefined) return;
+    const ref = namespace === undefined ? { name } : { namespace, name };
+    this.#nameConflicts.set(key, [...this.#remainingConflicts(key), { type, ref }]);
+  }
+
+  /** Returns the conflicting objects that may still exist, and drops the others. */
+  #remainingConflicts(key: string): readonly ExternalRef[] {
+    const remaining = (this.#nameConflicts.get(key) ?? []).filter(
+      ({ type, ref }) => !this.#external.isKnownMissing(type, ref) && this.#store(type)?.get(ref) === undefined,
+    );
+    if (remaining.length === 0) this.#nameConflicts.delete(key);
+    else this.#nameConflicts.set(key, remaining);
+    return remaining;
+  }
+
+  /**
+   * Replaces the external watches of the custom resource `key` with `refs` plus its known name conflicts. Returns true
+   * if a new watch was started.
+   */
+  setWatches(
+    key: string,
+    refs: readonly ExternalRef[],
+    onChange: (key: string) => void,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    return this.#external.setWatches(key, [...refs, ...this.#remainingConflicts(key)], onChange, signal);
+  }
+
+  /** Stops all external watches that only the deleted custom resource `key` needed. */
+  removeWatches(key: string): void {
+    this.#nameConflicts.delete(key);
+    this.#external.removeWatches(key);
+  }
+
+  #add(type: ResourceType, labelSelector: string | undefined, indexers: Indexers): void {
+    const {
+      client,
+      clock,
+      random,
+      transform,
+      isPossiblyOwned,
+      hasValidSignature,
+      namespace,
+      onError,
+      onVersionRegression,
+    } = this.#options;
+    const trim = transform(type);
+    // Any client can set labels and owner references, so the number of unsigned objects in the cache is limited.
+    const unproven = (object: KubeObject): readonly string[] =>
+      type === Builtin.Pod || hasValidSignature(object) ? [] : [object.metadata.namespace ?? ''];
+    const hasCapacity = (object: KubeObject): boolean =>
+      unproven(object).every((namespace) => store.byIndex('unproven', namespace).length < maxUnsignedObjects);
+    const transformIfManaged = (object: KubeObject): KubeObject | undefined =>
+      isPossiblyOwned(object) ? trim(object) : undefined;
+    const store: Store =
+      labelSelector === undefined
+        ? new Store({ transform: trim, indexers, onHandlerError: onError })
+        : new Store({
+            transform: transformIfManaged,
+            hasCapacity,
+            indexers: { ...indexers, unproven },
+            onHandlerError: onError,
+          });
+    this.#stores.set(qualifiedResourceName(type), store);
+    const selection = {
+      ...(labelSelector === undefined ? {} : { labelSelector }),
+      ...(namespace === undefined ? {} : { namespace }),
+    };
+    this.#reflectors.push(
+      new Reflector({ client, clock, random, store, type, ...selection, onError, onVersionRegression }),
+    );
+  }
+
+  #store(type: ResourceType): Store | undefined {
+    return this.#stores.get(qualifiedResourceName(type));
+  }
+}
+
+export interface CachesOptions {
+  readonly client: KubeClient;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly kinds: readonly KindDefinition[];
+  /** The namespace to watch, or undefined for all namespaces. */
+  readonly namespace: string | undefined;
+  readonly transform: (type: ResourceType) => (object: KubeObject) => KubeObject;
+  /** Returns true if an object with the operator's label may belong to the operator and should be cached. */
+  readonly isPossiblyOwned: (object: KubeObject) => boolean;
+  /** Returns true if the object has a valid ownership signature. */
+  readonly hasValidSignature: (object: KubeObject) => boolean;
+  readonly onError: (error: unknown) => void;
+  /**
+   * Called when the API server returns an older state than it returned before. `regression` identifies the object that
+   * showed this, if a single object did.
+   */
+  readonly onVersionRegression: (reason: string, regression?: VersionRegression) => void;
+}
+
+type Indexers = Record<string, (object: KubeObject) => readonly string[]>;
+
+const indexByNamespace: Indexers = { namespace: (object) => [object.metadata.namespace ?? ''] };
+
+const indexByOwner: Indexers = { owner: ownerIndexKeys };
+
+function ownerIndexKeys({ metadata: { namespace, labels } }: KubeObject): string[] {
+  const kind = labels?.[Label.name];
+  const name = labels?.[Label.instance];
+  return kind === undefined || name === undefined ? [] : [`${namespace}/${kind}/${name}`];
+}
+
+function describeMissedVersion(
+  type: ResourceType,
+  { metadata: { namespace, name, resourceVersion } }: KubeObject,
+): string {
+  return `${qualifiedResourceName(type)} ${namespace}/${name} has resourceVersion ${resourceVersion}, but the operator's watch reached a later version without reporting that change`;
+}

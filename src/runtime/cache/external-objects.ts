@@ -1,0 +1,204 @@
+import type { KubeClient } from '../../kube/client.ts';
+import { qualifiedResourceName, type KubeObject, type ObjectRef, type ResourceType } from '../../kube/object.ts';
+import { sleep, type Clock, type Random } from '../../kube/clock.ts';
+import type { ExternalRef } from '../../machines/engine/managed-resource.ts';
+import { Reflector } from './reflector.ts';
+import { Store } from './store.ts';
+
+/**
+ * The maximum number of watches, per requesting namespace and in total. Each watch needs its own connection. Objects
+ * beyond the limit are polled.
+ */
+const maxWatches = { perNamespace: 8, total: 100 } as const;
+const minPollIntervalMs = 10_000;
+/** Limits polling to ten requests per second in total. Namespaces share that rate equally. */
+const pollSpacingMs = 100;
+
+/**
+ * Caches objects that the operator does not manage, such as a user's Secret. Each object is tracked by name, once for
+ * all custom resources that refer to it, and only while at least one does. The number of connections is bounded even if
+ * specs refer to thousands of objects.
+ */
+export class ExternalObjectCache {
+  readonly #options: ExternalObjectCacheOptions;
+  readonly #tracked = new Map<string, TrackedObject>();
+  /** Maps a custom resource key to the tracking keys of the objects that it refers to. */
+  readonly #namesByResource = new Map<string, ReadonlySet<string>>();
+
+  constructor(options: ExternalObjectCacheOptions) {
+    this.#options = options;
+  }
+
+  /** Returns undefined if the object is not tracked or does not exist. */
+  get(type: ResourceType, ref: ObjectRef): KubeObject | undefined {
+    return this.storeOf(type, ref)?.get(ref);
+  }
+
+  storeOf(type: ResourceType, ref: ObjectRef): Store | undefined {
+    return this.#tracked.get(trackingKey(type, ref))?.store;
+  }
+
+  /** Returns true if the object was read successfully and does not exist. */
+  isKnownMissing(type: ResourceType, ref: ObjectRef): boolean {
+    const tracked = this.#tracked.get(trackingKey(type, ref));
+    return tracked?.reflector.isSynced === true && tracked.store.get(ref) === undefined;
+  }
+
+  /** Returns true if no read of the object has succeeded yet. */
+  isUnsynced(type: ResourceType, ref: ObjectRef): boolean {
+    return this.#tracked.get(trackingKey(type, ref))?.reflector.isSynced !== true;
+  }
+
+  get reflectors(): readonly Reflector[] {
+    return [...this.#tracked.values()].map(({ reflector }) => reflector);
+  }
+
+  /** The number of objects that are watched rather than polled. */
+  get watchCount(): number {
+    return this.#count(({ isWatched }) => isWatched);
+  }
+
+  /**
+   * Replaces the set of objects that are tracked for the custom resource `key`. Resolves when every newly tracked
+   * object has been read, or after two seconds. An object that is still unread then reports `isUnsynced`, and
+   * `onChange` is called after its first successful read.
+   *
+   * @returns True if tracking started for at least one object.
+   */
+  async setWatches(
+    key: string,
+    refs: readonly ExternalRef[],
+    onChange: (key: string) => void,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const names = new Set(refs.map(({ type, ref }) => trackingKey(type, ref)));
+    for (const name of this.#namesByResource.get(key) ?? []) if (!names.has(name)) this.#release(name, key);
+    if (names.size === 0) this.#namesByResource.delete(key);
+    else this.#namesByResource.set(key, names);
+    // Wait only for newly tracked objects. Otherwise one unreadable object would delay every reconcile.
+    const started: TrackedObject[] = [];
+    for (const { type, ref } of refs) {
+      const existing = this.#tracked.get(trackingKey(type, ref));
+      const tracked = existing ?? this.#track(type, ref, key.split('/')[1] ?? '', onChange);
+      tracked.subscribers.add(key);
+      if (existing === undefined) started.push(tracked);
+    }
+    if (started.length === 0) return false;
+    const synced = started.map(({ reflector }) => reflector.synced);
+    await Promise.race([Promise.all(synced), sleep(this.#options.clock, 2000, signal)]);
+    for (const { reflector, subscribers } of started)
+      if (!reflector.isSynced) void reflector.synced.then(() => subscribers.forEach(onChange));
+    return true;
+  }
+
+  /** Releases all objects that are tracked for the custom resource `key`. */
+  removeWatches(key: string): void {
+    for (const name of this.#namesByResource.get(key) ?? []) this.#release(name, key);
+    this.#namesByResource.delete(key);
+  }
+
+  /** Stops all watches and polls. Resolves when they have stopped. */
+  async stop(): Promise<void> {
+    const running = [...this.#tracked.values()].map((tracked) => {
+      tracked.controller.abort();
+      return tracked.stopped;
+    });
+    await Promise.all(running);
+  }
+
+  #release(name: string, key: string): void {
+    const tracked = this.#tracked.get(name);
+    if (tracked === undefined || !tracked.subscribers.delete(key) || tracked.subscribers.size > 0) return;
+    tracked.controller.abort();
+    this.#tracked.delete(name);
+  }
+
+  /**
+   * Starts to watch or poll an object. It counts against the limits of `requesterNamespace`, the namespace of the first
+   * custom resource that needs it, because the object itself may be cluster-scoped (a StorageClass, for example).
+   */
+  #track(
+    type: ResourceType,
+    ref: ObjectRef,
+    requesterNamespace: string,
+    onChange: (key: string) => void,
+  ): TrackedObject {
+    const { client, clock, random, transform, onError, onVersionRegression } = this.#options;
+    const { namespace } = ref;
+    const namespaceCount = this.#count(
+      (tracked) => tracked.isWatched && tracked.requesterNamespace === requesterNamespace,
+    );
+    const isWatched = this.watchCount < maxWatches.total && namespaceCount < maxWatches.perNamespace;
+    const store = new Store({ transform: transform(type), onHandlerError: onError });
+    const reflector = new Reflector({
+      client,
+      clock,
+      random,
+      store,
+      type,
+      onError,
+      onVersionRegression,
+      ...(namespace === undefined ? {} : { namespace }),
+      fieldSelector: `metadata.name=${ref.name}`,
+      ...(isWatched ? {} : { pollIntervalMs: () => this.#pollIntervalMs(requesterNamespace) }),
+    });
+    const controller = new AbortController();
+    const subscribers = new Set<string>();
+    store.onChange(() => subscribers.forEach(onChange));
+    const stopped = reflector.start(controller.signal);
+    const tracked: TrackedObject = {
+      store,
+      reflector,
+      controller,
+      subscribers,
+      requesterNamespace,
+      isWatched,
+      stopped,
+    };
+    this.#tracked.set(trackingKey(type, ref), tracked);
+    return tracked;
+  }
+
+  /**
+   * Returns the poll interval for a namespace. A namespace that refers to thousands of objects slows down only its own
+   * polls.
+   */
+  #pollIntervalMs(requesterNamespace: string): number {
+    const pollingNamespaces = [...this.#tracked.values()].flatMap((tracked) =>
+      tracked.isWatched ? [] : [tracked.requesterNamespace],
+    );
+    const namespaceCount = pollingNamespaces.filter((each) => each === requesterNamespace).length;
+    return Math.max(minPollIntervalMs, pollSpacingMs * namespaceCount * new Set(pollingNamespaces).size);
+  }
+
+  #count(predicate: (tracked: TrackedObject) => boolean): number {
+    let count = 0;
+    for (const tracked of this.#tracked.values()) if (predicate(tracked)) count++;
+    return count;
+  }
+}
+
+export interface ExternalObjectCacheOptions {
+  readonly client: KubeClient;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly transform: (type: ResourceType) => (object: KubeObject) => KubeObject;
+  readonly onError: (error: unknown) => void;
+  readonly onVersionRegression: (reason: string) => void;
+}
+
+interface TrackedObject {
+  readonly store: Store;
+  readonly reflector: Reflector;
+  readonly controller: AbortController;
+  /** The keys of the custom resources that refer to the object. */
+  readonly subscribers: Set<string>;
+  readonly requesterNamespace: string;
+  /** False if the object is polled instead of watched. */
+  readonly isWatched: boolean;
+  readonly stopped: Promise<void>;
+}
+
+function trackingKey(type: ResourceType, { namespace, name }: ObjectRef): string {
+  return `${qualifiedResourceName(type)}/${namespace ?? ''}/${name}`;
+}

@@ -1,0 +1,279 @@
+import { FIELD_MANAGER } from '../../kube/client.ts';
+import { Builtin, qualifiedResourceName, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import { Annotation, Label, MANAGED_BY } from '../../machines/engine/annotations.ts';
+import { CertificateSecretID } from '../../machines/engine/certificates.ts';
+import { namespacedDigest, type KeyedDigestFn } from '../../machines/engine/digest.ts';
+import { getControllerRef } from '../../machines/engine/ownership.ts';
+import { ownershipSignature } from '../../machines/engine/signature.ts';
+import { API_GROUP } from '../../machines/engine/custom-resource.ts';
+import { userSecretKeys, type CachedSecret, type OversizedObject } from '../../machines/engine/render-context.ts';
+import { isPem } from '../../machines/engine/secret-template.ts';
+import { certificateIDsByKey, parseTlsSecretData } from './certificates.ts';
+import { truncateName, trimMetadata } from './trim-metadata.ts';
+
+/** A cached Pod. It has the status and the node name, but no spec. */
+export interface PodView extends KubeObject {
+  /** The node that the Pod is scheduled on. */
+  nodeName?: string;
+}
+
+/**
+ * Returns the pure function that trims objects of a type before they are cached. It replaces Secret data with digests,
+ * drops unused fields of Pods and Jobs, drops metadata that the operator does not read, and bounds the size of every
+ * object.
+ */
+export function cacheTransform(digest: KeyedDigestFn): (type: ResourceType) => (object: KubeObject) => KubeObject {
+  return (type) => {
+    if (type.group === API_GROUP) return trimCustomResource;
+    switch (qualifiedResourceName(type)) {
+      case qualifiedResourceName(Builtin.Secret):
+        return (secret) => trimSecret(secret, digest);
+      case qualifiedResourceName(Builtin.Pod):
+        return trimPod;
+      case qualifiedResourceName(Builtin.Job):
+        return (job) => {
+          const { spec: _, ...rest } = trimMetadata(job);
+          return limitObjectSize(rest as KubeObject);
+        };
+      default:
+        return (object) => limitObjectSize(trimMetadata(object));
+    }
+  };
+}
+
+/**
+ * Returns a predicate for whether an object with the operator's label may belong to the operator. That is the case if
+ * one of its custom resources controls the object, if the object has a valid signature, or if it holds data that a
+ * status may track (Secrets and PVCs). Pods always pass, because their controller identifies them. Other objects count
+ * as unowned and are read by name when they cause a name conflict.
+ */
+export function possiblyOwnedFilter(digest: KeyedDigestFn): (object: KubeObject) => boolean {
+  return (object) => {
+    const { kind } = object;
+    if (kind === 'Pod' || kind === 'Secret' || kind === 'PersistentVolumeClaim') return true;
+    if (getControllerRef(object)?.apiVersion.startsWith(`${API_GROUP}/`) === true) return true;
+    return ownershipSignatureVerifier(digest)(object);
+  };
+}
+
+/** Returns a predicate for whether an object has a valid ownership signature, which only this operator can create. */
+export function ownershipSignatureVerifier(digest: KeyedDigestFn): (object: KubeObject) => boolean {
+  return ({ kind, metadata }) => {
+    const { [Annotation.owner]: owner = '', [Annotation.proof]: signature } = metadata.annotations ?? {};
+    const [ownerKind = '', name = ''] = owner.split('/');
+    const { namespace = '' } = metadata;
+    return (
+      signature !== undefined &&
+      signature === ownershipSignature({ sign: digest, namespace, kind: ownerKind, name }, kind, metadata.name)
+    );
+  };
+}
+
+/**
+ * The size limit for a managed resource, and for the status of a custom resource. The largest that the operator writes
+ * is a third of this.
+ */
+const maxObjectBytes = 65_536;
+/**
+ * The size limit for the spec of a custom resource. The API server bounds each string but not their sum. A control
+ * plane spec is about 5 KB.
+ */
+export const maxSpecBytes = 131_072;
+/** When a spec exceeds `maxSpecBytes`, only its top-level fields up to this size are cached. */
+const maxSpecFieldBytes = 4_096;
+/** The size limit for a trimmed Pod. */
+const maxPodBytes = 16_384;
+/** In characters. The list of a Pod is about a quarter of this during a CA rollover. */
+const maxCertificateAnnotation = 1_024;
+/**
+ * Limits on the number of keys in one Secret and on the total length of their names. The operator's Secrets have about
+ * 12 keys.
+ */
+const maxSecretKeys = 64;
+const maxSecretKeysLength = 4_096;
+
+/**
+ * Trims a custom resource. An oversized status is dropped, and the next reconcile rewrites it. An oversized spec is
+ * marked with its size and keeps only its small fields, which dependent resources read.
+ */
+function trimCustomResource(resource: KubeObject): KubeObject {
+  const { spec, status, ...rest } = trimMetadata(resource);
+  const fields = Object.entries(spec ?? {});
+  const unreadBytes = jsonSize(spec);
+  return {
+    ...(rest as KubeObject),
+    ...(spec === undefined
+      ? {}
+      : unreadBytes <= maxSpecBytes
+        ? { spec }
+        : {
+            spec: Object.fromEntries(fields.filter(([, value]) => jsonSize(value) <= maxSpecFieldBytes)),
+            unreadBytes,
+          }),
+    ...(status === undefined || jsonSize(status) > maxObjectBytes ? {} : { status }),
+  };
+}
+
+function jsonSize(value: unknown): number {
+  try {
+    return value === undefined ? 0 : JSON.stringify(value).length;
+  } catch (error) {
+    // The value is nested too deeply to serialize. Treat it as oversized, so that one object cannot fail the whole
+    // list.
+    if (error instanceof RangeError) return maxSpecBytes + 1;
+    throw error;
+  }
+}
+
+function limitObjectSize(object: KubeObject): KubeObject {
+  const unreadBytes = jsonSize(object);
+  if (unreadBytes <= maxObjectBytes) return object;
+  const { apiVersion, kind, metadata } = object;
+  return { apiVersion, kind, metadata, unreadBytes } satisfies OversizedObject;
+}
+
+/** Returns when a client other than the operator last wrote the data of a Secret, according to its managed fields. */
+export function lastExternalDataWriteTime({ metadata: { managedFields = [] } }: KubeObject): string | undefined {
+  return (managedFields as { manager?: string; time?: string; fieldsV1?: object }[])
+    .filter(({ manager, fieldsV1 = {} }) => manager !== FIELD_MANAGER && 'f:data' in fieldsV1)
+    .map(({ time = '' }) => time)
+    .sort()
+    .at(-1);
+}
+
+/** Returns true if a client other than the operator last wrote the checkpoint annotation, as a restore of the Secret does. */
+function hasRestoredCheckpoint({ metadata: { managedFields = [] } }: KubeObject): boolean {
+  type Entry = { manager?: string; fieldsV1?: { 'f:metadata'?: { 'f:annotations'?: object } } };
+  const managers = (managedFields as Entry[]).filter(
+    ({ fieldsV1 }) => `f:${Annotation.record}` in (fieldsV1?.['f:metadata']?.['f:annotations'] ?? {}),
+  );
+  return managers.length > 0 && managers.every(({ manager }) => manager !== FIELD_MANAGER);
+}
+
+function trimSecret(secret: KubeObject, digest: KeyedDigestFn): CachedSecret {
+  const data = (secret['data'] ?? {}) as Record<string, string>;
+  const keys = selectSecretKeys(Object.keys(data));
+  const digestOf = namespacedDigest(digest, secret.metadata.namespace ?? '');
+  const isManaged = secret.metadata.labels?.[Label.managedBy] === MANAGED_BY;
+  const { apiVersion, kind, metadata, type, immutable } = trimMetadata(secret);
+  const externalWriteTime = isManaged ? lastExternalDataWriteTime(secret) : undefined;
+  const isUserProvided = !isManaged || externalWriteTime !== undefined;
+  const invalidKeys = isUserProvided
+    ? keys.filter((key) => data[key] !== undefined && !isValidSecretValue(key, data[key]))
+    : [];
+  const hasCertificates = isManaged
+    ? Object.values<unknown>(CertificateSecretID).includes(metadata.labels?.[Label.component])
+    : 'tls.crt' in data || 'ca.crt' in data;
+  // API Pods are replaced through their configuration digest. The console proxy reloads this certificate without a restart.
+  const isTracked = isManaged && metadata.labels?.[Label.component] !== CertificateSecretID.api;
+  const certificateIDs = isTracked ? certificateIDsByKey(data, keys) : undefined;
+  return {
+    apiVersion,
+    kind,
+    metadata,
+    ...(typeof type === 'string' ? { type: truncateName(type) } : {}),
+    ...(immutable === true ? { immutable } : {}),
+    digests: Object.fromEntries(
+      keys.flatMap((key) => (data[key] === undefined ? [] : [[key, digestOf(data[key])] as const])),
+    ),
+    ...(invalidKeys.length === 0 ? {} : { invalidKeys }),
+    ...(hasCertificates ? { certificates: parseTlsSecretData(data) } : {}),
+    ...(certificateIDs === undefined ? {} : { certificateIDs }),
+    ...(externalWriteTime === undefined ? {} : { externallyModifiedAt: externalWriteTime.slice(0, 32) }),
+    ...(isManaged && hasRestoredCheckpoint(secret) ? { hasRestoredCheckpoint: true } : {}),
+  };
+}
+
+/**
+ * Returns all key names if they are within the limits. Otherwise returns a bounded subset that starts with the keys
+ * that user-provided Secrets must have.
+ */
+function selectSecretKeys(names: readonly string[]): readonly string[] {
+  if (names.length <= maxSecretKeys && names.join('').length <= maxSecretKeysLength) return names;
+  let remainingLength = maxSecretKeysLength;
+  return [...new Set([...userSecretKeys, ...names.slice(0, maxSecretKeys)])].filter(
+    (name) => (remainingLength -= name.length) >= 0,
+  );
+}
+
+/**
+ * Returns true if a base64-encoded Secret value has the format that its key requires: PEM for a TLS key or certificate,
+ * a 32-byte Fernet key for a numeric key name, and a single line of text otherwise.
+ */
+function isValidSecretValue(key: string, value: string): boolean {
+  const text = Buffer.from(value, 'base64').toString();
+  if (/^(tls|ca)\.(crt|key)$/.test(key)) return isPem(text);
+  return (/^[0-9]+$/.test(key) ? /^[-\w]{43}=$/ : /^[^\r\n\0]+$/).test(text);
+}
+
+interface Container {
+  name: string;
+  image?: string;
+}
+
+interface FullPod {
+  spec?: {
+    nodeName?: string;
+    initContainers?: Container[];
+    containers?: Container[];
+  };
+  status?: {
+    phase?: string;
+    reason?: string;
+    message?: string;
+    conditions?: { type: string }[];
+    containerStatuses?: { name: string }[];
+    initContainerStatuses?: { name: string }[];
+  };
+}
+
+function trimPod(pod: KubeObject): PodView {
+  const { spec = {}, status = {} } = pod as FullPod;
+  const { name, namespace, uid, resourceVersion, labels, creationTimestamp, deletionTimestamp } =
+    trimMetadata(pod).metadata;
+  const certificates = pod.metadata.annotations?.[Annotation.certificates]?.slice(0, maxCertificateAnnotation);
+  const annotations = certificates === undefined ? undefined : { [Annotation.certificates]: certificates };
+  const metadata = Object.fromEntries(
+    Object.entries({
+      name,
+      namespace,
+      uid,
+      resourceVersion,
+      labels,
+      annotations,
+      creationTimestamp,
+      deletionTimestamp,
+    }).filter(([, value]) => value !== undefined),
+  );
+  const view: PodView = {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: metadata as unknown as KubeObject['metadata'],
+    ...(spec.nodeName === undefined ? {} : { nodeName: truncateName(spec.nodeName) }),
+    status: {
+      ...(status.phase === undefined ? {} : { phase: status.phase }),
+      ...(status.reason === undefined ? {} : { reason: status.reason }),
+      ...(status.message === undefined ? {} : { message: status.message }),
+      conditions: (status.conditions ?? []).filter(({ type }) => type === 'PodScheduled' || type === 'Ready'),
+      ...(status.initContainerStatuses === undefined
+        ? {}
+        : { initContainerStatuses: withSpecImages(status.initContainerStatuses, spec.initContainers) }),
+      ...(status.containerStatuses === undefined
+        ? {}
+        : { containerStatuses: withSpecImages(status.containerStatuses, spec.containers) }),
+    },
+  };
+  if (JSON.stringify(view).length <= maxPodBytes) return view;
+  return { ...view, status: { phase: truncateName(status.phase ?? 'Unknown') } };
+}
+
+/**
+ * Replaces the image in each container status with the image from the spec. The container runtime may report any other
+ * name for the same image.
+ */
+function withSpecImages(statuses: readonly { name: string }[], containers: readonly Container[] = []): object[] {
+  return statuses.map((status) => {
+    const image = containers.find(({ name }) => name === status.name)?.image;
+    return image === undefined ? status : { ...status, image };
+  });
+}

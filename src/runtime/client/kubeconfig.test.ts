@@ -1,0 +1,93 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { mentions } from '../../../test/support/messages.ts';
+import { VirtualClock } from '../../kube/virtual-clock.ts';
+import { loadKubeConfig } from './kubeconfig.ts';
+
+let dir: string;
+const clock = new VirtualClock();
+
+beforeEach(async () => {
+  dir = await mkdtemp(join(tmpdir(), 'kubeconfig-'));
+});
+afterEach(() => rm(dir, { recursive: true }));
+
+async function write(name: string, content: string): Promise<string> {
+  await writeFile(join(dir, name), content);
+  return join(dir, name);
+}
+
+const kubeconfig = `
+current-context: one
+contexts:
+- {name: one, context: {cluster: c, user: u, namespace: openstack}}
+- {name: other, context: {cluster: other, user: u}}
+clusters:
+- {name: c, cluster: {server: 'https://one:6443/', certificate-authority: ca.pem, proxy-url: 'http://proxy:3128'}}
+- {name: other, cluster: {server: 'http://other'}}
+users:
+- {name: u, user: {token: t1}}
+`;
+
+describe('loadKubeConfig', () => {
+  it('reads the current context, with paths relative to the file', async () => {
+    await write('ca.pem', 'CA');
+    const access = await loadKubeConfig({ clock, kubeconfig: await write('config', kubeconfig), env: {} });
+    expect(access).toMatchObject({ server: 'https://one:6443', namespace: 'openstack', proxy: 'http://proxy:3128' });
+    expect(await access.credentials.get()).toEqual({ headers: { Authorization: 'Bearer t1' }, tls: { ca: 'CA' } });
+  });
+
+  it('uses the context from the options', async () => {
+    const access = await loadKubeConfig({
+      clock,
+      kubeconfig: await write('config', kubeconfig),
+      context: 'other',
+      env: {},
+    });
+    expect([access.server, access.namespace, access.proxy]).toEqual(['http://other', undefined, undefined]);
+  });
+
+  it('merges the files of KUBECONFIG, with precedence for the first definition of a name', async () => {
+    const first = await write('first', `current-context: other\nusers: [{name: u, user: {token: mine}}]`);
+    const files = [first, await write('second', kubeconfig)].join(delimiter);
+    const access = await loadKubeConfig({ clock, env: { KUBECONFIG: files } });
+    expect(access.server).toBe('http://other');
+    expect((await access.credentials.get()).headers).toEqual({ Authorization: 'Bearer mine' });
+  });
+
+  it('prefers the kubeconfig option, then KUBECONFIG, then the ServiceAccount, then the home directory', async () => {
+    await write('config', kubeconfig.replaceAll('https://one:6443/', 'http://given'));
+    await write('env', kubeconfig.replaceAll('https://one:6443/', 'http://env'));
+    for (const [name, text] of Object.entries({ 'ca.crt': 'CA', token: 'T', namespace: 'ns\n' }))
+      await write(name, text);
+    const pod = { KUBERNETES_SERVICE_HOST: '10.0.0.1', KUBERNETES_SERVICE_PORT: '443' };
+    const options = { clock, kubeconfig: join(dir, 'config'), serviceAccountDir: dir };
+    const env = { ...pod, KUBECONFIG: join(dir, 'env') };
+
+    expect((await loadKubeConfig({ ...options, env })).server).toBe('http://given');
+    expect((await loadKubeConfig({ clock, serviceAccountDir: dir, env })).server).toBe('http://env');
+    expect((await loadKubeConfig({ clock, serviceAccountDir: dir, env: pod })).server).toBe('https://10.0.0.1:443');
+    await expect(loadKubeConfig({ clock, env: { HOME: dir } })).rejects.toThrow(join(dir, '.kube', 'config'));
+  });
+
+  it('uses the ServiceAccount of the Pod, also over IPv6', async () => {
+    for (const [name, text] of Object.entries({ 'ca.crt': 'CA', token: 'T\n', namespace: 'ns\n' }))
+      await write(name, text);
+    const env = { KUBERNETES_SERVICE_HOST: 'fd00::1', KUBERNETES_SERVICE_PORT: '6443' };
+    const access = await loadKubeConfig({ clock, env, serviceAccountDir: dir });
+    expect(access).toMatchObject({ server: 'https://[fd00::1]:6443', namespace: 'ns' });
+    expect(await access.credentials.get()).toEqual({ headers: { Authorization: 'Bearer T' }, tls: { ca: 'CA' } });
+  });
+
+  it.each([
+    { what: 'the context', from: 'current-context: one', to: 'current-context: absent', facts: ['context', 'absent'] },
+    { what: 'the cluster', from: 'cluster: c,', to: 'cluster: gone,', facts: ['cluster', 'gone'] },
+    { what: 'the user', from: 'user: u', to: 'user: unlisted', facts: ['user', 'unlisted'] },
+    { what: 'any context', from: 'current-context: one', to: '', facts: ['current-context'] },
+  ])('names the file and the missing entry: $what', async ({ from, to, facts }) => {
+    const file = await write('config', kubeconfig.replace(from, to));
+    await expect(loadKubeConfig({ clock, kubeconfig: file, env: {} })).rejects.toThrow(mentions(file, ...facts));
+  });
+});

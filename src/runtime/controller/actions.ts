@@ -1,0 +1,163 @@
+import { executeEffect } from '../../effects/execute.ts';
+import { addFinalizer, canSkipAddingFinalizer, removeFinalizer } from '../../effects/finalizer.ts';
+import { writeCheckpointToSecret } from '../../effects/checkpoint.ts';
+import type { EffectResult, EffectContext } from '../../effects/context.ts';
+import { Builtin, refOf, type KubeObject } from '../../kube/object.ts';
+import { FINALIZER } from '../../machines/engine/annotations.ts';
+import type { Action, EventSpec } from '../../machines/engine/managed-resource.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { needsPersisting, serializeCheckpoint, type CheckpointPatch } from '../../machines/engine/checkpoint.ts';
+import type { MachineEffect } from '../../machines/engine/machine/machine.ts';
+import type { ObservedState } from '../../machines/engine/observe.ts';
+import { getControllerRef } from '../../machines/engine/ownership.ts';
+import type { ReconcileContext } from './context.ts';
+import type { ReconcileEvaluation } from './evaluate.ts';
+import { readCheckpointSource } from './snapshot.ts';
+
+/** An action that the current reconcile pass executes. */
+export interface PlannedAction {
+  readonly effect: MachineEffect;
+  readonly execute: (effectContext: EffectContext) => Promise<EffectResult | void>;
+  readonly event?: EventSpec;
+  /** True if the action is unsafe with a stale spec. The custom resource is re-read from the API server first. */
+  readonly needsLiveRead: boolean;
+  /**
+   * If set, the action runs at most once per reconcile. This applies to deletions, which the cache may not show yet,
+   * and to lookups for relabeling.
+   */
+  readonly dedupeKey?: string;
+}
+
+/**
+ * Returns the pending actions for the effects of the current state. A missing finalizer is added first and alone,
+ * because nothing may be created before it is set.
+ */
+export function planActions(
+  context: ReconcileContext,
+  kind: KindDefinition,
+  { cr, observed, decision, writeAhead }: ReconcileEvaluation,
+): PlannedAction[] {
+  const actions: PlannedAction[] = [];
+  // Write-ahead entries must be saved even in a state that has no effect for saving the checkpoint.
+  const savesCheckpoint = decision.effects.some(({ verb }) => verb === 'remember');
+  if (writeAhead.length > 0 && !savesCheckpoint)
+    actions.push(...planCheckpointSave(context, kind, cr, observed, writeAhead));
+  for (const effect of decision.effects) {
+    switch (effect.verb) {
+      case 'hold':
+        if (canSkipAddingFinalizer(cr, context.operatorNamespace)) break;
+        return [
+          {
+            effect,
+            needsLiveRead: false,
+            execute: (effectContext) => addFinalizer(kind.type, cr, context.operatorNamespace, effectContext),
+          },
+        ];
+      case 'release':
+        // If only other finalizers remain, the reconcile continues and updates the status.
+        if (cr.metadata.finalizers?.includes(FINALIZER) !== true) break;
+        actions.push({
+          effect,
+          needsLiveRead: false,
+          execute: (effectContext) => removeFinalizer(kind.type, cr, effectContext),
+        });
+        break;
+      case 'remember':
+        actions.push(...planCheckpointSave(context, kind, cr, observed, writeAhead));
+        break;
+      case 'generate':
+      case 'require':
+      case 'apply':
+      case 'run':
+      case 'claim':
+      case 'remove':
+        for (const action of observed.actions.get(effect.child ?? '') ?? []) {
+          if ('writeAhead' in action && writeAhead.includes(action.writeAhead)) continue;
+          const event = eventFor(action);
+          const dedupeKey = dedupeKeyFor(action);
+          actions.push({
+            effect,
+            needsLiveRead: needsLiveRead(action) || addsControllerReference(context, action),
+            execute: (effectContext) => executeEffect(action, effectContext),
+            ...(event === undefined ? {} : { event }),
+            ...(dedupeKey === undefined ? {} : { dedupeKey }),
+          });
+        }
+        break;
+    }
+  }
+  return actions;
+}
+
+/** Returns an action that saves the checkpoint if the copy in the Secret is outdated or unsigned. */
+function planCheckpointSave(
+  context: ReconcileContext,
+  kind: KindDefinition,
+  cr: KubeObject,
+  { checkpoint, actions }: ObservedState,
+  writeAhead: readonly CheckpointPatch[],
+): PlannedAction[] {
+  const { secret: checkpointSecret, durable, needsSigning, sign } = readCheckpointSource(context, kind, cr);
+  if (checkpointSecret === undefined || !(needsSigning || needsPersisting(checkpoint, durable))) return [];
+  // Concurrent writes to the same Secret would conflict, so the checkpoint is saved in the next pass.
+  if (writeAhead.length === 0 && (actions.get(kind.plan.checkpointSecret ?? '') ?? []).length > 0) return [];
+  const text = serializeCheckpoint(checkpoint, sign);
+  return [
+    {
+      effect: { verb: 'remember' },
+      needsLiveRead: false,
+      execute: (effectContext) => writeCheckpointToSecret(checkpointSecret, text, effectContext),
+    },
+  ];
+}
+
+/**
+ * Returns true for creating a Job and for any deletion, patch, rotation or change of the desired state. Recreating a
+ * missing object or reverting drift is safe with a stale spec.
+ */
+function needsLiveRead(action: Action): boolean {
+  if (action.verb === 'create') return action.type === Builtin.Job;
+  if (action.verb === 'apply') return isUpdate(action);
+  return action.verb !== 'generate' && action.verb !== 'reclaim';
+}
+
+/**
+ * Returns true if the action adds a controller reference to an existing object that has none. A deletion that the cache
+ * does not show yet may have orphaned the object, and restoring the reference would get it garbage collected.
+ */
+function addsControllerReference({ caches }: ReconcileContext, action: Action): boolean {
+  if (action.verb !== 'apply' && action.verb !== 'patch') return false;
+  const ref = action.verb === 'apply' ? refOf(action.object) : action.ref;
+  const live = caches.get(action.type, ref);
+  const owners = (action.verb === 'apply' ? action.object : (action.patch as Partial<KubeObject>)).metadata
+    ?.ownerReferences;
+  const setsController = owners?.some(({ controller }) => controller === true) === true;
+  return setsController && live !== undefined && getControllerRef(live) === undefined;
+}
+
+/** Returns true if the apply changes the desired state rather than repairing drift. */
+function isUpdate({ cause }: Extract<Action, { verb: 'apply' }>): boolean {
+  return cause === 'desiredState';
+}
+
+function dedupeKeyFor(action: Action): string | undefined {
+  if (action.verb === 'delete') return action.uid;
+  return action.verb === 'reclaim' ? `${action.type.kind}/${action.object.metadata.name}` : undefined;
+}
+
+function eventFor(action: Action): PlannedAction['event'] {
+  if (action.verb === 'create' && action.isRecreation === true) {
+    const message = `${action.type.kind}/${action.object.metadata.name} was deleted and has been recreated`;
+    return { type: 'Normal', reason: 'Repaired', message };
+  }
+  if (action.verb === 'generate' && action.isRecreation) {
+    const message = `Secret/${action.object.metadata.name} was deleted and has been regenerated with new values`;
+    return { type: 'Warning', reason: 'SecretRegenerated', message };
+  }
+  if (action.verb === 'create' || action.verb === 'generate' || action.verb === 'reclaim') return undefined;
+  const name = 'ref' in action ? action.ref.name : action.object.metadata.name;
+  const reasons = { apply: 'Repaired', rotate: 'Rotated', delete: 'Removed', patch: 'Changed' } as const;
+  const isRepair = action.verb === 'patch' && (action.revertsDrift === true || !('spec' in action.patch));
+  const reason = action.verb === 'apply' && isUpdate(action) ? 'Updated' : isRepair ? 'Repaired' : reasons[action.verb];
+  return { type: 'Normal', reason, message: `${action.type.kind}/${name}: ${action.why}` };
+}

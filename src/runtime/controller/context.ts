@@ -1,0 +1,42 @@
+import type { EffectContext } from '../../effects/context.ts';
+import type { KubeObject } from '../../kube/object.ts';
+import type { Clock } from '../../kube/clock.ts';
+import type { EventSpec } from '../../machines/engine/managed-resource.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import type { OperatorConfig } from '../../machines/engine/render-context.ts';
+import type { TransitionRecord } from '../../machines/engine/status/stored-status.ts';
+import type { Caches } from '../cache/caches.ts';
+import type { TerminatingNamespaces } from './terminating-namespaces.ts';
+import type { StatusRateLimiter } from './status-rate-limiter.ts';
+import type { EventRecorder } from './event-recorder.ts';
+import type { PodLogRedactor } from './log-redactor.ts';
+import type { PodEventDiagnoser } from './pod-event-diagnoser.ts';
+
+/** The dependencies that all reconciles share. */
+export interface ReconcileContext {
+  readonly caches: Caches;
+  readonly effectContext: Omit<EffectContext, 'signal'>;
+  readonly clock: Clock;
+  readonly config: OperatorConfig;
+  readonly recorder: EventRecorder;
+  readonly redactor: PodLogRedactor;
+  readonly podEventDiagnoser: PodEventDiagnoser;
+  readonly statusRateLimiter: StatusRateLimiter;
+  /** The number of consecutive transient errors, by custom resource key. */
+  readonly transientErrorCounts: Map<string, number>;
+  readonly terminatingNamespaces: TerminatingNamespaces;
+  readonly kinds: readonly KindDefinition[];
+  /**
+   * The namespace that the operator runs in. It is written to an annotation to mark the custom resources that this
+   * operator manages.
+   */
+  readonly operatorNamespace: string;
+  /** Called for every state transition, except a Ready/Degraded pair that is reverted immediately. */
+  readonly onTransition: (kind: KindDefinition, cr: KubeObject, transition: TransitionRecord) => void;
+  /** Called for each Warning Event that a status change produces. */
+  readonly onWarning: (cr: KubeObject, event: EventSpec) => void;
+  /** Called for a custom resource that another operator manages. */
+  readonly onOwnershipConflict: (cr: KubeObject, message: string) => void;
+  /** Enqueues a custom resource key. Watches of external objects call this. */
+  readonly enqueue: (key: string) => void;
+}

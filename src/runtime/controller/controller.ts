@@ -1,0 +1,253 @@
+import type { EffectContext } from '../../effects/context.ts';
+import { isApiError } from '../../kube/errors.ts';
+import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import { sleep, type Clock } from '../../kube/clock.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { getControllerRef } from '../../machines/engine/ownership.ts';
+import type { Caches } from '../cache/caches.ts';
+import type { StoreChange } from '../cache/store.ts';
+import { EnqueueFilter } from '../queue/enqueue-filter.ts';
+import type { WorkQueue } from '../queue/work-queue.ts';
+import type { ReconcileContext } from './context.ts';
+import { reconcileKey, ownerReconcileKey, parseReconcileKey } from './keys.ts';
+import { statusMessageIntervalMs } from './status-rate-limiter.ts';
+import { reconcile } from './reconcile.ts';
+import type { ReconcileResult } from './reconcile-state.ts';
+import {
+  serializeSecretDigests,
+  resourceGenerationFingerprint,
+  classifyManagedResourceChange,
+  classifyChangeForDependents,
+  type ChangeSignificance,
+} from './predicates.ts';
+import { parseCustomResource, declaredSecretNames } from './snapshot.ts';
+
+/** How often a custom resource with a terminal error is retried when no watch event arrives. */
+const terminalErrorRetryMs = 60_000;
+
+/** The key of an affected custom resource, if there is one, and how significant the change is for it. */
+type AffectedResource = readonly [string | undefined, ChangeSignificance];
+
+/**
+ * Maps cache changes to work queue keys and runs the reconcile workers. No two workers process the same key
+ * concurrently.
+ */
+export class Controller {
+  readonly #options: ControllerOptions;
+  readonly #enqueueFilter: EnqueueFilter;
+
+  constructor(options: ControllerOptions) {
+    this.#options = options;
+    this.#enqueueFilter = new EnqueueFilter(options.queue);
+  }
+
+  /** Enqueues the custom resources that a change affects: the changed resource itself, its owner and its dependents. */
+  handleChange(type: ResourceType, change: StoreChange): void {
+    const kind = this.#options.kinds.find((candidate) => candidate.type === type);
+    const priority = change.origin === 'list' && change.old === undefined ? 'low' : 'normal';
+    for (const [key, significance] of kind === undefined
+      ? this.#affectedByManagedResource(type, change)
+      : this.#affectedByCustomResource(kind, change)) {
+      if (key === undefined || significance === 'none') continue;
+      this.#enqueueFilter.add(key, change.new, {
+        priority,
+        afterMs: significance === 'words' ? statusMessageIntervalMs : 0,
+      });
+    }
+  }
+
+  *#affectedByManagedResource(type: ResourceType, { old, new: updated }: StoreChange): Iterable<AffectedResource> {
+    const { kinds, caches } = this.#options;
+    const significance = classifyManagedResourceChange(type, old, updated, (job) =>
+      caches.listByComponent(Builtin.Pod, job),
+    );
+    for (const object of [old, updated])
+      if (object !== undefined) yield [ownerReconcileKey(kinds, object), significance];
+    if (serializeSecretDigests(old) !== serializeSecretDigests(updated))
+      for (const key of this.#dependentsOfOwner((updated ?? old)!)) yield [key, 'news'];
+  }
+
+  *#affectedByCustomResource(kind: KindDefinition, { old, new: updated }: StoreChange): Iterable<AffectedResource> {
+    const object = updated ?? old;
+    if (object === undefined) return;
+    yield [reconcileKey(kind.declaration.kind, object), 'news'];
+    const significance = classifyChangeForDependents(kind, old, updated);
+    if (significance === 'none') return;
+    yield [ownerReconcileKey(this.#options.kinds, object), significance];
+    for (const key of this.#dependents(kind, object.metadata.namespace ?? '', object.metadata.name))
+      yield [key, significance];
+    if (resourceGenerationFingerprint(old) === resourceGenerationFingerprint(updated)) return;
+    for (const key of this.#terminatingChildren(object)) yield [key, 'news'];
+    // Dependents matter to a dependency only while it is terminating, because its deletion waits for them.
+    for (const version of [old, updated])
+      if (version !== undefined)
+        for (const key of this.#dependencies(kind, version)) if (this.#isTerminating(key)) yield [key, 'news'];
+  }
+
+  /** Enqueues every custom resource immediately and resets its failure backoff. */
+  requeueAllNow(): void {
+    const { kinds, caches, queue } = this.#options;
+    for (const kind of kinds) {
+      for (const cr of caches.all(kind.type)) {
+        const key = reconcileKey(kind.declaration.kind, cr);
+        queue.forget(key);
+        queue.add(key);
+      }
+    }
+  }
+
+  /** Enqueues every custom resource at low priority. */
+  resyncAll(): void {
+    const { kinds, caches, queue } = this.#options;
+    for (const { declaration, type } of kinds)
+      for (const cr of caches.all(type)) queue.add(reconcileKey(declaration.kind, cr), 'low');
+  }
+
+  /** Runs the workers until the queue is shut down. Resolves when the last reconcile has finished. */
+  async run(workers: number, signal: AbortSignal): Promise<void> {
+    await Promise.all(Array.from({ length: workers }, () => this.#runWorker(signal)));
+  }
+
+  async #runWorker(signal: AbortSignal): Promise<void> {
+    const { queue, clock, context, onResult, timeoutMs } = this.#options;
+    for (let key = await queue.get(); key !== undefined; key = await queue.get()) {
+      const kind = this.#kindOf(key);
+      if (kind !== undefined && (await this.#options.waitUntilCacheTrusted())) {
+        const startedAt = clock.monotonic();
+        const result = await this.#reconcileWithTimeout(kind, key, signal, context, timeoutMs);
+        this.#schedule(key, result);
+        onResult(kind, key, result, clock.monotonic() - startedAt);
+      }
+      queue.done(key);
+      // Yield to the event loop. Reconciles that do no I/O would otherwise starve Lease renewal and health probes.
+      await sleep(clock, 0);
+    }
+  }
+
+  async #reconcileWithTimeout(
+    kind: KindDefinition,
+    key: string,
+    signal: AbortSignal,
+    context: ReconcileContext,
+    timeoutMs: number,
+  ): Promise<ReconcileResult> {
+    const timeout = new AbortController();
+    const stop = () => timeout.abort();
+    signal.addEventListener('abort', stop, { once: true });
+    const cancel = this.#options.clock.after(timeoutMs, stop);
+    try {
+      return await this.#enqueueFilter.runReconcile(key, (recordOwnWrite) => {
+        const upsert: EffectContext['updateCache'] = (type, object) => {
+          context.effectContext.updateCache(type, object);
+          recordOwnWrite(object);
+        };
+        return reconcile(
+          { ...context, effectContext: { ...context.effectContext, updateCache: upsert } },
+          kind,
+          key,
+          timeout.signal,
+        );
+      });
+    } catch (error) {
+      return { result: 'failed', error, terminal: false };
+    } finally {
+      cancel();
+      signal.removeEventListener('abort', stop);
+    }
+  }
+
+  #schedule(key: string, result: ReconcileResult): void {
+    const { queue } = this.#options;
+    switch (result.result) {
+      case 'settled':
+        queue.forget(key);
+        if (result.requeueAfterMs !== undefined) queue.addAfter(key, result.requeueAfterMs);
+        break;
+      case 'again':
+        queue.addRateLimited(key);
+        break;
+      case 'failed': {
+        const retryAfterMs = isApiError(result.error) ? result.error.retryAfterMs : undefined;
+        if (result.terminal) queue.addAfter(key, terminalErrorRetryMs);
+        else if (retryAfterMs !== undefined) queue.addAfter(key, retryAfterMs);
+        else queue.addRateLimited(key);
+        break;
+      }
+    }
+  }
+
+  /** Yields the dependents of a Secret's owner, because their configuration may contain values from that Secret. */
+  *#dependentsOfOwner(secret: KubeObject): Iterable<string> {
+    const key = ownerReconcileKey(this.#options.kinds, secret) ?? '';
+    const [kind, { namespace, name }] = [this.#kindOf(key), parseReconcileKey(key)];
+    if (kind !== undefined) yield* this.#dependents(kind, namespace, name);
+  }
+
+  /** How the deletion of a child proceeds depends on the spec of its parent. */
+  *#terminatingChildren({ metadata: { namespace = '', uid } }: KubeObject): Iterable<string> {
+    const { kinds, caches } = this.#options;
+    for (const { declaration, type } of kinds)
+      for (const cr of caches.inNamespace(type, namespace))
+        if (cr.metadata.deletionTimestamp !== undefined && getControllerRef(cr)?.uid === uid)
+          yield reconcileKey(declaration.kind, cr);
+  }
+
+  #isTerminating(key: string): boolean {
+    const kind = this.#kindOf(key);
+    return (
+      kind !== undefined &&
+      this.#options.caches.get(kind.type, parseReconcileKey(key))?.metadata.deletionTimestamp !== undefined
+    );
+  }
+
+  #kindOf(key: string): KindDefinition | undefined {
+    const name = key.slice(0, key.indexOf('/'));
+    return this.#options.kinds.find((candidate) => candidate.declaration.kind === name);
+  }
+
+  /** Yields the keys of the custom resources that depend on the named one. */
+  *#dependents(kind: KindDefinition, namespace: string, name: string): Iterable<string> {
+    const { kinds, caches } = this.#options;
+    for (const dependentKind of kinds) {
+      for (const dependency of Object.values(dependentKind.plan.dependencies ?? {})) {
+        if (dependency.kind !== kind.declaration.kind) continue;
+        for (const other of caches.inNamespace(dependentKind.type, namespace)) {
+          const parsed = parseCustomResource(dependentKind, other);
+          if (typeof parsed !== 'string' && dependency.ref(parsed.spec) === name)
+            yield reconcileKey(dependentKind.declaration.kind, other);
+        }
+      }
+    }
+  }
+
+  /**
+   * Yields the keys of this resource's dependencies and of the owners of the Secrets that it refers to. Their deletion
+   * may be waiting for this resource.
+   */
+  *#dependencies(kind: KindDefinition, object: KubeObject): Iterable<string> {
+    const parsed = parseCustomResource(kind, object);
+    if (typeof parsed === 'string') return;
+    for (const dependency of Object.values(kind.plan.dependencies ?? {})) {
+      const name = dependency.ref(parsed.spec);
+      if (name !== undefined) yield `${dependency.kind}/${object.metadata.namespace ?? ''}/${name}`;
+    }
+    for (const name of declaredSecretNames(kind, parsed, 'require')) {
+      const secret = this.#options.caches.get(Builtin.Secret, { namespace: object.metadata.namespace ?? '', name });
+      const owner = secret === undefined ? undefined : ownerReconcileKey(this.#options.kinds, secret);
+      if (owner !== undefined) yield owner;
+    }
+  }
+}
+
+export interface ControllerOptions {
+  readonly kinds: readonly KindDefinition[];
+  readonly caches: Caches;
+  readonly queue: WorkQueue;
+  readonly clock: Clock;
+  readonly context: ReconcileContext;
+  /** Resolves to true when the cache is safe to act on, or to false if the operator is stopping. */
+  readonly waitUntilCacheTrusted: () => Promise<boolean>;
+  /** A reconcile that takes longer is aborted and retried. */
+  readonly timeoutMs: number;
+  readonly onResult: (kind: KindDefinition, key: string, result: ReconcileResult, durationMs: number) => void;
+}

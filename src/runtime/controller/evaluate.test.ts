@@ -1,0 +1,87 @@
+import { readFileSync } from 'node:fs';
+import { beforeAll, expect, it, vi } from 'vitest';
+import { parse } from 'yaml';
+import { isReady, createTestCluster, type TestCluster } from '../../../test/support/test-cluster.ts';
+import type { KubeClient } from '../../kube/client.ts';
+import type { KubeObject } from '../../kube/object.ts';
+import { nova } from '../../machines/kinds/nova/index.ts';
+
+/** `NAME RESOURCE_VERSION` of every copy of a Secret whose data the operator has read. */
+const digested: string[] = [];
+
+/** Returns a copy of a Secret that records the first read of its data. Returns other objects unchanged. */
+function recordingReads<T extends KubeObject>(object: T): T {
+  if (object.kind !== 'Secret') return object;
+  let isRead = false;
+  return {
+    ...object,
+    get data() {
+      if (!isRead) digested.push(`${object.metadata.name} ${object.metadata.resourceVersion}`);
+      isRead = true;
+      return object['data'];
+    },
+  };
+}
+
+/** Wraps the two sources of the cache: write responses and watch events. */
+function recordingClient(client: KubeClient): KubeClient {
+  return {
+    ...client,
+    create: async (type, object, options) => recordingReads(await client.create(type, object, options)),
+    apply: async (type, object, options) => recordingReads(await client.apply(type, object, options)),
+    watch: async function* (type, options) {
+      for await (const event of client.watch(type, options))
+        yield ('object' in event ? { ...event, object: recordingReads(event.object) } : event) as never;
+    },
+  };
+}
+
+let parsedSpecs: { readonly extraConfig: unknown }[] = [];
+let cloud: TestCluster;
+let novaReconciles = 0;
+const reconciled: string[] = [];
+
+beforeAll(async () => {
+  const parsing = vi.spyOn(nova.declaration.spec, 'safeParse');
+  cloud = await createTestCluster();
+  const onResult = (kind: string): void => {
+    reconciled.push(kind);
+    if (kind === 'Nova') novaReconciles += 1;
+  };
+  await cloud.start({ client: recordingClient(cloud.world.client()), hooks: { onReconcile: onResult } });
+  const { spec } = parse(readFileSync('samples/controlplane-minimal.yaml', 'utf8')) as { spec: object };
+  await cloud.apply('OpenStackControlPlane', 'cloud', spec);
+  expect(await cloud.clock.advanceUntil(() => isReady(cloud.cr('OpenStackControlPlane', 'cloud')), 600_000)).toBe(true);
+  await cloud.clock.advance(60_000);
+  parsedSpecs = parsing.mock.results.map(({ value }) => value.data);
+});
+
+it('parses the stored spec and the desired spec from the control plane once each, regardless of status writes', () => {
+  expect(novaReconciles).toBeGreaterThan(10);
+  expect(parsedSpecs).toHaveLength(2);
+});
+
+it('reconciles a Memcached on creation and Pod startup, but not for its own writes or its five dependents', () => {
+  expect(reconciled.filter((kind) => kind === 'Memcached').length).toBeLessThanOrEqual(3);
+});
+
+it('digests each version of a Secret once, although both the write response and the watch deliver it', () => {
+  expect(digested.length).toBeGreaterThan(20);
+  expect(digested).toEqual([...new Set(digested)]);
+});
+
+it('renders configuration files once per reconcile, regardless of how many workloads and Jobs use them', async () => {
+  // Only the function that renders the files reads this field of the stored spec, once per call.
+  const renders = vi.spyOn(parsedSpecs.at(-1)!, 'extraConfig', 'get');
+  novaReconciles = 0;
+  await cloud.admin.mergePatch(
+    cloud.typeOf('Nova'),
+    { namespace: 'default', name: 'cloud-nova' },
+    {
+      metadata: { annotations: { 'openstack.k8s.io/reconcile-at': 'now' } },
+    },
+  );
+  await cloud.clock.advance(60_000);
+  expect(novaReconciles).toBeGreaterThan(0);
+  expect(renders).toHaveBeenCalledTimes(novaReconciles);
+});

@@ -1,0 +1,86 @@
+import type { EffectContext } from '../../effects/context.ts';
+import { classifyError, isApiError, isNamespaceTerminatingError, NameConflictError } from '../../kube/errors.ts';
+import { runEffect } from '../../machines/engine/machine/run-effect.ts';
+import type { ActionFailure } from '../../machines/engine/status/status.ts';
+import { isCachedResourceCurrent, stillOwnsManagedResources } from './live-reads.ts';
+import type { ReconcileEvaluation } from './evaluate.ts';
+import type { ReconcileResult, ReconcileState } from './reconcile-state.ts';
+import type { PlannedAction } from './actions.ts';
+
+/**
+ * Executes the actions concurrently and records their results and errors on `state`. Returns a result only if the
+ * reconcile must stop here.
+ */
+export async function executeActions(
+  state: ReconcileState,
+  { cr, parsed, snapshot, decision }: ReconcileEvaluation,
+  actions: readonly PlannedAction[],
+): Promise<ReconcileResult | undefined> {
+  const { context, kind, key, signal } = state;
+  const effectContext: EffectContext = {
+    ...context.effectContext,
+    signal,
+    isOwnerUpToDate: () => isCachedResourceCurrent(context, kind, cr, signal),
+  };
+  if (!state.liveReadDone && actions.some(({ needsLiveRead }) => needsLiveRead)) {
+    const isUnchanged =
+      (await isCachedResourceCurrent(context, kind, cr, signal)) &&
+      (await stillOwnsManagedResources(context, kind, parsed, snapshot, signal));
+    if (!isUnchanged) return { result: 'again' };
+    state.liveReadDone = true;
+  }
+  const results = await Promise.allSettled(
+    actions.map(({ effect, execute }) =>
+      runEffect(effect, (_, { signal: stop }) => execute({ ...effectContext, signal: stop }), signal),
+    ),
+  );
+  signal.throwIfAborted();
+  const isRejected = (index: number): boolean => results[index]?.status === 'rejected';
+  state.hasTrustedCheckpoint ||= actions.some(({ effect }) => effect.verb === 'remember');
+  // The successful finalizer write returned the current custom resource, so it counts as a live read.
+  state.liveReadDone ||= actions.every(({ effect }, index) => effect.verb === 'hold' && !isRejected(index));
+  if (actions.some(({ effect }, index) => effect.verb === 'remember' && isRejected(index)))
+    state.fallbackCheckpoint = state.initialCheckpoint;
+  const errors = results.flatMap((result) => (result.status === 'rejected' ? [result.reason as unknown] : []));
+  if (errors.some(isNamespaceTerminatingError)) {
+    context.terminatingNamespaces.add(state.ref.namespace);
+    state.termination = { ...state.termination, namespaceTerminating: true };
+  }
+  state.lastError = errors.find(
+    (error) =>
+      !isNamespaceTerminatingError(error) &&
+      !(error instanceof NameConflictError && markConflictIfNew(state.executedKeys, error)),
+  );
+  // Watch objects that occupy a needed name, so that the next pass reports the conflict and their deletion triggers a
+  // reconcile.
+  for (const error of errors)
+    if (error instanceof NameConflictError) context.caches.trackNameConflict(key, error.object);
+  actions.forEach(({ event, dedupeKey }, index) => {
+    if (dedupeKey !== undefined) state.executedKeys.add(dedupeKey);
+    const result = results[index];
+    const isDone = result?.status === 'fulfilled' && result.value !== 'skipped';
+    if (event !== undefined && isDone) context.recorder.record(cr, event, 'Reconcile');
+  });
+  // The finalizer was removed, so no status update follows. Report transitions and Events now.
+  if (decision.effects.some((effect) => effect.verb === 'release') && state.lastError === undefined) {
+    state.transitions.forEach((transition) => context.onTransition(kind, cr, transition));
+    for (const event of state.events.values()) context.recorder.record(cr, event, 'Observe');
+    return { result: 'settled' };
+  }
+  state.failure = state.lastError === undefined ? undefined : toFailure(state.lastError);
+  return undefined;
+}
+
+/** Records a name conflict. Returns true if this is its first occurrence in the current reconcile. */
+function markConflictIfNew(executedKeys: Set<string>, { object }: NameConflictError): boolean {
+  const conflictKey = `conflict with ${object.metadata.uid}`;
+  return !executedKeys.has(conflictKey) && executedKeys.add(conflictKey).has(conflictKey);
+}
+
+function toFailure(error: unknown): ActionFailure | undefined {
+  const errorClass = classifyError(error);
+  if (errorClass === 'conflict') return undefined;
+  const message = error instanceof Error ? error.message : String(error);
+  const reason = isApiError(error) ? error.reason : error instanceof NameConflictError ? 'NameConflict' : 'Rejected';
+  return { reason, message, terminal: errorClass === 'terminal' };
+}

@@ -1,0 +1,43 @@
+import { afterEach, describe, expect, it } from 'vitest';
+import {
+  disableSpecValidation,
+  conditionOf,
+  createTestCluster,
+  type TestCluster,
+} from '../../../test/support/test-cluster.ts';
+import { Builtin } from '../../kube/object.ts';
+import { memcached } from '../../machines/kinds/memcached.ts';
+
+let cloud: TestCluster;
+afterEach(() => cloud.world.stop());
+
+const cr = () => cloud.cr('Memcached', 'memcached');
+const conditions = () =>
+  Object.fromEntries(['Ready', 'Stalled', 'Reconciling'].map((type) => [type, conditionOf(cr(), type)?.status]));
+const invalidSpecConditions = { Ready: 'False', Stalled: 'True', Reconciling: undefined };
+
+describe('an admitted spec that fails validation in the operator', () => {
+  it('marks a new resource as Stalled, sets observedGeneration and creates nothing', async () => {
+    cloud = await createTestCluster({ kinds: [memcached] });
+    await disableSpecValidation(cloud.admin, memcached.type);
+    await cloud.apply('Memcached', 'memcached', { fromLater: true });
+    await cloud.start();
+    await cloud.clock.advance(60_000);
+    expect(conditions()).toEqual(invalidSpecConditions);
+    expect(cr()?.['status']).toMatchObject({ observedGeneration: 1, cause: { reason: 'InvalidSpec' } });
+    expect(cloud.get(Builtin.Deployment, 'memcached')).toBeUndefined();
+  });
+
+  it('replaces the Reconciling condition with Stalled during a rollout', async () => {
+    cloud = await createTestCluster({ kinds: [memcached] });
+    await disableSpecValidation(cloud.admin, memcached.type);
+    cloud.world.overridePodBehavior(() => true, { neverReady: true });
+    await cloud.apply('Memcached', 'memcached');
+    await cloud.start();
+    expect(await cloud.clock.advanceUntil(() => conditions()['Reconciling'] === 'True')).toBe(true);
+    await cloud.apply('Memcached', 'memcached', { fromLater: true });
+    expect(await cloud.clock.advanceUntil(() => conditions()['Stalled'] === 'True')).toBe(true);
+    expect(conditions()).toEqual(invalidSpecConditions);
+    expect(cr()?.['status']).toMatchObject({ observedGeneration: 2 });
+  });
+});

@@ -1,0 +1,71 @@
+import { isApiError } from '../../kube/errors.ts';
+import type { KubeObject } from '../../kube/object.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import type { NotReadyCause } from '../../machines/engine/status/stored-status.ts';
+import type { ReconcileContext } from './context.ts';
+import type { ReconcileResult } from './reconcile-state.ts';
+
+/**
+ * Sets the InvalidSpec conditions on a custom resource whose spec was admitted but fails the current validation rules.
+ * Managed resources are not changed.
+ */
+export async function reportInvalidSpec(
+  context: ReconcileContext,
+  kind: KindDefinition,
+  cr: KubeObject,
+  message: string,
+  signal: AbortSignal,
+): Promise<ReconcileResult> {
+  const previousStatus = (cr['status'] ?? {}) as Record<string, unknown>;
+  const { generation = 0 } = cr.metadata;
+  const timestamp = new Date(context.clock.now()).toISOString();
+  const lastTransitionTime = timestamp.replace(/\.\d+Z$/, 'Z');
+  const condition = (type: string, status: string) => ({
+    type,
+    status,
+    reason: 'InvalidSpec',
+    message,
+    observedGeneration: generation,
+    lastTransitionTime,
+  });
+  const previousConditions = (previousStatus['conditions'] ?? []) as { type: string; reason: string }[];
+  if (
+    previousStatus['observedGeneration'] === generation &&
+    previousConditions.some(({ reason }) => reason === 'InvalidSpec')
+  )
+    return { result: 'settled' };
+  const otherConditions = previousConditions.filter(({ type }) => !['Ready', 'Stalled', 'Reconciling'].includes(type));
+  const status = {
+    ...previousStatus,
+    observedGeneration: generation,
+    conditions: [condition('Ready', 'False'), condition('Stalled', 'True'), ...otherConditions],
+    ...(previousStatus['state'] === 'Ready'
+      ? { state: 'Degraded', machine: toDegradedState(previousStatus['machine'], timestamp) }
+      : {}),
+    waitingFor: message,
+    cause: {
+      kind: cr.kind,
+      name: cr.metadata.name,
+      reason: 'InvalidSpec',
+      since: lastTransitionTime,
+      needs: 'UserAction',
+    } satisfies NotReadyCause,
+  };
+  try {
+    const written = await context.effectContext.client.replace(
+      kind.type,
+      { ...cr, status },
+      { subresource: 'status', signal },
+    );
+    context.effectContext.updateCache(kind.type, written);
+    return { result: 'settled' };
+  } catch (error) {
+    return isApiError(error, 'Conflict', 'NotFound')
+      ? { result: 'again' }
+      : { result: 'failed', error, terminal: false };
+  }
+}
+
+function toDegradedState(machine: unknown, since: string): object {
+  return { ...(machine as object), state: 'Degraded', since };
+}

@@ -1,0 +1,263 @@
+import type { KubeClient } from '../../kube/client.ts';
+import { isApiError } from '../../kube/errors.ts';
+import { Builtin, type KubeObject } from '../../kube/object.ts';
+import { sleep, type Clock } from '../../kube/clock.ts';
+import { Annotation, Label } from '../../machines/engine/annotations.ts';
+import { isValidJobOutput } from '../../machines/engine/job-outputs.ts';
+import { findPodFailure } from '../../machines/resources/pods.ts';
+import { lastExternalDataWriteTime } from '../cache/transform.ts';
+import { secretSearchTerms, redactSecrets } from './redact-secrets.ts';
+
+/**
+ * The maximum length of a log tail in a status. It leaves room for the rest of the message, so the last lines are not
+ * truncated.
+ */
+const maxQuotedLength = 800;
+/**
+ * The number of trailing characters that are scanned. A value that is cut at this boundary lies outside the quoted
+ * tail.
+ */
+const scannedLength = 2048;
+
+/** Returns the tail of a log. It starts at a line boundary if the tail has several lines. */
+function logTail(log: string): string {
+  const tail = log.slice(-maxQuotedLength);
+  return log.length > maxQuotedLength ? tail.slice(tail.indexOf('\n') + 1) : tail;
+}
+
+/**
+ * Limits per Secret. The operator's Secrets have about 12 values of a few thousand characters. Values beyond the limits
+ * are not redacted.
+ */
+const maxValuesPerSecret = 64;
+const maxValueLength = 32_768;
+/** Limits across all Secrets of a custom resource. The largest kind has 70,000 characters and 36 search terms. */
+const maxTotalLength = 524_288;
+const maxSearchTerms = 500;
+
+/**
+ * Identifies the custom resource that owns the Pods and the Secrets that they can read. The Secrets come from the
+ * kind's definition, not from the Pod specs.
+ */
+export interface RedactionScope {
+  /** The custom resource key: `Kind/namespace/name`. */
+  readonly key: string;
+  readonly namespace: string;
+  /** Returns the Secret names. It is called only when a message needs redaction. */
+  readonly secrets: () => readonly string[];
+}
+
+/**
+ * Redacts the messages of failed containers so that a status can quote them. It keeps the tail of a message and masks
+ * Secret values and URL credentials. Messages that no status would quote are blanked. Output from a disallowed image is
+ * withheld, because such an image could deliberately print the Secrets that it read.
+ *
+ * Secret values are read from the API server and are not retained. Redacted messages are cached, so each failure causes
+ * one set of reads.
+ *
+ * The operator does not keep replaced values, so it cannot search for them. It withholds the log of a container that
+ * may have read one (ADR 33).
+ */
+export class PodLogRedactor {
+  readonly #client: KubeClient;
+  readonly #clock: Clock;
+  readonly #isAllowed: (image: string) => boolean;
+  readonly #redacted = new Map<string, { readonly text: string; readonly changes: readonly SecretChange[] }>();
+
+  constructor(client: KubeClient, clock: Clock, isAllowed: (image: string) => boolean) {
+    this.#client = client;
+    this.#clock = clock;
+    this.#isAllowed = isAllowed;
+  }
+
+  /** Returns the Pods with their container messages redacted. */
+  async redact(
+    pods: readonly KubeObject[],
+    scope: RedactionScope,
+    signal: AbortSignal,
+  ): Promise<readonly KubeObject[]> {
+    const isQuotable = (image: string | undefined): boolean => image === undefined || this.#isAllowed(image);
+    const keyOf = (message: string): string => `${scope.key}\n${message.slice(-scannedLength)}`;
+    const quoted = quotedMessages(pods).filter(({ image }) => isQuotable(image));
+    const results = new Map(quoted.map(({ message }) => [message, this.#redacted.get(keyOf(message))]));
+    const uncached = [...results.keys()].filter((message) => results.get(message) === undefined);
+    const secrets = uncached.length === 0 ? undefined : await this.#readSecretValues(scope, signal);
+    for (const message of uncached) {
+      const text =
+        secrets === undefined
+          ? secretsTooLargeMessage
+          : logTail(redactSecrets(message.slice(-scannedLength), secrets.values));
+      const redacted = { text, changes: secrets?.changes ?? [] };
+      results.set(message, redacted);
+      if (this.#redacted.size > 1000) this.#redacted.clear();
+      this.#redacted.set(keyOf(message), redacted);
+      // Yield to the event loop between messages, because many components can fail at the same time.
+      if (uncached.length > 1) await sleep(this.#clock, 0, signal);
+    }
+    const redactMessage = (message: string, image?: string): string => {
+      if (!isQuotable(image)) return disallowedImageMessage;
+      const { text = '', changes = [] } = results.get(message) ?? {};
+      // If any run that could not have read the old value printed this text, the text does not contain that value.
+      const runs = quoted.filter((entry) => entry.message === message);
+      const change = changes.find(({ at }) => runs.every((run) => mayHaveReadOldValue(at, run)));
+      return change === undefined
+        ? text
+        : `the log is omitted because it may contain a previous value of Secret/${change.name}, which the operator cannot redact. Use kubectl logs to read it`;
+    };
+    return pods.map((pod) => (containerMessages(pod).length === 0 ? pod : replaceMessages(pod, redactMessage)));
+  }
+
+  /**
+   * Reads the values to redact. Returns undefined if searching for all of them would block the event loop for too long.
+   */
+  async #readSecretValues(
+    { secrets, namespace }: RedactionScope,
+    signal: AbortSignal,
+  ): Promise<SecretValues | undefined> {
+    const values: string[] = [];
+    const changes: SecretChange[] = [];
+    let [totalLength, termCount] = [0, 0];
+    for (const name of secrets()) {
+      try {
+        const secret = await this.#client.get(Builtin.Secret, { namespace, name }, { signal });
+        changes.push({ name, at: changedAt(secret) });
+        const data = Object.values((secret['data'] ?? {}) as Record<string, string>).slice(0, maxValuesPerSecret);
+        for (const encoded of data.filter(({ length }) => length <= maxValueLength)) {
+          const value = Buffer.from(encoded, 'base64').toString('utf8');
+          totalLength += value.length;
+          termCount += secretSearchTerms(value).length;
+          if (totalLength > maxTotalLength || termCount > maxSearchTerms) return undefined;
+          values.push(value);
+        }
+      } catch (error) {
+        if (!isApiError(error, 'NotFound')) throw error;
+      }
+    }
+    return { values, changes };
+  }
+}
+
+interface SecretValues {
+  readonly values: readonly string[];
+  readonly changes: readonly SecretChange[];
+}
+
+interface SecretChange {
+  readonly name: string;
+  /** When the Secret received its current values, in milliseconds since the epoch. */
+  readonly at: number;
+}
+
+/** Returns the time of the Secret's latest creation, rotation or edit by another client, in epoch milliseconds. */
+function changedAt(secret: KubeObject): number {
+  const { creationTimestamp, annotations } = secret.metadata;
+  const times = [creationTimestamp, annotations?.[Annotation.rotatedAt], lastExternalDataWriteTime(secret)];
+  // Kubernetes timestamps have a resolution of one second.
+  return Math.floor(Math.max(...times.map((time) => Date.parse(time ?? '') || 0)) / 1000) * 1000;
+}
+
+/** Upper estimate of the time that the kubelet needs to update a Secret volume. Its default sync period is one minute. */
+const VOLUME_UPDATE_MS = 120_000;
+
+/** Whether a container may have read a Secret value that was replaced at `time`. Messages of the kubelet have no image. */
+function mayHaveReadOldValue(time: number, { image, podCreatedAt = '', startedAt = '' }: ContainerMessage): boolean {
+  return image !== undefined && Date.parse(podCreatedAt) < time && !(Date.parse(startedAt) >= time + VOLUME_UPDATE_MS);
+}
+
+const disallowedImageMessage =
+  'the log is omitted because the Pod runs an image that is not in --allowed-images. Use kubectl logs to read it';
+const secretsTooLargeMessage =
+  "the log is omitted because the Pod's Secrets are too large for the operator to redact their values from the log. Use kubectl logs to read it";
+
+/** Returns the messages that a status would quote. They come from at most one failed Pod per component. */
+function quotedMessages(pods: readonly KubeObject[]): ContainerMessage[] {
+  const groups = Map.groupBy(pods, ({ metadata }) => metadata.labels?.[Label.component]);
+  return [...groups.values()].flatMap((group) => {
+    const failure = findPodFailure(group);
+    const pod = group.find(({ metadata }) => metadata.name === failure?.involvedObject.name);
+    return failure === undefined || pod === undefined
+      ? []
+      : containerMessages(pod)
+          .filter(({ message }) => message.trim() !== '' && failure.quotedMessages?.includes(message) === true)
+          .map((entry) => ({ ...entry, podCreatedAt: pod.metadata.creationTimestamp }));
+  });
+}
+
+interface StateDetail {
+  message?: string;
+  exitCode?: number;
+  startedAt?: string;
+}
+
+interface ContainerState {
+  terminated?: StateDetail;
+  waiting?: StateDetail;
+}
+
+interface ContainerStatus {
+  image?: string;
+  state?: ContainerState;
+  lastState?: ContainerState;
+}
+
+interface PodStatus {
+  containerStatuses?: ContainerStatus[];
+  initContainerStatuses?: ContainerStatus[];
+}
+
+interface ContainerMessage {
+  readonly message: string;
+  readonly image?: string;
+  readonly startedAt?: string | undefined;
+  readonly podCreatedAt?: string | undefined;
+}
+
+/**
+ * Returns the messages in a Pod's container statuses, with the image that produced each. Waiting messages come from the
+ * kubelet and have no image.
+ */
+function containerMessages(pod: KubeObject): ContainerMessage[] {
+  const { containerStatuses = [], initContainerStatuses = [] } = (pod['status'] ?? {}) as PodStatus;
+  return [...initContainerStatuses, ...containerStatuses].flatMap(({ image = '', state, lastState }) => [
+    ...(isJobOutput(state?.terminated) ? [] : messageOf(state?.terminated, image)),
+    ...messageOf(lastState?.terminated, image),
+    ...messageOf(state?.waiting),
+  ]);
+}
+
+function messageOf(detail: StateDetail | undefined, image?: string): ContainerMessage[] {
+  return detail?.message === undefined
+    ? []
+    : [{ message: detail.message, startedAt: detail.startedAt, ...(image === undefined ? {} : { image }) }];
+}
+
+/** Returns true if the message is the structured output of a successful Job rather than a log. */
+function isJobOutput(detail: StateDetail | undefined): boolean {
+  return detail?.exitCode === 0 && isValidJobOutput(detail.message ?? '');
+}
+
+function replaceMessages(pod: KubeObject, redactMessage: (text: string, image?: string) => string): KubeObject {
+  const redactDetail = <S extends StateDetail | undefined>(entry: S, image?: string): S =>
+    entry?.message === undefined ? entry : { ...entry, message: redactMessage(entry.message, image) };
+  const redactState = (entry: ContainerState | undefined, image = ''): ContainerState => ({
+    ...entry,
+    ...(entry?.terminated === undefined || isJobOutput(entry.terminated)
+      ? {}
+      : { terminated: redactDetail(entry.terminated, image) }),
+    ...(entry?.waiting === undefined ? {} : { waiting: redactDetail(entry.waiting) }),
+  });
+  const redactContainer = (entry: ContainerStatus): ContainerStatus => ({
+    ...entry,
+    state: redactState(entry.state, entry.image),
+    lastState: redactState(entry.lastState, entry.image),
+  });
+  const status = (pod['status'] ?? {}) as PodStatus;
+  return {
+    ...pod,
+    status: {
+      ...status,
+      containerStatuses: (status.containerStatuses ?? []).map(redactContainer),
+      initContainerStatuses: (status.initContainerStatuses ?? []).map(redactContainer),
+    },
+  };
+}

@@ -1,0 +1,104 @@
+import type { KubeClient } from '../../kube/client.ts';
+import { isApiError } from '../../kube/errors.ts';
+import type { Clock } from '../../kube/clock.ts';
+import type { PendingDiagnosis } from '../../machines/engine/managed-resource.ts';
+import { listEventsForObject, type KubeEvent } from './list-events.ts';
+
+/**
+ * Pods are normally created immediately. A Pod that is still missing after this time was probably rejected by
+ * admission.
+ */
+const gracePeriodMs = 5_000;
+const pollIntervalMs = 30_000;
+/** A new operator process has reconciled every resource within this time. */
+const startupWindowMs = 30_000;
+
+/** The Event reasons for Pod creation by a workload and for a failed probe. */
+const relevantReasons = new Set(['FailedCreate', 'SuccessfulCreate', 'Unhealthy']);
+
+interface Diagnosis {
+  readonly target: PendingDiagnosis;
+  readonly nextPollAt: number;
+  readonly message?: string;
+}
+
+/**
+ * Finds out why the Pods of a workload or Job are rejected, or why the probe of an unready Pod fails. Only Events
+ * contain this information, and there are too many Events to watch. They are therefore polled, and only while nothing
+ * else explains the problem.
+ */
+export class PodEventDiagnoser {
+  readonly #client: Pick<KubeClient, 'list'>;
+  readonly #clock: Clock;
+  /** The open diagnoses, by custom resource key. */
+  readonly #diagnoses = new Map<string, readonly Diagnosis[]>();
+  readonly #startedAt: number;
+
+  constructor(client: Pick<KubeClient, 'list'>, clock: Clock) {
+    this.#client = client;
+    this.#clock = clock;
+    this.#startedAt = clock.now();
+  }
+
+  /** Returns the latest Event message that explains the workload or Pod with this UID. */
+  messageFor(uid: string): string | undefined {
+    for (const diagnoses of this.#diagnoses.values()) {
+      const found = diagnoses.find(({ target }) => target.uid === uid);
+      if (found !== undefined) return found.message;
+    }
+    return undefined;
+  }
+
+  /**
+   * Replaces the open diagnoses of `key` with `pending` and polls those that are due. Returns true if a message
+   * changed.
+   */
+  async refresh(key: string, pending: readonly PendingDiagnosis[], signal: AbortSignal): Promise<boolean> {
+    const previous = this.#diagnoses.get(key) ?? [];
+    if (pending.length === 0) {
+      this.#diagnoses.delete(key);
+      return false;
+    }
+    const now = this.#clock.now();
+    const diagnoses = await Promise.all(
+      pending.map(async (target): Promise<Diagnosis> => {
+        const existing = previous.find((diagnosis) => diagnosis.target.uid === target.uid);
+        // Skip the grace period for a workload that already lacked Pods when this process started.
+        const predatesStartup =
+          now < this.#startedAt + startupWindowMs && (target.createdAt ?? now) + gracePeriodMs < this.#startedAt;
+        if (existing === undefined && !predatesStartup) return { target, nextPollAt: now + gracePeriodMs };
+        if (existing !== undefined && existing.nextPollAt > now) return existing;
+        const message = await this.#readLatestMessage(target, signal);
+        return { target, nextPollAt: now + pollIntervalMs, ...(message === undefined ? {} : { message }) };
+      }),
+    );
+    this.#diagnoses.set(key, diagnoses);
+    return diagnoses.some(
+      ({ target, message }) => message !== previous.find((diagnosis) => diagnosis.target.uid === target.uid)?.message,
+    );
+  }
+
+  /** Returns the milliseconds until the next poll for `key`, or undefined if it has no open diagnosis. */
+  waitMs(key: string): number | undefined {
+    const times = (this.#diagnoses.get(key) ?? []).map(({ nextPollAt }) => nextPollAt);
+    return times.length === 0 ? undefined : Math.max(0, Math.min(...times) - this.#clock.now());
+  }
+
+  async #readLatestMessage(target: PendingDiagnosis, signal: AbortSignal): Promise<string | undefined> {
+    try {
+      const events = await listEventsForObject(this.#client, target, signal);
+      const relevant = events.filter(({ reason = '' }) => relevantReasons.has(reason));
+      const [last] = relevant.sort((a, b) => lastObservedAt(b) - lastObservedAt(a));
+      return last?.reason === 'SuccessfulCreate' ? undefined : last?.note?.trim();
+    } catch (error) {
+      // The diagnosis is optional. The rest of the status is correct without it.
+      if (isApiError(error)) return undefined;
+      throw error;
+    }
+  }
+}
+
+function lastObservedAt({ series, deprecatedLastTimestamp, eventTime, metadata }: KubeEvent): number {
+  const text = series?.lastObservedTime ?? deprecatedLastTimestamp ?? eventTime ?? metadata.creationTimestamp;
+  return Date.parse(text ?? '') || 0;
+}

@@ -1,0 +1,164 @@
+import { isDeepStrictEqual } from 'node:util';
+import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import { Annotation } from '../../machines/engine/annotations.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import type { CachedSecret } from '../../machines/engine/render-context.ts';
+import { jobPhase, jobFingerprint } from '../../machines/resources/job.ts';
+import { podFingerprint, podOutcomeFingerprint } from '../../machines/resources/pods.ts';
+import {
+  type WorkloadStatus,
+  daemonSetRolloutStatus,
+  deploymentRolloutStatus,
+  type RolloutStatus,
+  statefulSetRolloutStatus,
+} from '../../machines/resources/rollout.ts';
+
+/**
+ * How a change affects the custom resource that watches the object. `none` needs no reconcile. `words` can change only
+ * a status message, so the reconcile is delayed. `news` can change a decision and triggers a reconcile immediately.
+ */
+export type ChangeSignificance = 'none' | 'words' | 'news';
+
+/**
+ * Classifies a change to a managed resource or Pod for its owner. Most writes by kubelets and controllers do not affect
+ * any decision. `old` is undefined for a creation and `updated` for a deletion.
+ */
+export function classifyManagedResourceChange(
+  type: ResourceType,
+  old: KubeObject | undefined,
+  updated: KubeObject | undefined,
+  podsOf: (job: KubeObject) => readonly KubeObject[],
+): ChangeSignificance {
+  if (updated === undefined) return 'news';
+  if (type === Builtin.Pod) return classifyPodChange(old, updated);
+  if (old === undefined) return 'news';
+  if (type === Builtin.Job) return classifyJobChange(old, updated, podsOf);
+  const stateOf = rolloutStateByType.get(type);
+  return stateOf !== undefined &&
+    isDeepStrictEqual(rolloutFingerprint(old, stateOf), rolloutFingerprint(updated, stateOf))
+    ? 'words'
+    : 'news';
+}
+
+function classifyJobChange(
+  old: KubeObject,
+  updated: KubeObject,
+  podsOf: (job: KubeObject) => readonly KubeObject[],
+): ChangeSignificance {
+  if (isDeepStrictEqual(jobFingerprint(old), jobFingerprint(updated))) return 'none';
+  const fingerprintWithoutStatus = (job: KubeObject): unknown => jobFingerprint({ ...job, status: {} });
+  const isDone = jobPhase(updated, []) === 'done';
+  // The Pod's success usually arrives before the Job's, so the owner has already acted on it.
+  const wasKnownDone = jobPhase(old, podsOf(old)) === 'done';
+  return isDone && wasKnownDone && isDeepStrictEqual(fingerprintWithoutStatus(old), fingerprintWithoutStatus(updated))
+    ? 'words'
+    : 'news';
+}
+
+function classifyPodChange(old: KubeObject | undefined, updated: KubeObject): ChangeSignificance {
+  const podIdentity = ({ metadata: { uid, labels } }: KubeObject): unknown => [uid, labels];
+  if (old !== undefined && !isDeepStrictEqual(podIdentity(old), podIdentity(updated))) return 'news';
+  if (!isDeepStrictEqual(old === undefined ? [] : podOutcomeFingerprint(old), podOutcomeFingerprint(updated)))
+    return 'news';
+  return old !== undefined && podFingerprint(old) === podFingerprint(updated) ? 'none' : 'words';
+}
+
+const rolloutStateByType: ReadonlyMap<ResourceType, (live: KubeObject) => RolloutStatus> = new Map([
+  [Builtin.Deployment, deploymentRolloutStatus],
+  [Builtin.StatefulSet, statefulSetRolloutStatus],
+  [Builtin.DaemonSet, daemonSetRolloutStatus],
+]);
+
+/**
+ * Returns the parts of a workload that affect decisions: everything outside the status, the rollout result and whether
+ * any replica is ready.
+ */
+function rolloutFingerprint(live: KubeObject, stateOf: (live: KubeObject) => RolloutStatus): unknown {
+  const { status = {}, metadata, ...rest } = live as KubeObject & { status?: WorkloadStatus };
+  const { complete, failed } = stateOf(live);
+  return [{ ...metadata, resourceVersion: '' }, rest, complete, failed, (status.readyReplicas ?? 0) > 0];
+}
+
+/** Serializes the per-key digests of a cached Secret, so that two versions can be compared. */
+export function serializeSecretDigests(object: KubeObject | undefined): string {
+  return JSON.stringify((object as Partial<CachedSecret> | undefined)?.digests ?? {});
+}
+
+/** The status fields that every kind has. All other status fields are outputs that other resources read. */
+const commonStatusFields: readonly string[] = [
+  'conditions',
+  'observedGeneration',
+  'state',
+  'waitingFor',
+  'cause',
+  'outages',
+  'machine',
+];
+
+interface CommonStatus {
+  state?: string;
+  observedGeneration?: number;
+  conditions?: { type: string; status: string; message: string; observedGeneration?: number }[];
+}
+
+/** Returns a string that changes when a custom resource is recreated, gets a new spec or starts terminating. */
+export function resourceGenerationFingerprint(cr: KubeObject | undefined): string {
+  const { uid, generation, deletionTimestamp } = cr?.metadata ?? {};
+  return JSON.stringify([uid, generation, deletionTimestamp]);
+}
+
+/** Classifies a change to a custom resource for its owner and its dependents. */
+export function classifyChangeForDependents(
+  kind: KindDefinition,
+  old: KubeObject | undefined,
+  updated: KubeObject | undefined,
+): ChangeSignificance {
+  if (
+    old === undefined ||
+    updated === undefined ||
+    dependencyFingerprint(kind, old) !== dependencyFingerprint(kind, updated)
+  )
+    return 'news';
+  return messageFingerprint(old) === messageFingerprint(updated) ? 'none' : 'words';
+}
+
+const healthConditions = ['Ready', 'Available', 'Stalled'];
+
+/**
+ * Serializes the fields that owners and dependents base decisions on. Generic status messages, finalizers and the
+ * operator annotation are excluded.
+ */
+function dependencyFingerprint(kind: KindDefinition, cr: KubeObject): string {
+  const { uid, generation = 0, deletionTimestamp, labels, ownerReferences } = cr.metadata;
+  const { [Annotation.operator]: _, ...annotations } = cr.metadata.annotations ?? {};
+  const status = (cr['status'] ?? {}) as CommonStatus;
+  const health = healthConditions.map((name) =>
+    (status.conditions ?? []).some(
+      ({ type, status: conditionStatus, observedGeneration = 0 }) =>
+        type === name && conditionStatus === 'True' && observedGeneration >= generation,
+    ),
+  );
+  // An owner may copy any condition that is specific to the kind, including its message.
+  const generic = [...healthConditions, 'Reconciling', ...kind.stepNames];
+  const specific = (status.conditions ?? []).filter(({ type }) => !generic.includes(type));
+  // Owners and dependents report a spec change as pending until `observedGeneration` catches up.
+  const isObserved = generation <= 1 || (status.observedGeneration ?? 0) >= generation;
+  return JSON.stringify([
+    uid,
+    generation,
+    deletionTimestamp,
+    annotations,
+    labels,
+    ownerReferences,
+    isObserved,
+    health,
+    specific.map(({ type, status: value, message }) => [type, value, message]),
+    Object.entries(status).filter(([name]) => !commonStatusFields.includes(name)),
+  ]);
+}
+
+/** Serializes the state and the Ready message, which owners and dependents copy into their own status. */
+function messageFingerprint(cr: KubeObject): string {
+  const { state, conditions = [] } = (cr['status'] ?? {}) as CommonStatus;
+  return JSON.stringify([state, conditions.find(({ type }) => type === 'Ready')?.message]);
+}

@@ -1,0 +1,90 @@
+import type { KubeObject, ObjectRef } from '../../kube/object.ts';
+import type { EventSpec } from '../../machines/engine/managed-resource.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import type { Checkpoint } from '../../machines/engine/checkpoint.ts';
+import type { PersistedState } from '../../machines/engine/machine/next-state.ts';
+import { isOutageTransition, type ActionFailure } from '../../machines/engine/status/status.ts';
+import { readStoredStatus, type TransitionRecord } from '../../machines/engine/status/stored-status.ts';
+import type { ReconcileContext } from './context.ts';
+import { parseReconcileKey } from './keys.ts';
+import type { TerminationState, ReconcileProgress } from './snapshot.ts';
+
+/** The result of a reconcile. It determines whether and when the controller requeues the key. */
+export type ReconcileResult =
+  /** No work remains. Reconcile again on the next change, or after `requeueAfterMs` if it is set. */
+  | { readonly result: 'settled'; readonly requeueAfterMs?: number }
+  /** The cache was stale or work remains. Requeue with rate limiting. */
+  | { readonly result: 'again' }
+  /** The reconcile failed. Retry after a backoff. */
+  | { readonly result: 'failed'; readonly error: unknown; readonly terminal: boolean };
+
+/**
+ * The mutable state of one reconcile of one custom resource. It can be discarded at any time, because all progress is
+ * recoverable from the cluster.
+ */
+export class ReconcileState {
+  readonly context: ReconcileContext;
+  readonly kind: KindDefinition;
+  readonly key: string;
+  readonly ref: ObjectRef & { readonly namespace: string };
+  readonly signal: AbortSignal;
+  /** The custom resource at the start of the reconcile. */
+  readonly initialResource: KubeObject;
+  readonly initialMachineState: PersistedState | undefined;
+
+  /** The state transitions taken so far. */
+  readonly transitions: TransitionRecord[] = [];
+  /** The deduplication keys of actions and name conflicts that this reconcile has already handled. */
+  readonly executedKeys = new Set<string>();
+  /**
+   * Events from all passes, by message. They are accumulated because an observation may produce its Event in only one
+   * pass.
+   */
+  readonly events = new Map<string, EventSpec>();
+
+  termination: TerminationState;
+  machineState: PersistedState | undefined;
+  progress: ReconcileProgress | undefined;
+  /** The checkpoint at the start of the reconcile. */
+  initialCheckpoint: Checkpoint | undefined;
+  /**
+   * Set to `initialCheckpoint` if saving the checkpoint failed, because the status must not be ahead of the checkpoint
+   * Secret.
+   */
+  fallbackCheckpoint: Checkpoint | undefined;
+  /** True if a trusted checkpoint existed at the start of the reconcile, or if this reconcile wrote one. */
+  hasTrustedCheckpoint = false;
+  /** True after the API server has confirmed that the cached custom resource is current. */
+  liveReadDone = false;
+  /** The error from the latest batch of actions, as it was thrown. */
+  lastError: unknown;
+  /** `lastError` in the form that the status reports. Undefined for a conflict, which only needs a retry. */
+  failure: ActionFailure | undefined;
+
+  constructor(
+    context: ReconcileContext,
+    kind: KindDefinition,
+    key: string,
+    resource: { readonly initialResource: KubeObject; readonly termination: TerminationState },
+    signal: AbortSignal,
+  ) {
+    this.context = context;
+    this.kind = kind;
+    this.key = key;
+    this.ref = parseReconcileKey(key);
+    this.signal = signal;
+    this.initialResource = resource.initialResource;
+    this.termination = resource.termination;
+    this.initialMachineState = readStoredStatus(resource.initialResource)?.machine;
+    this.machineState = this.initialMachineState;
+  }
+
+  /** Appends transitions to the history. Drops a Ready/Degraded pair that occurs within one reconcile. */
+  appendTransitions(transitions: readonly TransitionRecord[]): void {
+    for (const transition of transitions) {
+      const last = this.transitions.at(-1);
+      if (last !== undefined && isOutageTransition(last) && isOutageTransition(transition)) this.transitions.pop();
+      else this.transitions.push(transition);
+    }
+  }
+}

@@ -1,0 +1,87 @@
+import type { KubeObject } from '../../kube/object.ts';
+import { Annotation } from '../../machines/engine/annotations.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { executeActions } from './execute.ts';
+import { updateStatus } from './update-status.ts';
+import type { ReconcileContext } from './context.ts';
+import { parseReconcileKey } from './keys.ts';
+import { getTerminationState } from './live-reads.ts';
+import { evaluateResource } from './evaluate.ts';
+import { ReconcileState, type ReconcileResult } from './reconcile-state.ts';
+import { planActions } from './actions.ts';
+
+/**
+ * The upper bound on evaluate/execute passes per reconcile. It is enough for every plan, and remaining work is
+ * requeued.
+ */
+const maxPasses = 16;
+
+/**
+ * Reconciles one custom resource.
+ *
+ * Each pass reads the cache, computes the machine's state and executes that state's pending actions. The status is
+ * written once, after the last pass. The function is idempotent and can be interrupted at any point, because all
+ * progress is stored in the cluster.
+ */
+export async function reconcile(
+  context: ReconcileContext,
+  kind: KindDefinition,
+  key: string,
+  signal: AbortSignal,
+): Promise<ReconcileResult> {
+  const resource = context.caches.get(kind.type, parseReconcileKey(key));
+  if (resource === undefined) {
+    context.caches.removeWatches(key);
+    return { result: 'settled' };
+  }
+  if (skipIfManagedByOtherOperator(context, resource)) return { result: 'settled' };
+  const state = new ReconcileState(
+    context,
+    kind,
+    key,
+    { initialResource: resource, termination: await getTerminationState(context, kind, resource, signal) },
+    signal,
+  );
+  for (let pass = 0; ; pass++) {
+    const evaluation = await evaluateResource(state, pass);
+    if ('result' in evaluation) return evaluation;
+    const actions = planActions(context, kind, evaluation).filter(
+      ({ dedupeKey }) => dedupeKey === undefined || !state.executedKeys.has(dedupeKey),
+    );
+    const hasPassesLeft = pass < maxPasses;
+    // Without a checkpoint Secret, write-ahead entries are kept in memory. Evaluate again to use them.
+    if (evaluation.writeAhead.length > 0 && actions.length === 0 && hasPassesLeft) continue;
+    const hasPendingWork = actions.length > 0 && state.lastError === undefined;
+    if (hasPendingWork && hasPassesLeft) {
+      const earlyResult = await executeActions(state, evaluation, actions);
+      if (earlyResult !== undefined) return earlyResult;
+      // Evaluate again even after an error, so that the status reports partial progress.
+      continue;
+    }
+    const result = await updateStatus(state, evaluation);
+    return hasPendingWork && result.result === 'settled' ? { result: 'again' } : result;
+  }
+}
+
+/**
+ * Returns true and emits a Warning if another operator manages the resource. Two operators would revert each other's
+ * changes forever, so the second one backs off.
+ */
+function skipIfManagedByOtherOperator(
+  { operatorNamespace, recorder, onOwnershipConflict }: ReconcileContext,
+  cr: KubeObject,
+): boolean {
+  const managerNamespace = cr.metadata.annotations?.[Annotation.operator];
+  if (managerNamespace === undefined || managerNamespace === operatorNamespace) return false;
+  // The annotation is user input. Quote it only if it is short enough to be a namespace name.
+  const manager =
+    managerNamespace.length <= 63
+      ? `the operator in namespace ${managerNamespace}`
+      : 'an unknown operator (the annotation is not a valid namespace name)';
+  const message =
+    `This custom resource is managed by ${manager}, so the operator in namespace ${operatorNamespace} ignores it. To transfer it, stop ` +
+    `the other operator and annotate this custom resource with ${Annotation.operator}: ${operatorNamespace}`;
+  recorder.record(cr, { type: 'Warning', reason: 'OtherOperator', message }, 'Observe');
+  onOwnershipConflict(cr, message);
+  return true;
+}

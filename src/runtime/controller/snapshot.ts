@@ -1,0 +1,323 @@
+import { Builtin, type KubeObject } from '../../kube/object.ts';
+import { Annotation, Label } from '../../machines/engine/annotations.ts';
+import { expandInstances, type EventSpec } from '../../machines/engine/managed-resource.ts';
+import { parseSpec, type KindDefinition } from '../../machines/engine/kind.ts';
+import {
+  hasValidCheckpointSignature,
+  readCheckpoint,
+  sanitizeUnsignedCheckpoint,
+  type Checkpoint,
+} from '../../machines/engine/checkpoint.ts';
+import { getControllerRef, isAdoptionAuthorized } from '../../machines/engine/ownership.ts';
+import { isRecordedInStatus, ownershipSignature, checkpointSignature } from '../../machines/engine/signature.ts';
+import type { CustomResource } from '../../machines/engine/custom-resource.ts';
+import {
+  managedResourceName,
+  type FailedJobAttempts,
+  type CacheReader,
+  type RenderContext,
+  type OversizedObject,
+  type CachedSecret,
+} from '../../machines/engine/render-context.ts';
+import { trustedCompletedImages } from '../../machines/engine/completed-images.ts';
+import { readStatusCheckpoint, readStoredStatus } from '../../machines/engine/status/stored-status.ts';
+import type { ReferringResource, ClusterSnapshot } from '../../machines/engine/cluster-snapshot.ts';
+import { nodeNamesOf } from '../../machines/resources/daemon-set.ts';
+import type { Caches } from '../cache/caches.ts';
+import { maxSpecBytes } from '../cache/transform.ts';
+import type { ReconcileContext } from './context.ts';
+import { reconcileKey } from './keys.ts';
+
+/**
+ * Whether the namespace or CRD of a custom resource is being deleted, and the live parent of a terminating resource.
+ */
+export type TerminationState = Pick<ClusterSnapshot, 'namespaceTerminating' | 'crdTerminating' | 'parent'>;
+
+/** Progress from earlier passes of the current reconcile that may not be stored in the cluster yet. */
+export interface ReconcileProgress {
+  readonly checkpoint: Checkpoint;
+  readonly attempts: FailedJobAttempts;
+}
+
+/**
+ * The Secret that stores a custom resource's checkpoint outside its status, and whether that checkpoint can be trusted.
+ */
+export interface CheckpointSource {
+  /** The checkpoint Secret. Undefined if it does not exist or its ownership cannot be verified. */
+  readonly secret: KubeObject | undefined;
+  /** The serialized checkpoint from the Secret, if it is trusted. */
+  readonly durable: string | undefined;
+  /** True if the Secret has a checkpoint that cannot be trusted. */
+  readonly isUntrusted: boolean;
+  /** True if the checkpoint has no valid signature and must be rewritten even if its content is unchanged. */
+  readonly needsSigning: boolean;
+  readonly sign: (text: string) => string;
+}
+
+/**
+ * Reads the checkpoint Secret from the cache. A checkpoint is trusted if it has a valid signature, if the status
+ * already tracks the Secret (the operator's key may have been lost), or if a user has explicitly adopted the Secret.
+ */
+export function readCheckpointSource(
+  { caches, effectContext }: Pick<ReconcileContext, 'caches' | 'effectContext'>,
+  kind: KindDefinition,
+  cr: KubeObject,
+): CheckpointSource {
+  const { namespace = '', name } = cr.metadata;
+  const signer = { sign: effectContext.digest, namespace, kind: kind.declaration.kind, name };
+  const sign = (text: string): string => checkpointSignature(signer, text);
+  const id = kind.plan.checkpointSecret;
+  const secretName = managedResourceName(cr.metadata, id ?? '');
+  const found = id === undefined ? undefined : caches.get(Builtin.Secret, { namespace, name: secretName });
+  if (id === undefined || found === undefined)
+    return { secret: undefined, durable: undefined, isUntrusted: false, needsSigning: false, sign };
+  const { annotations = {} } = found.metadata;
+  const isAdoptedOrTracked = (): boolean =>
+    isAdoptionAuthorized(cr, found) || isRecordedInStatus(readStatusCheckpoint(cr), id, found);
+  const isOwned =
+    annotations[Annotation.proof] === ownershipSignature(signer, 'Secret', secretName) || isAdoptedOrTracked();
+  const checkpointText = annotations[Annotation.record];
+  const hasValidSignature = hasValidCheckpointSignature(checkpointText, sign);
+  const isTrusted = isOwned && (hasValidSignature || isAdoptedOrTracked());
+  return {
+    secret: isOwned ? found : undefined,
+    durable: !isTrusted ? undefined : hasValidSignature ? checkpointText : sanitizeUnsignedCheckpoint(checkpointText),
+    isUntrusted: checkpointText !== undefined && !isTrusted,
+    needsSigning: checkpointText !== undefined && !hasValidSignature,
+    sign,
+  };
+}
+
+/**
+ * Builds the snapshot of the cluster from which the state of one custom resource is computed. It performs no writes.
+ */
+export async function buildClusterSnapshot(
+  context: Pick<
+    ReconcileContext,
+    'caches' | 'clock' | 'config' | 'effectContext' | 'kinds' | 'redactor' | 'podEventDiagnoser'
+  >,
+  kind: KindDefinition,
+  cr: CustomResource<unknown>,
+  progress: ReconcileProgress | undefined,
+  termination: TerminationState,
+  signal: AbortSignal,
+): Promise<ClusterSnapshot & Pick<CheckpointSource, 'durable'>> {
+  const { caches, clock, config, effectContext, kinds } = context;
+  const namespace = cr.metadata.namespace ?? '';
+  const stored = readStoredStatus(cr)?.machine;
+  const checkpointSource = readCheckpointSource(context, kind, cr);
+  const redactionScope = {
+    key: reconcileKey(kind.declaration.kind, cr),
+    namespace,
+    secrets: () => reachableSecretNames(caches, kinds, kind, cr),
+  };
+  const ownPods = caches
+    .listByOwner(Builtin.Pod, namespace, kind.declaration.kind, cr.metadata.name)
+    .filter(({ metadata }) => isComponent(kind, metadata.labels?.[Label.component] ?? ''));
+  const pods = await context.redactor.redact(ownPods, redactionScope, signal);
+  const lookup: CacheReader = {
+    get: (type, ref) => caches.get(type, ref),
+    isExistenceUnknown: (type, ref) => caches.isUnsynced(type, ref),
+    isServed: (type) => caches.isServed(type),
+    diagnosis: (uid) => context.podEventDiagnoser.messageFor(uid),
+    listLabeled: (type) => caches.listByOwner(type, namespace, kind.declaration.kind, cr.metadata.name),
+    nodesRunning: (dependency, component) =>
+      nodeNamesOf(
+        caches
+          .listByOwner(Builtin.Pod, namespace, dependency.kind, dependency.name)
+          .filter(({ metadata }) => metadata.labels?.[Label.component] === component),
+      ),
+    podsOfDependents: () => podsOfDependents(caches, kinds, cr),
+    namespacePods: () => caches.inNamespace(Builtin.Pod, namespace),
+    pods: (_, labels) =>
+      pods.filter((pod) => Object.entries(labels).every(([name, value]) => pod.metadata.labels?.[name] === value)),
+  };
+  const signatureContext = { sign: effectContext.digest, lookup, settings: config };
+  const durable = isSupersededByStatus(kind, cr, checkpointSource) ? undefined : checkpointSource.durable;
+  return {
+    durable: checkpointSource.durable,
+    lookup,
+    settings: config,
+    kinds,
+    now: clock.now(),
+    digest: effectContext.digest,
+    checkpoint:
+      progress?.checkpoint ??
+      readCheckpoint(durable, { ...stored?.checkpoint, completed: trustedCompletedImages(kind, cr, signatureContext) }),
+    statusCheckpoint: readStatusCheckpoint(cr),
+    deployedImages: (object) => {
+      const objectKind = kinds.find(({ declaration }) => declaration.kind === object.kind);
+      return objectKind === undefined
+        ? []
+        : Object.values(trustedCompletedImages(objectKind, object, signatureContext));
+    },
+    attempts: progress?.attempts ?? stored?.attempts ?? {},
+    // Referrers matter only during deletion, which waits for them.
+    referrer: cr.metadata.deletionTimestamp === undefined ? undefined : findReferrer(caches, kinds, kind, cr),
+    dependents: () => dependentsOf(caches, kinds, cr),
+    ...termination,
+    ...(checkpointSource.isUntrusted ? { unsignedCheckpointEvents: [invalidSignatureEvent(kind, cr)] } : {}),
+    getCustomResource: (name, peer) => {
+      const type = kinds.find((candidate) => candidate.declaration.kind === name)?.type;
+      return type === undefined ? undefined : caches.get(type, { namespace, name: peer });
+    },
+  };
+}
+
+/**
+ * Returns true if the checkpoint Secret was restored over one that the status already tracks. The restored checkpoint would
+ * roll back the recorded release and volumes. A new resource has not tracked the Secret yet, so it needs that checkpoint.
+ */
+function isSupersededByStatus(kind: KindDefinition, cr: KubeObject, { secret }: CheckpointSource): boolean {
+  if ((secret as CachedSecret | undefined)?.hasRestoredCheckpoint !== true) return false;
+  const { owner, digests = {} } = readStatusCheckpoint(cr) ?? {};
+  return (
+    owner === cr.metadata.uid && Object.keys(digests).some((key) => key.startsWith(`${kind.plan.checkpointSecret}/`))
+  );
+}
+
+function podsOfDependents(caches: Caches, kinds: readonly KindDefinition[], cr: CustomResource<unknown>): KubeObject[] {
+  const { namespace = '', name } = cr.metadata;
+  return kinds.flatMap((kind) => {
+    const dependencies = Object.values(kind.plan.dependencies ?? {}).filter(
+      (dependency) => dependency.kind === cr.kind,
+    );
+    return caches.inNamespace(kind.type, namespace).flatMap((other) => {
+      const parsed = parseCustomResource(kind, other);
+      const isDependent =
+        typeof parsed !== 'string' && dependencies.some((dependency) => dependency.ref(parsed.spec) === name);
+      return isDependent ? caches.listByOwner(Builtin.Pod, namespace, other.kind, other.metadata.name) : [];
+    });
+  });
+}
+
+function isComponent({ managedResources }: KindDefinition, name: string): boolean {
+  return managedResources.some(
+    ({ id, instances }) => name === id || (instances !== undefined && name.startsWith(`${id}-`)),
+  );
+}
+
+function invalidSignatureEvent(kind: KindDefinition, cr: KubeObject): EventSpec {
+  const message = `The checkpoint annotation on Secret/${managedResourceName(cr.metadata, kind.plan.checkpointSecret ?? '')} is ignored because it has no valid signature from this operator. The annotation records completed Jobs, and the signature proves that the operator wrote it`;
+  return { type: 'Warning', reason: 'RecordSignatureInvalid', message };
+}
+
+/**
+ * Returns the names of all Secrets that a custom resource and its dependencies generate or refer to. The names come
+ * from the specs, so they include Secrets that are not cached yet.
+ */
+export function reachableSecretNames(
+  caches: Caches,
+  kinds: readonly KindDefinition[],
+  kind: KindDefinition,
+  cr: CustomResource<unknown>,
+): string[] {
+  const { namespace = '' } = cr.metadata;
+  const dependencySecrets = Object.values(kind.plan.dependencies ?? {}).flatMap((dependency) => {
+    const other = kinds.find(({ declaration }) => declaration.kind === dependency.kind);
+    const name = dependency.ref(cr.spec);
+    const found = other && name !== undefined ? caches.get(other.type, { namespace, name }) : undefined;
+    const parsed = found && other ? parseCustomResource(other, found) : undefined;
+    return other === undefined || parsed === undefined || typeof parsed === 'string'
+      ? []
+      : declaredSecretNames(other, parsed);
+  });
+  return [...new Set([...declaredSecretNames(kind, cr), ...dependencySecrets])];
+}
+
+/**
+ * Returns the names of the Secrets that a custom resource declares, ignoring Secrets that only have its labels. `verb`
+ * restricts the result to generated (`generate`) or user-provided (`require`) Secrets.
+ */
+export function declaredSecretNames(
+  kind: KindDefinition,
+  cr: CustomResource<unknown>,
+  verb?: 'generate' | 'require',
+): string[] {
+  const lookup = { listLabeled: () => [] } as Partial<CacheReader>;
+  const scope = { name: cr.metadata.name, cr, lookup } as unknown as RenderContext<unknown>;
+  const secrets = kind.managedResources.filter(
+    (managed) => managed.type === Builtin.Secret && managed.verb === (verb ?? managed.verb),
+  );
+  return expandInstances(secrets, scope)
+    .map((managed) => managed.name(scope))
+    .filter((name) => name !== '');
+}
+
+/** Returns the custom resources whose spec refers to `cr`. */
+function dependentsOf(caches: Caches, kinds: readonly KindDefinition[], cr: KubeObject): KubeObject[] {
+  const { namespace = '', name } = cr.metadata;
+  return kinds.flatMap((kind) => {
+    const dependencies = Object.values(kind.plan.dependencies ?? {}).filter(
+      (dependency) => dependency.kind === cr.kind,
+    );
+    if (dependencies.length === 0) return [];
+    return caches.inNamespace(kind.type, namespace).filter((other) => {
+      const parsed = parseCustomResource(kind, other);
+      return typeof parsed !== 'string' && dependencies.some((dependency) => dependency.ref(parsed.spec) === name);
+    });
+  });
+}
+
+/** Returns a resource that refers to this one, or to a Secret that is deleted with it. Prefers one that is not terminating. */
+function findReferrer(
+  caches: Caches,
+  kinds: readonly KindDefinition[],
+  kind: KindDefinition,
+  cr: CustomResource<unknown>,
+): ReferringResource | undefined {
+  let terminating: ReferringResource | undefined;
+  const retainsData = (cr.spec as { deletionPolicy?: string }).deletionPolicy !== 'Delete';
+  const secretsToDelete = retainsData ? [] : declaredSecretNames(kind, cr, 'generate');
+  for (const dependentKind of kinds) {
+    const dependencies = Object.values(dependentKind.plan.dependencies ?? {}).filter(
+      (dependency) => dependency.kind === kind.declaration.kind,
+    );
+    if (dependencies.length === 0 && secretsToDelete.length === 0) continue;
+    for (const other of caches.inNamespace(dependentKind.type, cr.metadata.namespace ?? '')) {
+      const parsed = parseCustomResource(dependentKind, other);
+      // Resources that this one controls are deleted with it, so they do not block its deletion.
+      const isSelfOrControlled = [other.metadata.uid, getControllerRef(other)?.uid].includes(cr.metadata.uid);
+      if (typeof parsed === 'string' || isSelfOrControlled) continue;
+      const isReferenced = dependencies.some((dependency) => dependency.ref(parsed.spec) === cr.metadata.name);
+      if (
+        !isReferenced &&
+        !(
+          secretsToDelete.length > 0 &&
+          declaredSecretNames(dependentKind, parsed, 'require').some((name) => secretsToDelete.includes(name))
+        )
+      )
+        continue;
+      const parent = findParentRef(kinds, other);
+      const isTerminating = [other, parent && caches.get(parent.type, parent.ref)].some(
+        (object) => object?.metadata.deletionTimestamp !== undefined,
+      );
+      const referrer = { kind: other.kind, name: other.metadata.name, isTerminating };
+      if (!isTerminating) return referrer;
+      terminating ??= referrer;
+    }
+  }
+  return terminating;
+}
+
+/** Returns the type and name of the custom resource that controls `cr`, if there is one. */
+export function findParentRef(kinds: readonly KindDefinition[], cr: KubeObject) {
+  const owner = getControllerRef(cr);
+  const type = kinds.find(({ declaration }) => declaration.kind === owner?.kind)?.type;
+  return owner && type && { type, uid: owner.uid, ref: { namespace: cr.metadata.namespace ?? '', name: owner.name } };
+}
+
+function specSizeError({ unreadBytes }: Partial<OversizedObject>): string | undefined {
+  if (unreadBytes === undefined) return undefined;
+  const [sizeKiB, limitKiB] = [unreadBytes, maxSpecBytes].map((bytes) => Math.ceil(bytes / 1024));
+  return `The spec is too large (${sizeKiB} KiB, but the limit is ${limitKiB} KiB). Remove options from extraConfig`;
+}
+
+/**
+ * Validates a custom resource's spec and applies defaults. Returns the parsed resource, or an error message if the spec
+ * is invalid.
+ */
+export function parseCustomResource(kind: KindDefinition, cr: KubeObject): CustomResource<unknown> | string {
+  const spec = specSizeError(cr) ?? parseSpec(kind, cr['spec'] ?? {});
+  return typeof spec === 'string' ? spec : ({ ...cr, spec } as CustomResource<unknown>);
+}

@@ -1,0 +1,121 @@
+import type { EventSpec } from '../../machines/engine/managed-resource.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import type { Outage } from '../../machines/engine/status/outages.ts';
+import { isOutageTransition } from '../../machines/engine/status/status.ts';
+import type { TransitionRecord, CustomResourceStatus } from '../../machines/engine/status/stored-status.ts';
+
+/** The transitions and Kubernetes Events to report after one status update. */
+export interface StatusEvents {
+  /**
+   * Transitions for logs and metrics. Ready/Degraded transitions are included only for an outage that lasted long
+   * enough to be recorded.
+   */
+  readonly transitions: readonly TransitionRecord[];
+  readonly events: readonly EventSpec[];
+}
+
+/** Compares the previous and the new status and returns the transitions and Events to report. The function is pure. */
+export function eventsForStatusChange(
+  kind: KindDefinition,
+  before: CustomResourceStatus | undefined,
+  after: CustomResourceStatus,
+  takenTransitions: readonly TransitionRecord[],
+): StatusEvents {
+  const stepTransitions = takenTransitions.filter((transition) => !isOutageTransition(transition));
+  const outages = outageEvents(before, after);
+  const transitionEvents = stepTransitions.length === 0 ? [] : [transitionEvent(kind, after, stepTransitions)];
+  const changeEvents = [...transitionEvents, ...outages.events];
+  const hasWarning = changeEvents.some(({ type }) => type === 'Warning');
+  return {
+    transitions: [...stepTransitions, ...outages.transitions],
+    events: [...changeEvents, ...(hasWarning ? [] : failureEvents(before, after))],
+  };
+}
+
+function transitionEvent(
+  kind: KindDefinition,
+  { cause, state }: CustomResourceStatus,
+  stepTransitions: readonly TransitionRecord[],
+): EventSpec {
+  const [from, to] = [stepTransitions[0]?.from ?? '', stepTransitions.at(-1)?.to ?? ''];
+  const message = `${from} → ${to}: ${stepTransitions.map(({ why }) => why).join('; ')}`;
+  const order = ['Pending', ...kind.stepNames, 'Ready', 'Degraded'];
+  const isRegression = order.indexOf(to) >= 0 && order.indexOf(to) < order.indexOf(from);
+  if (!isRegression || cause === undefined || state === 'Paused')
+    return { type: 'Normal', reason: to.split('.').at(-1) ?? to, message };
+  const isWarning = cause.needs === 'UserAction' || cause.needs === 'Retry';
+  return { type: isWarning ? 'Warning' : 'Normal', reason: cause.reason, message };
+}
+
+function outageEvents(
+  before: CustomResourceStatus | undefined,
+  { outages = [], state }: CustomResourceStatus,
+): StatusEvents {
+  const [previous, latest] = [before?.outages?.at(-1), outages.at(-1)];
+  const isUnchanged =
+    previous?.startTime === latest?.startTime &&
+    previous?.endTime === latest?.endTime &&
+    previous?.count === latest?.count;
+  if (latest === undefined || (isUnchanged && !(state === 'Ready' && endedWhileDegraded(before, latest))))
+    return { transitions: [], events: [] };
+  const { startTime, endTime, reason, message, kind, name } = latest;
+  const causeText = `${kind}/${name}: ${reason}`;
+  if (endTime === undefined) {
+    const transition = { at: startTime ?? '', from: 'Ready', to: 'Degraded', why: message };
+    const availabilityNote = latest.remainedAvailable === true ? ' (still available)' : '';
+    return {
+      transitions: [transition],
+      events: [{ type: 'Warning', reason, message: `Ready → Degraded${availabilityNote}: ${message}` }],
+    };
+  }
+  if (reason === 'Unobserved') return { transitions: [], events: [{ type: 'Warning', reason, message }] };
+  if (state !== 'Ready') return { transitions: [], events: [] };
+  const recoveryMessage = `Recovered from an outage that lasted from ${startTime ?? 'an unknown time'} to ${endTime} (${causeText})`;
+  const transition = { at: endTime, from: 'Degraded', to: 'Ready', why: recoveryMessage };
+  return {
+    transitions: [transition],
+    events: [{ type: 'Normal', reason: 'Ready', message: `Degraded → Ready: ${recoveryMessage}` }],
+  };
+}
+
+/**
+ * Returns true if the outage finished during the current Degraded period. Its recovery has then not been reported yet.
+ */
+function endedWhileDegraded(before: CustomResourceStatus | undefined, { endTime }: Outage): boolean {
+  if (before?.state !== 'Degraded' || endTime === undefined) return false;
+  return Date.parse(endTime) >= Math.floor(Date.parse(before.machine.since) / 1000) * 1000;
+}
+
+/**
+ * Returns a Warning if manual intervention is newly required, if an attempt has failed, or if the cause of an ongoing
+ * outage has just been identified.
+ */
+function failureEvents(before: CustomResourceStatus | undefined, after: CustomResourceStatus): readonly EventSpec[] {
+  const [blocker, outage] = [findBlocker(after), before?.outages?.at(-1)];
+  // The ongoing outage was already reported with this reason.
+  if (outage !== undefined && outage.endTime === undefined && outage.reason === blocker?.reason) return [];
+  if (blocker !== undefined && findBlocker(before)?.reason !== blocker.reason) return [{ type: 'Warning', ...blocker }];
+  const previousAttempts = before?.machine.attempts ?? {};
+  const hasFailed = Object.entries(after.machine.attempts ?? {}).some(
+    ([resourceId, { key, failures }]) =>
+      failures > (previousAttempts[resourceId]?.key === key ? previousAttempts[resourceId].failures : 0),
+  );
+  if (!(hasFailed || isOutageCauseIdentified(before, after)) || after.cause === undefined) return [];
+  return [{ type: 'Warning', reason: after.cause.reason, message: after.waitingFor ?? '' }];
+}
+
+/** Returns the reason and message of a problem that requires manual intervention, if there is one. */
+function findBlocker(status: CustomResourceStatus | undefined): Pick<EventSpec, 'reason' | 'message'> | undefined {
+  const stalled = status?.conditions.find((condition) => condition.type === 'Stalled' && condition.status === 'True');
+  if (stalled !== undefined) return { reason: stalled.reason, message: stalled.message };
+  const { cause, waitingFor = '', state } = status ?? {};
+  return cause?.needs === 'UserAction' && state !== 'Paused'
+    ? { reason: cause.reason, message: waitingFor }
+    : undefined;
+}
+
+function isOutageCauseIdentified(before: CustomResourceStatus | undefined, after: CustomResourceStatus): boolean {
+  const [previous, latest] = [before?.outages?.at(-1), after.outages?.at(-1)];
+  const isOngoing = latest !== undefined && latest.endTime === undefined && previous?.startTime === latest.startTime;
+  return isOngoing && previous?.reason !== latest.reason && before?.cause?.needs === 'Wait';
+}

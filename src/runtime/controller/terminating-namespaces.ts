@@ -1,0 +1,47 @@
+import type { Clock } from '../../kube/clock.ts';
+
+/**
+ * Tracks the namespaces that the API server has reported as terminating. The API server rejects new objects there, so
+ * without this tracking each custom resource would keep retrying until the namespace controller deletes it.
+ */
+export class TerminatingNamespaces {
+  readonly #options: TerminatingNamespacesOptions;
+  /** When each namespace was last reported as terminating, in monotonic milliseconds. */
+  readonly #reportedAt = new Map<string, number>();
+
+  constructor(options: TerminatingNamespacesOptions) {
+    this.#options = options;
+  }
+
+  /** Records that a namespace is terminating. Calls `onTerminating` only the first time. */
+  add(namespace: string): void {
+    const isNew = !this.#reportedAt.has(namespace);
+    this.#reportedAt.set(namespace, this.#options.clock.monotonic());
+    if (isNew) this.#options.onTerminating(namespace);
+  }
+
+  /** Returns true if the namespace was reported as terminating and has not been seen active since. */
+  has(namespace: string): boolean {
+    return this.#reportedAt.has(namespace);
+  }
+
+  /**
+   * Returns true if the namespace was reported within the last minute. This is the fallback when the operator lacks
+   * permission to read Namespaces.
+   */
+  wasRecentlyReported(namespace: string): boolean {
+    return this.#options.clock.monotonic() - (this.#reportedAt.get(namespace) ?? -Infinity) < RECENT_MS;
+  }
+
+  /** Records that the namespace which currently has this name is not terminating. */
+  remove(namespace: string): void {
+    this.#reportedAt.delete(namespace);
+  }
+}
+
+export interface TerminatingNamespacesOptions {
+  readonly clock: Clock;
+  readonly onTerminating: (namespace: string) => void;
+}
+
+const RECENT_MS = 60_000;

@@ -1,0 +1,97 @@
+import { isDeepStrictEqual } from 'node:util';
+import { classifyError, isApiError } from '../../kube/errors.ts';
+import type { Checkpoint } from '../../machines/engine/checkpoint.ts';
+import { signCompletedImages } from '../../machines/engine/completed-images.ts';
+import { nextOutageCheckTime, buildStatus } from '../../machines/engine/status/status.ts';
+import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
+import { isCachedResourceCurrent } from './live-reads.ts';
+import type { ReconcileEvaluation } from './evaluate.ts';
+import { eventsForStatusChange } from './status-events.ts';
+import { isMessageOnlyChange } from './status-rate-limiter.ts';
+import type { ReconcileResult, ReconcileState } from './reconcile-state.ts';
+
+/**
+ * Returns the number of consecutive retries before an error appears in the status: 4 for conflicts, which covers about
+ * 0.2 s of cache lag, and 1 for network errors.
+ */
+function maxSilentRetries(error: unknown): number {
+  if (classifyError(error) === 'conflict') return 4;
+  return isApiError(error, 'Network') ? 1 : 0;
+}
+
+/**
+ * Writes the status if it changed, emits Events and returns when to requeue. A transient error is retried without a
+ * status update, so that a healthy resource does not briefly appear unhealthy.
+ */
+export async function updateStatus(
+  state: ReconcileState,
+  { cr, observed: evaluated, decision }: ReconcileEvaluation,
+): Promise<ReconcileResult> {
+  const { context, kind, key, signal, transitions, failure, lastError } = state;
+  const { clock, recorder, effectContext, statusRateLimiter } = context;
+  if (shouldRetrySilently(state)) return { result: 'again' };
+  const observed =
+    state.fallbackCheckpoint === undefined ? evaluated : { ...evaluated, checkpoint: state.fallbackCheckpoint };
+  const sign = (completed: Checkpoint['completed']): string => signCompletedImages(effectContext.digest, cr, completed);
+  const status = buildStatus(kind, cr, observed, decision, clock.now(), transitions, failure, sign);
+  const hasChanged = !isDeepStrictEqual(status, cr['status']);
+  const outageRecordTime = nextOutageCheckTime(kind, cr, observed, decision, status, clock.now(), failure);
+  const isMessageOnly =
+    hasChanged && isMessageOnlyChange(cr['status'], status, kind.declaration.aggregatedStatusFields);
+  // Messages change rapidly at the start of an outage. Delay message-only updates until the outage is recorded.
+  const delayMs = !isMessageOnly
+    ? 0
+    : outageRecordTime === undefined
+      ? statusRateLimiter.waitMs(key)
+      : Math.max(0, outageRecordTime - clock.now());
+  try {
+    if (hasChanged && delayMs === 0) {
+      const written = await effectContext.client.replace(
+        kind.type,
+        { ...cr, status },
+        { subresource: 'status', signal },
+      );
+      effectContext.updateCache(kind.type, written);
+      statusRateLimiter.recordWrite(key);
+    }
+  } catch (error) {
+    if (isApiError(error, 'Conflict')) await isCachedResourceCurrent(context, kind, cr, signal);
+    if (isApiError(error, 'Conflict', 'NotFound')) return { result: 'again' };
+    return { result: 'failed', error, terminal: false };
+  }
+  // If the write was delayed, a later reconcile emits these Events.
+  if (delayMs === 0) {
+    const statusEvents = eventsForStatusChange(kind, readStoredStatus(cr), status, transitions);
+    statusEvents.transitions.forEach((transition) => context.onTransition(kind, cr, transition));
+    for (const event of statusEvents.events) {
+      recorder.record(cr, event, 'Transition');
+      if (event.type === 'Warning') context.onWarning(cr, event);
+    }
+  }
+  for (const event of state.events.values()) recorder.record(cr, event, 'Observe');
+  if (lastError !== undefined) {
+    const errorClass = classifyError(lastError);
+    if (errorClass === 'conflict') return { result: 'again' };
+    if (failure !== undefined) recorder.record(cr, { type: 'Warning', ...failure }, 'Reconcile');
+    return { result: 'failed', error: lastError, terminal: errorClass === 'terminal' };
+  }
+  const diagnosisDelayMs = context.podEventDiagnoser.waitMs(key);
+  const requeueDelaysMs = [
+    ...(outageRecordTime === undefined ? [] : [Math.max(0, outageRecordTime - clock.now())]),
+    ...(diagnosisDelayMs === undefined ? [] : [diagnosisDelayMs]),
+    ...(delayMs === 0 ? [] : [delayMs]),
+    ...(observed.requeueAt === undefined ? [] : [Math.max(0, observed.requeueAt - clock.now())]),
+  ];
+  return requeueDelaysMs.length === 0
+    ? { result: 'settled' }
+    : { result: 'settled', requeueAfterMs: Math.min(...requeueDelaysMs) };
+}
+
+/** Counts consecutive transient errors. Returns true while the count is within `maxSilentRetries`. */
+function shouldRetrySilently({ context: { transientErrorCounts }, key, lastError }: ReconcileState): boolean {
+  const maxRetries = lastError === undefined ? 0 : maxSilentRetries(lastError);
+  const count = maxRetries === 0 ? 0 : (transientErrorCounts.get(key) ?? 0) + 1;
+  if (count === 0) transientErrorCounts.delete(key);
+  else transientErrorCounts.set(key, count);
+  return count > 0 && count <= maxRetries;
+}

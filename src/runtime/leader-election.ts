@@ -1,0 +1,287 @@
+import type { KubeClient } from '../kube/client.ts';
+import { ApiError, isApiError } from '../kube/errors.ts';
+import { apiVersionOf, Builtin, type KubeObject, type ObjectRef } from '../kube/object.ts';
+import { sleep, type Clock, type Random } from '../kube/clock.ts';
+import { isNewerResourceVersion } from './cache/store.ts';
+
+/**
+ * Elects at most one leader among several processes with a Lease, following the rules of client-go:
+ *
+ * - Timestamps in the Lease are never trusted. A candidate waits a full lease duration, on its own monotonic clock,
+ * after it last observed a change to the Lease. A Lease with an empty holder can be acquired immediately.
+ * - A leader that has not renewed within the renew deadline stops leading, regardless of the Lease's content. The
+ * deadline is shorter than the lease duration and starts before the renewal is sent, so it expires before another
+ * process can take over.
+ * - Every write has a resourceVersion precondition.
+ * - After an etcd restore, the Lease may name this process although another one leads. A candidate therefore waits for
+ * such a Lease to expire, as it does for any other holder.
+ *
+ * Deleting the Lease while it is held can result in two leaders for up to one renew deadline.
+ */
+export class LeaderElector {
+  readonly #options: LeaderElectorOptions;
+  readonly #timing: LeaseTiming;
+  readonly #ref: { namespace: string; name: string };
+  /** The Lease as last read or written, and the monotonic time at which a change was last observed. */
+  #observed: { lease: Lease; changedAt: number } | undefined;
+  /** True if an etcd restore rolled the Lease back and it has not been written since. */
+  #isRolledBack = false;
+  /** The monotonic time at which the last successful renewal was sent. Undefined while not leading. */
+  #renewedAt: number | undefined;
+
+  constructor(options: LeaderElectorOptions) {
+    this.#options = options;
+    this.#timing = { ...DEFAULT_TIMING, ...options.timing };
+    this.#ref = { namespace: options.namespace, name: options.name };
+    const { durationMs, renewDeadlineMs, retryMs } = this.#timing;
+    if (durationMs <= renewDeadlineMs || renewDeadlineMs <= retryMs * (1 + JITTER)) {
+      throw new RangeError(
+        `Lease ${this.#name}: the timing must satisfy duration > renew deadline > retry period × ${1 + JITTER}`,
+      );
+    }
+  }
+
+  /**
+   * Returns true only while no other process can be the leader. Call it immediately before each write to fence that
+   * write.
+   */
+  isLeader(): boolean {
+    return this.#renewedAt !== undefined && this.#now() < this.#renewedAt + this.#timing.renewDeadlineMs;
+  }
+
+  /** The identity of the last observed leader. */
+  get holder(): string | undefined {
+    return this.#observed?.lease.spec.holderIdentity || undefined;
+  }
+
+  /** Milliseconds since the last renewal was sent; undefined while not leading. */
+  sinceRenewalMs(): number | undefined {
+    return this.#renewedAt === undefined ? undefined : this.#now() - this.#renewedAt;
+  }
+
+  /**
+   * Acquires the Lease, calls `onStartedLeading`, and renews the Lease until the signal aborts or leadership is lost.
+   *
+   * Abort only after all work has finished, because that releases the Lease and another process may take over
+   * immediately. Resolves after the release or after `onStoppedLeading`, and never rejects. It can be called again.
+   */
+  async run(signal: AbortSignal): Promise<void> {
+    const { clock, onStartedLeading, onStoppedLeading } = this.#options;
+    while (!signal.aborted && !(await this.#attempt(signal))) {
+      await sleep(clock, this.#msUntilNextAttempt(), signal);
+    }
+    if (signal.aborted) return this.#release();
+    onStartedLeading();
+    while (!signal.aborted && this.isLeader()) {
+      await sleep(clock, Math.min(this.#timing.retryMs, this.#msUntilRenewDeadline()), signal);
+      if (!signal.aborted && this.isLeader()) await this.#attempt(signal);
+    }
+    if (signal.aborted && this.isLeader()) return this.#release();
+    this.#renewedAt = undefined;
+    onStoppedLeading();
+  }
+
+  /**
+   * Makes one attempt to acquire or renew the Lease. The attempt is canceled when the signal aborts or the renew
+   * deadline passes.
+   */
+  async #attempt(signal: AbortSignal): Promise<boolean> {
+    const attempt = new AbortController();
+    const stop = (): void => attempt.abort();
+    signal.addEventListener('abort', stop, { once: true });
+    try {
+      const limitMs = this.#renewedAt === undefined ? this.#timing.renewDeadlineMs : this.#msUntilRenewDeadline();
+      const request = this.#acquireOrRenew(attempt.signal);
+      const timeout = sleep(this.#options.clock, limitMs, attempt.signal).then(() => {
+        if (signal.aborted) return false;
+        throw new ApiError('Timeout', `Lease ${this.#name}: the request timed out`);
+      });
+      // Ignore the rejection of the promise that loses the race.
+      for (const promise of [request, timeout]) promise.catch(() => undefined);
+      return await Promise.race([request, timeout]);
+    } catch (error) {
+      if (!signal.aborted) this.#options.onError(error);
+      return false;
+    } finally {
+      stop();
+      signal.removeEventListener('abort', stop);
+    }
+  }
+
+  async #acquireOrRenew(signal: AbortSignal): Promise<boolean> {
+    // The leader's copy of the Lease is normally current, so it renews without reading first. This saves one request.
+    if (this.#renewedAt !== undefined && (await this.#write(this.#observed!.lease, signal))) return true;
+    const lease = await this.#read(signal);
+    if (signal.aborted) return false;
+    if (lease !== undefined) this.#observe(lease);
+    if (lease === undefined || !this.#isHeldByAnother(lease)) return this.#write(lease, signal);
+    this.#renewedAt = undefined;
+    return false;
+  }
+
+  /** Writes this process's identity to the Lease. Returns false on a conflict or if the response arrives too late. */
+  async #write(lease: Lease | undefined, signal: AbortSignal): Promise<boolean> {
+    const sentAt = this.#now();
+    try {
+      const written = await this.#send(this.#buildClaimedLease(lease), signal);
+      if (signal.aborted) return false;
+      this.#observe(written);
+      this.#renewedAt = sentAt;
+      return true;
+    } catch (error) {
+      if (isApiError(error, 'Conflict', 'AlreadyExists', 'NotFound')) return false;
+      throw error;
+    }
+  }
+
+  #buildClaimedLease(lease: Lease | undefined): Lease {
+    const { identity, clock } = this.#options;
+    const time = microTime(clock.now());
+    const previousSpec = lease?.spec ?? {};
+    const isHeldBySelf = previousSpec.holderIdentity === identity;
+    return {
+      ...(lease ?? { apiVersion: apiVersionOf(Builtin.Lease), kind: Builtin.Lease.kind, metadata: this.#ref }),
+      spec: {
+        ...previousSpec,
+        holderIdentity: identity,
+        leaseDurationSeconds: Math.ceil(this.#timing.durationMs / 1_000),
+        acquireTime: isHeldBySelf ? (previousSpec.acquireTime ?? time) : time,
+        renewTime: time,
+        leaseTransitions: (previousSpec.leaseTransitions ?? 0) + (isHeldBySelf || lease === undefined ? 0 : 1),
+      },
+    };
+  }
+
+  #send(lease: Lease, signal: AbortSignal): Promise<Lease> {
+    const { client } = this.#options;
+    const isNew = lease.metadata.resourceVersion === undefined;
+    return isNew ? client.create(Builtin.Lease, lease, { signal }) : client.replace(Builtin.Lease, lease, { signal });
+  }
+
+  async #read(signal?: AbortSignal): Promise<Lease | undefined> {
+    try {
+      return await this.#options.client.get<Lease>(Builtin.Lease, this.#ref, signal === undefined ? {} : { signal });
+    } catch (error) {
+      if (isApiError(error, 'NotFound')) return undefined;
+      throw error;
+    }
+  }
+
+  /** Releases the Lease. It is read first, because an in-flight renewal may or may not have succeeded. */
+  async #release(): Promise<void> {
+    this.#renewedAt = undefined;
+    const limit = new AbortController();
+    const cancel = this.#options.clock.after(this.#timing.retryMs, () => limit.abort());
+    try {
+      const lease = await this.#read(limit.signal);
+      if (lease?.spec.holderIdentity !== this.#options.identity) return;
+      const time = microTime(this.#options.clock.now());
+      const spec = { ...lease.spec, holderIdentity: '', leaseDurationSeconds: 1, acquireTime: time, renewTime: time };
+      await this.#send({ ...lease, spec }, limit.signal);
+    } catch (error) {
+      // Another process can still take over after the lease duration.
+      this.#options.onError(error);
+    } finally {
+      cancel();
+    }
+  }
+
+  #observe(lease: Lease): void {
+    const [version = '0', previousVersion = '0'] = [lease, this.#observed?.lease].map(
+      (each) => each?.metadata.resourceVersion,
+    );
+    if (isNewerResourceVersion(previousVersion, version)) {
+      this.#isRolledBack = true;
+      this.#observed = { lease, changedAt: this.#now() };
+      this.#options.onVersionRegression?.(
+        `Lease ${this.#name} has resourceVersion ${version}, which is older than the previously observed ${previousVersion}`,
+        this.#ref,
+      );
+      return;
+    }
+    if (version !== previousVersion) this.#isRolledBack = false;
+    const hasChanged = JSON.stringify(lease.spec) !== JSON.stringify(this.#observed?.lease.spec);
+    this.#observed = { lease, changedAt: hasChanged ? this.#now() : this.#observed!.changedAt };
+  }
+
+  #isHeldByAnother({ spec }: Lease): boolean {
+    const isHeldBySelf = spec.holderIdentity === this.#options.identity;
+    const isValidHolder = isHeldBySelf && !(this.#isRolledBack && this.#renewedAt === undefined);
+    return !!spec.holderIdentity && !isValidHolder && this.#msUntilExpiry() > 0;
+  }
+
+  /** Returns the time until the observed Lease expires, based on the duration that its holder set. */
+  #msUntilExpiry(): number {
+    if (this.#observed === undefined) return 0;
+    const { lease, changedAt } = this.#observed;
+    return changedAt + (lease.spec.leaseDurationSeconds ?? 0) * 1_000 - this.#now();
+  }
+
+  #msUntilNextAttempt(): number {
+    const retryMs = this.#timing.retryMs * (1 + JITTER * this.#options.random.fraction());
+    const msUntilExpiry = this.#msUntilExpiry();
+    return msUntilExpiry > 0 ? Math.min(retryMs, msUntilExpiry) : retryMs;
+  }
+
+  #msUntilRenewDeadline(): number {
+    return (this.#renewedAt ?? -Infinity) + this.#timing.renewDeadlineMs - this.#now();
+  }
+
+  get #name(): string {
+    return `${this.#ref.namespace}/${this.#ref.name}`;
+  }
+
+  #now(): number {
+    return this.#options.clock.monotonic();
+  }
+}
+
+export interface LeaderElectorOptions {
+  readonly client: KubeClient;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly namespace: string;
+  readonly name: string;
+  /**
+   * Must be unique across all processes, past and present, so that a restarted process does not inherit its
+   * predecessor's Lease.
+   */
+  readonly identity: string;
+  readonly timing?: Partial<LeaseTiming>;
+  readonly onStartedLeading: () => void;
+  /** Not called for a clean stop. */
+  readonly onStoppedLeading: () => void;
+  /** Called when the Lease has an older resourceVersion than previously observed, which indicates an etcd restore. */
+  readonly onVersionRegression?: (reason: string, ref: ObjectRef) => void;
+  /** Called after a failed attempt. The elector retries automatically. */
+  readonly onError: (error: unknown) => void;
+}
+
+export interface LeaseTiming {
+  /** How long candidates wait after the Lease last changed. */
+  readonly durationMs: number;
+  /** How long a leader remains the leader after its last renewal. */
+  readonly renewDeadlineMs: number;
+  /** The delay between attempts to acquire or renew the Lease. */
+  readonly retryMs: number;
+}
+
+const DEFAULT_TIMING: LeaseTiming = { durationMs: 15_000, renewDeadlineMs: 10_000, retryMs: 2_000 };
+
+/** Candidates wait up to this fraction longer than `retryMs`. */
+const JITTER = 0.2;
+
+interface Lease extends KubeObject {
+  spec: {
+    holderIdentity?: string;
+    leaseDurationSeconds?: number;
+    acquireTime?: string;
+    renewTime?: string;
+    leaseTransitions?: number;
+  };
+}
+
+/** Formats a time as metav1.MicroTime. The API server requires exactly six fractional digits. */
+function microTime(ms: number): string {
+  return new Date(ms).toISOString().replace('Z', '000Z');
+}

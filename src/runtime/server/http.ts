@@ -1,0 +1,146 @@
+import type { Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import express, { type Express, type Response } from 'express';
+import helmet from 'helmet';
+import type { Registry } from 'prom-client';
+import { type Clock, sleep } from '../../kube/clock.ts';
+import type { HealthCheck } from './health-checks.ts';
+import { createLimitedHttpServer } from './connection-limits.ts';
+
+/** Serves /healthz, /readyz, /metrics and any mounted routes. Resolves when the server is listening. */
+export async function startHealthAndMetricsServer(options: HealthServerOptions): Promise<HttpServer> {
+  const app = createApp();
+  app.get('/healthz', (_request, response) => sendCheckResults(response, options.health));
+  app.get('/readyz', (_request, response) => sendCheckResults(response, options.readiness));
+  let cachedMetrics = { at: -Infinity, text: Promise.resolve('') };
+  app.get('/metrics', async (_request, response) => {
+    const at = options.clock.monotonic();
+    // Cache the result, because computing it visits every custom resource and any client can call this endpoint at any
+    // rate.
+    if (at - cachedMetrics.at >= metricsCacheMs) cachedMetrics = { at, text: options.metrics.metrics() };
+    response.type(options.metrics.contentType).send(await cachedMetrics.text);
+  });
+  options.mount?.(app);
+  return serve(app, options);
+}
+
+/** How long a /metrics response is reused. */
+const metricsCacheMs = 1_000;
+
+/** Serves only the mounted routes. Resolves when the server is listening. */
+export async function startWebServer(
+  options: ListenOptions & { readonly mount: (app: Express) => void },
+): Promise<HttpServer> {
+  const app = createApp();
+  options.mount(app);
+  return serve(app, options);
+}
+
+function createApp(): Express {
+  const app = express();
+  app.disable('x-powered-by');
+  app.use(
+    helmet({
+      contentSecurityPolicy: { useDefaults: false, directives: cspDirectives },
+      strictTransportSecurity: false,
+      // With `no-referrer`, browsers send `Origin: null` even for the UI's own forms.
+      referrerPolicy: { policy: 'same-origin' },
+    }),
+  );
+  return app;
+}
+
+async function serve(
+  app: Express,
+  { clock, host = '127.0.0.1', port: requestedPort = 8080 }: ListenOptions,
+): Promise<HttpServer> {
+  const server = createLimitedHttpServer(app);
+  await listen(server, requestedPort, host);
+  const { address, port, family } = server.address() as AddressInfo;
+  return {
+    port,
+    url: `http://${family === 'IPv6' ? `[${address}]` : address}:${port}`,
+    close: (graceMs = 1_000) => close(server, clock, graceMs),
+  };
+}
+
+export interface ListenOptions {
+  readonly clock: Clock;
+  /** Defaults to the loopback address. */
+  readonly host?: string;
+  /** Defaults to 8080. Use 0 for any free port. */
+  readonly port?: number;
+}
+
+export interface HealthServerOptions extends ListenOptions {
+  /** Liveness checks. The process should be restarted if one fails. */
+  readonly health: HealthChecks;
+  /** Readiness checks. The process should receive no traffic while one fails. */
+  readonly readiness: HealthChecks;
+  readonly metrics: Pick<Registry, 'contentType' | 'metrics'>;
+  /** Adds further routes to the server. */
+  readonly mount?: (app: Express) => void;
+}
+
+export type HealthChecks = Readonly<Record<string, HealthCheck>>;
+
+export interface HttpServer {
+  readonly port: number;
+  readonly url: string;
+  /**
+   * Stops accepting connections and closes idle ones immediately. Active connections are closed after their response or
+   * after `graceMs`.
+   */
+  close(graceMs?: number): Promise<void>;
+}
+
+/** The Content Security Policy. It forbids external resources and inline scripts and styles. */
+const cspDirectives = {
+  'default-src': ["'none'"],
+  'script-src': ["'self'"],
+  'style-src': ["'self'"],
+  'img-src': ["'self'", 'data:'],
+  'connect-src': ["'self'"],
+  'base-uri': ["'none'"],
+  'form-action': ["'self'"],
+  'frame-ancestors': ["'none'"],
+};
+
+/** Responds in the format of kube-apiserver: one line per check, with status 503 if any check fails. */
+function sendCheckResults(response: Response, checks: HealthChecks): void {
+  const results = Object.entries(checks).map(([name, check]) => ({ name, reason: check() }));
+  const lines = results.map(({ name, reason }) =>
+    reason === undefined ? `[+]${name} ok` : `[-]${name} failed: ${reason}`,
+  );
+  response.status(results.some(({ reason }) => reason !== undefined) ? 503 : 200);
+  response
+    .set('Cache-Control', 'no-store')
+    .type('text/plain')
+    .send(`${lines.join('\n')}\n`);
+}
+
+function listen(server: Server, port: number, host: string): Promise<void> {
+  return new Promise((resolve, reject) => {
+    server.once('error', (error: NodeJS.ErrnoException) => {
+      const advice =
+        error.code === 'EADDRINUSE'
+          ? 'the port is already in use. Choose another port with --http-port or --web-port'
+          : error.message;
+      reject(new Error(`cannot listen on ${host}:${port} (${error.code}): ${advice}`, { cause: error }));
+    });
+    server.listen(port, host, () => {
+      server.removeAllListeners('error');
+      resolve();
+    });
+  });
+}
+
+async function close(server: Server, clock: Clock, graceMs: number): Promise<void> {
+  const closed = new AbortController();
+  const done = new Promise<void>((resolve) => server.close(() => resolve()));
+  void done.then(() => closed.abort());
+  // The grace timer is canceled if all connections close first.
+  await Promise.race([done, sleep(clock, graceMs, closed.signal)]);
+  server.closeAllConnections();
+  await done;
+}

@@ -1,0 +1,145 @@
+import type { KubeClient } from '../../kube/client.ts';
+import {
+  Builtin,
+  qualifiedResourceName,
+  type KubeObject,
+  type ObjectRef,
+  type ResourceType,
+} from '../../kube/object.ts';
+import type { Action } from '../../machines/engine/managed-resource.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { nextState, type MachineDecision } from '../../machines/engine/machine/next-state.ts';
+import type { MachineInput } from '../../machines/engine/machine/machine-input.ts';
+import { observeCustomResource } from '../../machines/engine/observe.ts';
+import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
+import type { StoreChange } from '../cache/store.ts';
+import type { ReconcileContext } from '../controller/context.ts';
+import { listEventsForObject, type KubeEvent } from '../controller/list-events.ts';
+import { reconcileKey, ownerReconcileKey } from '../controller/keys.ts';
+import { getTerminationState } from '../controller/live-reads.ts';
+import { parseCustomResource, reachableSecretNames, buildClusterSnapshot } from '../controller/snapshot.ts';
+
+/** A read-only view of the operator's state. A standby replica has the same view as the leader. */
+export interface OperatorView {
+  readonly kinds: readonly KindDefinition[];
+  now(): number;
+  /** Returns all cached custom resources of a kind. */
+  all(kind: KindDefinition): readonly KubeObject[];
+  find(kind: KindDefinition, ref: ObjectRef): KubeObject | undefined;
+  /** Returns the objects that have the labels of a custom resource, including Pods. Secrets have no data. */
+  managedResources(kind: KindDefinition, cr: KubeObject): readonly KubeObject[];
+  /**
+   * Returns the unredacted Events of a custom resource and its managed resources. Show them only to users with
+   * permission to list Events in that namespace.
+   *
+   * Those users can already read the Events. Redaction would let a user write guesses of a Secret value into an Event
+   * and see which one is removed.
+   */
+  events(kind: KindDefinition, cr: KubeObject, signal: AbortSignal): Promise<readonly KubeEvent[]>;
+  /** Returns the decision that the state machine would make now, or an error message if the spec is invalid. */
+  evaluate(kind: KindDefinition, cr: KubeObject, signal: AbortSignal): Promise<ResourceEvaluation | string>;
+  /**
+   * Calls `listener` with the key `Kind/namespace/name` when a custom resource or one of its managed resources changes.
+   * Returns a function that unsubscribes.
+   */
+  subscribe(listener: (key: string) => void): () => void;
+}
+
+/** The result of evaluating a custom resource without executing any action. */
+export interface ResourceEvaluation {
+  readonly machineInput: MachineInput;
+  readonly decision: MachineDecision;
+  /** The actions that the next reconcile would execute. */
+  readonly actions: readonly Action[];
+  /** The custom resources and Secrets that the resource depends on. */
+  readonly dependencies: readonly { readonly kind: string; readonly name: string }[];
+}
+
+type ViewContext = Pick<
+  ReconcileContext,
+  'caches' | 'clock' | 'config' | 'effectContext' | 'kinds' | 'redactor' | 'podEventDiagnoser' | 'terminatingNamespaces'
+> & {
+  readonly client: KubeClient;
+};
+
+/**
+ * The kinds for which Kubernetes records useful Events. The limit below restricts the lookup to as many objects as a
+ * page can show.
+ */
+const kindsWithEvents = new Set(['Pod', 'Job', 'Deployment', 'StatefulSet', 'DaemonSet', 'PersistentVolumeClaim']);
+const maxEventSubjects = 24;
+
+/** Creates the view. The caller must pass every cache change to `onCacheChange`. */
+export function createOperatorView(context: ViewContext): {
+  view: OperatorView;
+  onCacheChange: (change: StoreChange) => void;
+} {
+  const { caches, client, clock, kinds } = context;
+  const listeners = new Set<(key: string) => void>();
+  const types = new Map<string, ResourceType>(
+    kinds.flatMap((kind) => kind.managedResources).map(({ type }) => [qualifiedResourceName(type), type]),
+  );
+  types.set(qualifiedResourceName(Builtin.Pod), Builtin.Pod);
+  const view: OperatorView = {
+    kinds,
+    now: () => clock.now(),
+    all: (kind) => caches.all(kind.type),
+    find: (kind, ref) => caches.get(kind.type, ref),
+    managedResources: (kind, { metadata: { namespace = '', name } }) =>
+      [...types.values()].flatMap((type) => caches.listByOwner(type, namespace, kind.declaration.kind, name)),
+    events: async (kind, cr, signal) => {
+      const { namespace = '' } = cr.metadata;
+      const subjects = [
+        cr,
+        ...view.managedResources(kind, cr).filter((child) => kindsWithEvents.has(child.kind)),
+      ].slice(0, maxEventSubjects);
+      const events: KubeEvent[] = [];
+      // Fetch in small batches to limit memory, because Events can be large and each list buffers one complete Event.
+      for (let offset = 0; offset < subjects.length; offset += 4) {
+        const batch = subjects.slice(offset, offset + 4).map(({ metadata: { uid = '' } }) => ({ uid, namespace }));
+        events.push(
+          ...(await Promise.all(batch.map((subject) => listEventsForObject(client, subject, signal)))).flat(),
+        );
+      }
+      return events;
+    },
+    evaluate: async (kind, cr, signal) => {
+      const parsed = parseCustomResource(kind, cr);
+      if (typeof parsed === 'string') return parsed;
+      const termination = await getTerminationState(context, kind, cr, signal);
+      const snapshot = await buildClusterSnapshot(context, kind, parsed, undefined, termination, signal);
+      const { machineInput, actions } = observeCustomResource(kind, parsed, snapshot);
+      const decision = nextState(kind, readStoredStatus(cr)?.machine, machineInput);
+      const activeIds = new Set(decision.effects.map(({ child }) => child));
+      const resourceRefs = Object.values(kind.plan.dependencies ?? {}).flatMap((dependency) => {
+        const name = dependency.ref(parsed.spec);
+        return name === undefined ? [] : [{ kind: dependency.kind, name }];
+      });
+      const secrets = reachableSecretNames(caches, kinds, kind, parsed).map((name) => ({
+        kind: Builtin.Secret.kind,
+        name,
+      }));
+      return {
+        machineInput,
+        decision,
+        actions: [...actions].flatMap(([child, actionsOfResource]) => (activeIds.has(child) ? actionsOfResource : [])),
+        dependencies: [...resourceRefs, ...secrets],
+      };
+    },
+    subscribe: (listener) => {
+      listeners.add(listener);
+      return () => void listeners.delete(listener);
+    },
+  };
+  return {
+    view,
+    onCacheChange: (change) => {
+      const object = change.new ?? change.old;
+      if (object === undefined || listeners.size === 0) return;
+      const key = kinds.some((kind) => kind.declaration.kind === object.kind)
+        ? reconcileKey(object.kind, object)
+        : ownerReconcileKey(kinds, object);
+      if (key !== undefined) for (const listener of listeners) listener(key);
+    },
+  };
+}

@@ -1,0 +1,43 @@
+import { expect, it } from 'vitest';
+import type { KubeObject } from '../../kube/object.ts';
+import { kinds } from '../../machines/index.ts';
+import { renderResourceMetrics } from './resource-metrics.ts';
+
+const now = Date.parse('2026-01-01T00:10:00Z');
+const keystones = kinds.filter(({ declaration }) => declaration.kind === 'Keystone');
+
+function keystone(name: string, status?: object): KubeObject {
+  return { apiVersion: 'v', kind: 'Keystone', metadata: { namespace: 'cloud', name }, ...(status ? { status } : {}) };
+}
+
+const condition = (type: string, status: string) => ({ type, status, lastTransitionTime: '2026-01-01T00:00:00Z' });
+
+it('reports the state, conditions and unavailable time of each resource', () => {
+  const down = {
+    conditions: [condition('Ready', 'False'), condition('Available', 'False'), condition('DBSynced', 'True')],
+    machine: { version: 1, state: 'Degraded', attempts: { 'db-sync': { key: 'k', failures: 2 } } },
+  };
+  const up = { conditions: [condition('Available', 'True')], machine: { version: 1, state: 'Ready' } };
+  const text = renderResourceMetrics(keystones, () => [keystone('a', down), keystone('b', up), keystone('c')], now);
+  const samples = text.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
+  const a = 'kind="Keystone",namespace="cloud",name="a"';
+  expect(samples).toEqual([
+    'openstack_operator_resources{kind="Keystone",state="Degraded"} 1',
+    'openstack_operator_resources{kind="Keystone",state="Ready"} 1',
+    'openstack_operator_resources{kind="Keystone",state="Pending"} 1',
+    `openstack_operator_resource_condition{${a},condition="Ready"} 0`,
+    `openstack_operator_resource_condition{${a},condition="Available"} 0`,
+    'openstack_operator_resource_condition{kind="Keystone",namespace="cloud",name="b",condition="Available"} 1',
+    `openstack_operator_resource_unavailable_seconds{${a}} 600`,
+    'openstack_operator_resource_unavailable_seconds{kind="Keystone",namespace="cloud",name="b"} 0',
+    'openstack_operator_resource_unavailable_seconds{kind="Keystone",namespace="cloud",name="c"} 0',
+    `openstack_operator_resource_job_failures{${a},job="db-sync"} 2`,
+  ]);
+});
+
+it('produces valid output for arbitrary text in a status', () => {
+  const malformed = { machine: { version: 1, state: 'Re"ady\n# TYPE x' } };
+  expect(renderResourceMetrics(keystones, () => [keystone('a', malformed)], now)).toContain(
+    'state="Re_ady_# TYPE x"} 1\n',
+  );
+});

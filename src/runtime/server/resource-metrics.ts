@@ -1,0 +1,120 @@
+import type { KubeObject } from '../../kube/object.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { nodesStatusSchema } from '../../machines/engine/status/nodes.ts';
+import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
+
+/** The condition types that are exported as metrics, because they are useful for alerts. */
+export const conditionTypesInMetrics = new Set([
+  'Ready',
+  'Available',
+  'Stalled',
+  'ComputesAvailable',
+  'ChassisAvailable',
+  'CertificateExpiring',
+  'RotationPending',
+]);
+
+const resourceLabels = ['kind', 'namespace', 'name'];
+
+/** The help text and labels of the gauges that are derived from the status of custom resources. */
+export const resourceMetricDefinitions = {
+  openstack_operator_resources: { help: 'Number of custom resources in each state.', labelNames: ['kind', 'state'] },
+  openstack_operator_resource_condition: {
+    help: 'Whether a status condition of a custom resource is True (1) or not (0).',
+    labelNames: [...resourceLabels, 'condition'],
+  },
+  openstack_operator_resource_unavailable_seconds: {
+    help: 'Time since a previously Ready custom resource became unavailable, in seconds. The value is 0 while it is available.',
+    labelNames: resourceLabels,
+  },
+  openstack_operator_resource_job_failures: {
+    help: 'Number of consecutive failures of a Job.',
+    labelNames: [...resourceLabels, 'job'],
+  },
+  openstack_operator_nodes: {
+    help: 'Number of compute or network nodes assigned to a custom resource, including unreachable nodes.',
+    labelNames: resourceLabels,
+  },
+  openstack_operator_nodes_ready: {
+    help: 'Number of compute or network nodes assigned to a custom resource that are reachable and ready.',
+    labelNames: resourceLabels,
+  },
+  openstack_operator_node_unreachable: {
+    help: 'One series for each unreachable compute or network node of a custom resource. The value is always 1.',
+    labelNames: [...resourceLabels, 'node'],
+  },
+} as const;
+
+/**
+ * Renders the metrics of all custom resources in the Prometheus text format. They depend only on the status, so a
+ * standby reports the same values as the leader.
+ *
+ * This bypasses the prom-client registry, which would block the event loop for a second with the 50,000 lines of 10,000
+ * resources.
+ */
+export function renderResourceMetrics(
+  kinds: readonly KindDefinition[],
+  listResources: (kind: KindDefinition) => readonly KubeObject[],
+  now: number,
+): string {
+  const lines: Record<keyof typeof resourceMetricDefinitions, string[]> = {
+    openstack_operator_resources: [],
+    openstack_operator_resource_condition: [],
+    openstack_operator_resource_unavailable_seconds: [],
+    openstack_operator_resource_job_failures: [],
+    openstack_operator_nodes: [],
+    openstack_operator_nodes_ready: [],
+    openstack_operator_node_unreachable: [],
+  };
+  for (const definition of kinds) {
+    const { kind } = definition.declaration;
+    const states = new Map<string, number>();
+    for (const cr of listResources(definition)) {
+      const { namespace = '', name } = cr.metadata;
+      const status = readStoredStatus(cr);
+      const state = status?.state.split('.')[0] ?? 'Pending';
+      states.set(state, (states.get(state) ?? 0) + 1);
+      const resource = `kind="${kind}",namespace="${namespace}",name="${name}"`;
+      let unavailableSince = now;
+      for (const { type, status: conditionStatus, lastTransitionTime } of status?.conditions ?? []) {
+        if (!conditionTypesInMetrics.has(type)) continue;
+        lines.openstack_operator_resource_condition.push(
+          `{${resource},condition="${type}"} ${conditionStatus === 'True' ? 1 : 0}`,
+        );
+        if (type === 'Available' && conditionStatus === 'False' && state === 'Degraded')
+          unavailableSince = Date.parse(lastTransitionTime);
+      }
+      lines.openstack_operator_resource_unavailable_seconds.push(
+        `{${resource}} ${Math.max(0, now - unavailableSince) / 1000}`,
+      );
+      for (const [job, { failures }] of Object.entries(status?.machine.attempts ?? {}))
+        lines.openstack_operator_resource_job_failures.push(
+          `{${resource},job="${sanitizeLabelValue(job)}"} ${failures}`,
+        );
+      const nodes = nodesOf(cr);
+      if (nodes === undefined) continue;
+      lines.openstack_operator_nodes.push(`{${resource}} ${nodes.total}`);
+      lines.openstack_operator_nodes_ready.push(`{${resource}} ${nodes.ready}`);
+      for (const node of new Set(nodes.unreachable))
+        lines.openstack_operator_node_unreachable.push(`{${resource},node="${sanitizeLabelValue(node, 253)}"} 1`);
+    }
+    for (const [state, count] of states)
+      lines.openstack_operator_resources.push(`{kind="${kind}",state="${sanitizeLabelValue(state)}"} ${count}`);
+  }
+  return Object.entries(lines)
+    .map(([metric, values]) => {
+      const header = `# HELP ${metric} ${resourceMetricDefinitions[metric as keyof typeof resourceMetricDefinitions].help}\n# TYPE ${metric} gauge\n`;
+      return header + values.map((value) => `${metric}${value}\n`).join('');
+    })
+    .join('');
+}
+
+function nodesOf(cr: KubeObject) {
+  const nodes = (cr['status'] as { nodes?: unknown } | undefined)?.nodes;
+  return nodes === undefined ? undefined : nodesStatusSchema.safeParse(nodes).data;
+}
+
+/** Truncates and escapes a label value. Object names do not need this, but a status can contain arbitrary text. */
+function sanitizeLabelValue(text: string, maxLength = 64): string {
+  return text.slice(0, maxLength).replaceAll(/["\\\n]/g, '_');
+}

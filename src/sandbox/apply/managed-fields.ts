@@ -1,0 +1,317 @@
+import type { KubeObject } from '../../kube/object.ts';
+import { deepFreeze, isJsonEqual, type JsonObject } from '../json.ts';
+import { StatusError } from '../status-errors.ts';
+import { diffFields } from './compare.ts';
+import {
+  addFieldSet,
+  type FieldSet,
+  collectAppliedFields,
+  toFieldsV1,
+  isEmptyFieldSet,
+  areFieldSetsEqual,
+  parseFieldsV1,
+  findSharedFieldPaths,
+  subtractFieldSet,
+} from './field-set.ts';
+import { mergeAppliedConfig } from './merge.ts';
+import { pruneReleasedFields } from './prune.ts';
+import type { MergeTopology } from './topology.ts';
+
+/**
+ * Identifies the author of a write. Create, replace and patch use the operation 'Update', and server-side apply uses
+ * 'Apply'. Writes to a subresource are tracked separately.
+ */
+export interface FieldManager {
+  readonly manager: string;
+  readonly operation: 'Apply' | 'Update';
+  readonly subresource?: 'status' | 'scale';
+  readonly apiVersion: string;
+}
+
+/** One entry of `metadata.managedFields`. */
+interface ManagedFieldsEntry {
+  readonly manager: string;
+  readonly operation: 'Apply' | 'Update';
+  readonly apiVersion: string;
+  readonly time?: string;
+  readonly fieldsType: 'FieldsV1';
+  readonly fieldsV1: JsonObject;
+  readonly subresource?: 'status' | 'scale';
+}
+
+interface FieldOwner {
+  readonly writer: FieldManager;
+  readonly fields: FieldSet;
+  /**
+   * Time of this manager's last change to the object. Undefined if it has only applied values that were already set.
+   */
+  readonly time: string | undefined;
+  /** Cached serialized entry. Undefined if the fields have changed since it was built. */
+  entry: ManagedFieldsEntry | undefined;
+}
+
+/** Tracks which field manager owns which fields of one object. */
+export class ManagedFieldsTracker {
+  readonly #topology: MergeTopology;
+  readonly #owners = new Map<string, FieldOwner>();
+  #entries: readonly ManagedFieldsEntry[] | undefined;
+
+  constructor(topology: MergeTopology) {
+    this.#topology = topology;
+  }
+
+  /** The value of `metadata.managedFields`. Returns the same array until the ownership changes. */
+  get entries(): readonly ManagedFieldsEntry[] {
+    this.#entries ??= deepFreeze(
+      [...this.#owners.values()].map((owner) => (owner.entry ??= toManagedFieldsEntry(owner))).sort(compareEntries),
+    );
+    return this.#entries;
+  }
+
+  /** True if no manager owns a field. Ownership of such an object is not tracked until the next apply. */
+  get isEmpty(): boolean {
+    return this.#owners.size === 0;
+  }
+
+  copy(): ManagedFieldsTracker {
+    const copy = new ManagedFieldsTracker(this.#topology);
+    for (const [key, owner] of this.#owners) {
+      copy.#owners.set(key, { ...owner, fields: cloneFieldSet(owner.fields) });
+    }
+    return copy;
+  }
+
+  /** Replaces the ownership with the `metadata.managedFields` that a client sent. */
+  setEntries(entries: readonly unknown[]): void {
+    this.#owners.clear();
+    this.#entries = undefined;
+    for (const entry of entries as Partial<ManagedFieldsEntry>[]) {
+      const { manager, operation, apiVersion, subresource, time, fieldsV1: serialized } = entry;
+      if (manager === undefined || operation === undefined || apiVersion === undefined) continue;
+      const writer = { manager, operation, apiVersion, ...(subresource === undefined ? {} : { subresource }) };
+      const fields = parseFieldsV1(serialized ?? {}, true);
+      this.#owners.set(managerKey(writer), { writer, fields, time, entry: undefined });
+    }
+  }
+
+  /**
+   * On the first apply to an object without managers, assigns all existing fields to the `before-first-apply` manager.
+   */
+  initializeForFirstApply(apiVersion: string, blank: JsonObject, live: JsonObject, time: string): void {
+    if (this.isEmpty) this.recordUpdate({ ...BEFORE_FIRST_APPLY_MANAGER, apiVersion }, blank, live, time);
+  }
+
+  /**
+   * Records a create, replace or patch. For a create, `before` is the API server's representation of an object with no
+   * fields set.
+   */
+  recordUpdate(writer: FieldManager, before: JsonObject, after: JsonObject, time: string): void {
+    const { changed, removed } = diffFields(ownableFields(before), ownableFields(after), this.#topology);
+    if (isEmptyFieldSet(changed) && isEmptyFieldSet(removed)) return;
+    const key = managerKey(writer);
+    for (const [other, owner] of this.#owners) {
+      const hasLostFields = subtractFieldSet(owner.fields, removed);
+      if ((other !== key && subtractFieldSet(owner.fields, changed)) || hasLostFields)
+        this.#invalidateOwner(other, owner);
+    }
+    if (isEmptyFieldSet(changed)) return;
+    const fields = this.#owners.get(key)?.fields;
+    if (fields !== undefined) addFieldSet(fields, changed);
+    this.#setOwner(key, { writer, fields: fields ?? changed, time, entry: undefined });
+  }
+
+  /**
+   * Returns `live` with `config` applied. The ownership does not change until the caller stores the result and calls
+   * `recordApply`.
+   * @throws A `Conflict` error if the apply changes a field that another manager owns and `force` is false.
+   */
+  merge(live: JsonObject, config: JsonObject, writer: FieldManager, force: boolean): KubeObject {
+    const key = managerKey(writer);
+    const appliedFields = collectAppliedFields(config, this.#topology);
+    const merged = mergeAppliedConfig(live, config, this.#topology);
+    const previousFields = this.#owners.get(key)?.fields;
+    const others = [...this.#owners].flatMap(([other, { fields }]) => (other === key ? [] : [fields]));
+    const pruned =
+      previousFields === undefined
+        ? merged
+        : pruneReleasedFields(merged, this.#topology, previousFields, [...others, appliedFields, SYSTEM_FIELDS]);
+    if (!force) this.#throwOnConflicts(key, live, pruned as JsonObject);
+    return pruned as KubeObject;
+  }
+
+  /**
+   * Records an apply. The writer now owns the fields in `config`, and other managers lose the fields that the apply
+   * changed or removed. `isChange` is true if the merge produced a different object, even if it differs only in null or
+   * empty values that are not stored.
+   */
+  recordApply(
+    writer: FieldManager,
+    config: JsonObject,
+    before: JsonObject,
+    after: JsonObject,
+    time: string,
+    isChange = true,
+  ): void {
+    const key = managerKey(writer);
+    const { changed, removed } = diffFields(ownableFields(before), ownableFields(after), this.#topology);
+    for (const [other, owner] of this.#owners) {
+      if (other === key) continue;
+      const hasLostFields = subtractFieldSet(owner.fields, removed);
+      if (subtractFieldSet(owner.fields, changed) || hasLostFields) this.#invalidateOwner(other, owner);
+    }
+    const fields = collectAppliedFields(config, this.#topology);
+    const previousOwner = this.#owners.get(key);
+    const isNew = previousOwner === undefined || !areFieldSetsEqual(previousOwner.fields, fields);
+    const hasChanged = isChange || !isEmptyFieldSet(changed) || !isEmptyFieldSet(removed);
+    if (!isNew && !hasChanged) return;
+    fields.owned = false;
+    if (isEmptyFieldSet(fields)) this.#owners.delete(key);
+    else this.#setOwner(key, { writer, fields, time: hasChanged ? time : previousOwner?.time, entry: undefined });
+    this.#entries = undefined;
+  }
+
+  #setOwner(key: string, owner: FieldOwner): void {
+    this.#owners.set(key, owner);
+    this.#entries = undefined;
+  }
+
+  #invalidateOwner(key: string, owner: FieldOwner): void {
+    owner.entry = undefined;
+    this.#entries = undefined;
+    if (isEmptyFieldSet(owner.fields)) this.#owners.delete(key);
+  }
+
+  #throwOnConflicts(key: string, live: JsonObject, next: JsonObject): void {
+    const { changed } = diffFields(ownableFields(live), ownableFields(next), this.#topology);
+    const conflicts = [...this.#owners]
+      .filter(([other]) => other !== key)
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .flatMap(([, { fields, writer }]) =>
+        findSharedFieldPaths(fields, changed).map((field) => ({
+          owner: describeManager(writer),
+          field,
+        })),
+      );
+    if (conflicts.length === 0) return;
+    const causes = conflicts.map(({ owner, field }) => ({
+      reason: 'FieldManagerConflict',
+      message: `conflict with ${owner}`,
+      field,
+    }));
+    throw new StatusError('Conflict', conflictMessage(conflicts), 409, { causes });
+  }
+}
+
+/**
+ * Returns true if two objects differ only in their `managedFields` timestamps. In that case the API server keeps the
+ * old timestamps and skips the write.
+ */
+export function isEqualIgnoringManagedFieldsTimes(live: KubeObject, next: KubeObject): boolean {
+  const withoutTimes = ({ metadata, ...rest }: KubeObject): object => ({
+    ...rest,
+    metadata: {
+      ...metadata,
+      managedFields: metadata.managedFields?.map((entry) => ({ ...(entry as object), time: '' })),
+    },
+  });
+  return isJsonEqual(withoutTimes(live), withoutTimes(next));
+}
+
+/**
+ * Returns the part of an object that an apply can own. Identity fields are removed. If the type has a status
+ * subresource, the status is included only in an apply to that subresource.
+ */
+export function toApplyConfiguration(
+  object: KubeObject,
+  hasStatus: boolean,
+  subresource: 'status' | 'scale' | undefined,
+): JsonObject {
+  if (subresource === 'status') return object['status'] === undefined ? {} : { status: object['status'] };
+  const config = ownableFields(object);
+  if (hasStatus) delete config['status'];
+  if (Object.keys(config['metadata'] as JsonObject).length === 0) delete config['metadata'];
+  return config;
+}
+
+const BEFORE_FIRST_APPLY_MANAGER = { manager: 'before-first-apply', operation: 'Update' } as const;
+
+/** Fields that the API server owns. This prevents an apply from pruning `metadata` as a whole. */
+const SYSTEM_FIELDS: FieldSet = {
+  owned: false,
+  children: new Map([['f:metadata', { owned: true, children: new Map() }]]),
+};
+
+const UNOWNABLE_METADATA_FIELDS = [
+  'name',
+  'namespace',
+  'creationTimestamp',
+  'selfLink',
+  'uid',
+  'clusterName',
+  'generation',
+  'managedFields',
+  'resourceVersion',
+] as const;
+
+/** Returns the object without the fields that no manager can own. */
+function ownableFields(object: JsonObject): JsonObject {
+  const { apiVersion: _apiVersion, kind: _kind, metadata, ...rest } = object;
+  const fields: JsonObject = { ...(metadata as JsonObject | undefined) };
+  for (const name of UNOWNABLE_METADATA_FIELDS) delete fields[name];
+  return { ...rest, metadata: fields };
+}
+
+function managerKey({ manager, operation, subresource, apiVersion }: FieldManager): string {
+  return JSON.stringify([manager, operation, operation === 'Apply' ? '' : apiVersion, subresource ?? '']);
+}
+
+function toManagedFieldsEntry({ writer, fields, time }: FieldOwner): ManagedFieldsEntry {
+  const { manager, operation, apiVersion, subresource } = writer;
+  return deepFreeze({
+    manager,
+    operation,
+    apiVersion,
+    ...(time === undefined || subresource === 'scale' ? {} : { time }),
+    fieldsType: 'FieldsV1',
+    fieldsV1: toFieldsV1(fields),
+    ...(subresource === undefined ? {} : { subresource }),
+  });
+}
+
+function compareEntries(a: ManagedFieldsEntry, b: ManagedFieldsEntry): number {
+  const sortKey = (entry: ManagedFieldsEntry): string[] => [
+    entry.operation,
+    entry.time ?? '',
+    entry.manager,
+    entry.apiVersion,
+    entry.subresource ?? '',
+  ];
+  const left = sortKey(a);
+  const right = sortKey(b);
+  const firstDifference = left.findIndex((part, index) => part !== right[index]);
+  return firstDifference < 0 ? 0 : (left[firstDifference] ?? '') < (right[firstDifference] ?? '') ? -1 : 1;
+}
+
+function cloneFieldSet(fields: FieldSet): FieldSet {
+  const children = new Map([...fields.children].map(([key, child]) => [key, cloneFieldSet(child)] as const));
+  return { owned: fields.owned, children };
+}
+
+function describeManager({ manager, operation, subresource, apiVersion }: FieldManager): string {
+  const name = `${JSON.stringify(manager)}${subresource === undefined ? '' : ` with subresource "${subresource}"`}`;
+  return operation === 'Update' ? `${name} using ${apiVersion}` : name;
+}
+
+/**
+ * Formats the API server's message: `Apply failed with 1 conflict: conflict with "a": .spec.x`, or a list for several
+ * conflicts.
+ */
+function conflictMessage(causes: readonly { readonly owner: string; readonly field: string }[]): string {
+  const [only] = causes;
+  if (causes.length === 1 && only !== undefined)
+    return `Apply failed with 1 conflict: conflict with ${only.owner}: ${only.field}`;
+  const sections = [...Map.groupBy(causes, ({ owner }) => owner)].map(
+    ([owner, list]) => `conflicts with ${owner}:\n${list.map(({ field }) => `- ${field}`).join('\n')}`,
+  );
+  return `Apply failed with ${causes.length} conflicts: ${sections.join('\n')}`;
+}

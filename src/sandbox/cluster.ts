@@ -1,0 +1,113 @@
+import type { KubeClient } from '../kube/client.ts';
+import { Builtin, type KubeObject } from '../kube/object.ts';
+import { DEFAULT_STORAGE_CLASS_ANNOTATION } from './api/admission.ts';
+import { type ApiServerSnapshot, SandboxApi, type SandboxApiOptions } from './api/api.ts';
+import { createSandboxClient, type SandboxClientOptions } from './api/client.ts';
+import { startPdbController } from './controllers/pdb.ts';
+import { startDaemonSetController } from './controllers/daemonset.ts';
+import { startCrdController } from './controllers/crd.ts';
+import { startDeploymentController } from './controllers/deployment.ts';
+import { startEndpointSliceController } from './controllers/endpoints.ts';
+import { startTaintEvictionController } from './controllers/evictions.ts';
+import { startGarbageCollector } from './controllers/garbage-collector.ts';
+import { startJobControllers } from './controllers/job.ts';
+import { startNamespaceController } from './controllers/namespaces.ts';
+import { startReplicaSetController } from './controllers/replicaset.ts';
+import { startScheduler } from './controllers/scheduler.ts';
+import { startStatefulSetController } from './controllers/statefulset.ts';
+import { startVolumeController } from './controllers/volumes.ts';
+import { SandboxFaultInjector } from './faults/faults.ts';
+import type { PodBehavior } from './nodes/behavior.ts';
+import { createDelaySampler, type SimulationDelays, INSTANT_DELAYS, REALISTIC_DELAYS } from './nodes/delays.ts';
+import { Kubelet, type KubeletSnapshot } from './nodes/kubelet.ts';
+import { type SimulatedNode, startNodeController } from './nodes/nodes.ts';
+
+export interface SimulatedClusterOptions extends SandboxApiOptions {
+  delays?: 'instant' | 'real-looking' | Partial<SimulationDelays>;
+  /** Returns the current speed factor, which divides every delay. Defaults to 1. */
+  speed?: () => number;
+  /** Defaults to a single node named `sandbox-node`. */
+  nodes?: readonly SimulatedNode[];
+  /** Returns the simulated behavior of a Pod. By default it is read from the `sim/…` annotations. */
+  behavior?: (pod: KubeObject, namespaceAnnotations?: Readonly<Record<string, string>>) => PodBehavior;
+}
+
+/**
+ * The stored objects and running containers of a simulated cluster. Faults and controller back-offs are not included.
+ */
+export interface SimulatedClusterSnapshot {
+  readonly api: ApiServerSnapshot;
+  readonly kubelet: KubeletSnapshot;
+}
+
+/** An in-process Kubernetes cluster with an API server, controllers and nodes. */
+export interface SimulatedCluster {
+  readonly api: SandboxApi;
+  readonly client: (options?: SandboxClientOptions) => KubeClient;
+  /** Overrides the behavior of matching Pods, including running ones, until the returned function is called. */
+  readonly overridePodBehavior: (match: (pod: KubeObject) => boolean, behavior: PodBehavior) => () => void;
+  /** Starts and stops injected faults. */
+  readonly faults: SandboxFaultInjector;
+  readonly snapshot: () => SimulatedClusterSnapshot;
+  /** Replaces all objects and containers with those of a snapshot. The clock must not be earlier than the snapshot. */
+  readonly restore: (snapshot: SimulatedClusterSnapshot) => void;
+  /** Stops all faults and controllers. Only the timers of open watches remain. */
+  readonly stop: () => void;
+}
+
+/** Starts an API server with its controllers and nodes, and creates the default StorageClass `standard`. */
+export function startSimulatedCluster(options: SimulatedClusterOptions): SimulatedCluster {
+  const api = new SandboxApi(options);
+  const delayFactor = (): number => faults.delayFactor;
+  const { speed = () => 1 } = options;
+  const delay = createDelaySampler(resolveDelays(options.delays), options.random, () => speed() / delayFactor());
+  const controllerDelayMs = (): number => delay('controller');
+  const kubelet = new Kubelet(api, delay, options.behavior);
+  const faults = new SandboxFaultInjector(api, kubelet);
+  const controllers = [
+    startNamespaceController(api, controllerDelayMs),
+    startCrdController(api, controllerDelayMs),
+    startGarbageCollector(api, controllerDelayMs),
+    startDeploymentController(api, controllerDelayMs),
+    startReplicaSetController(api, controllerDelayMs),
+    startStatefulSetController(api, controllerDelayMs),
+    startDaemonSetController(api, controllerDelayMs),
+    startEndpointSliceController(api, controllerDelayMs),
+    startPdbController(api, controllerDelayMs),
+    ...startJobControllers(api, controllerDelayMs),
+    startVolumeController(api, () => delay('bind')),
+    startNodeController(api, options.nodes ?? [{ name: 'sandbox-node' }], controllerDelayMs),
+    startScheduler(api, () => delay('schedule')),
+    startTaintEvictionController(api, controllerDelayMs, () => delay('second')),
+    kubelet,
+  ];
+  api.create(Builtin.StorageClass, STANDARD_STORAGE_CLASS);
+  return {
+    api,
+    client: (clientOptions) => createSandboxClient(api, clientOptions),
+    overridePodBehavior: (match, behavior) => kubelet.overridePodBehavior(match, behavior),
+    faults,
+    snapshot: () => ({ api: api.snapshot(), kubelet: kubelet.snapshot() }),
+    restore: (snapshot) => {
+      kubelet.restore(snapshot.kubelet);
+      api.restore(snapshot.api);
+    },
+    stop: () => {
+      faults.clear();
+      controllers.forEach((controller) => controller.stop());
+    },
+  };
+}
+
+const STANDARD_STORAGE_CLASS: KubeObject = {
+  apiVersion: 'storage.k8s.io/v1',
+  kind: 'StorageClass',
+  metadata: { name: 'standard', annotations: { [DEFAULT_STORAGE_CLASS_ANNOTATION]: 'true' } },
+  provisioner: 'sandbox/volumes',
+  allowVolumeExpansion: true,
+};
+
+function resolveDelays(delays: SimulatedClusterOptions['delays'] = 'instant'): SimulationDelays {
+  if (delays === 'instant') return INSTANT_DELAYS;
+  return delays === 'real-looking' ? REALISTIC_DELAYS : { ...INSTANT_DELAYS, ...delays };
+}

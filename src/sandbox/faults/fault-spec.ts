@@ -1,0 +1,65 @@
+import { badRequestError } from '../status-errors.ts';
+
+/** A parsed fault specification, such as `job-fail:db-sync,times=3`. */
+export interface SandboxFaultSpec {
+  readonly name: FaultName;
+  /** The fault's argument. Depending on the fault, it is a component, node, PVC, resource type, rate or factor. */
+  readonly target: string | undefined;
+  readonly times: number | undefined;
+}
+
+export type FaultName = keyof typeof faultDescriptions;
+
+/** The help text for each fault that can be injected. */
+export const faultDescriptions = {
+  'image-missing': 'COMPONENT: Image pulls fail for the component',
+  'pod-crash': 'COMPONENT: The component’s containers crash shortly after each start',
+  'pod-oom': 'COMPONENT: The component’s containers are OOM-killed shortly after each start',
+  'pod-not-ready': 'COMPONENT: The component’s Pods run but never become ready',
+  'pod-evicted': 'COMPONENT: Nodes under memory pressure evict the component’s Pods and accept no new Pods',
+  'job-fail': 'COMPONENT[,times=N]: The component’s Job fails on every attempt, or for its first N Pods',
+  'job-hang': 'COMPONENT: The component’s Job never completes',
+  'node-lost': 'NODE: The node becomes unreachable. Its Pods become not ready and are evicted after 30 seconds',
+  'volume-lost':
+    'PVC: The PersistentVolumeClaim is in the phase Lost until you remove the fault or the PVC is recreated',
+  'quota-exceeded':
+    '[RESOURCE]: An exhausted quota rejects new objects of a resource type, such as secrets. Defaults to pods',
+  'webhook-dead':
+    '[RESOURCE]: An unreachable admission webhook blocks new objects of a resource type. Defaults to pods',
+  slow: '[FACTOR]: Operations on the nodes take FACTOR times as long. Defaults to 10',
+  'api-409': '[RATE]: This fraction of the operator’s writes fails with 409 Conflict. Defaults to 0.5',
+  'api-410': 'Resource versions for watches and paginated lists expire every 2 seconds (410 Gone)',
+  'api-429': '[RATE]: This fraction of the operator’s requests fails with 429 Too Many Requests. Defaults to 0.5',
+  'api-500': '[RATE]: This fraction of the operator’s requests fails with 500 Internal Server Error. Defaults to 0.5',
+  'api-timeout-before':
+    '[RATE]: This fraction of the operator’s requests times out without taking effect. Defaults to 0.5',
+  'api-timeout-after':
+    '[RATE]: This fraction of the operator’s requests takes effect but gets no response. Defaults to 0.5',
+  'watch-stop': 'The operator’s watches stay open but deliver no events',
+  'watch-drop': 'The operator’s watches are disconnected every 2 seconds',
+  'watch-repeat': 'The operator’s watches deliver every event twice',
+} as const;
+
+/** Parses a fault specification. Throws a `BadRequest` error that describes the valid input. */
+export function parseFaultSpec(text: string): SandboxFaultSpec {
+  const [name = '', rest = ''] = text.split(/:(.*)/s);
+  if (!(name in faultDescriptions)) {
+    throw badRequestError(`Unknown fault '${name}'. Valid faults: ${Object.keys(faultDescriptions).join(', ')}`);
+  }
+  const [target, ...options] = rest.split(',').filter((part) => part !== '');
+  const times = options.find((option) => option.startsWith('times='))?.slice('times='.length);
+  if (times !== undefined && !/^\d+$/.test(times))
+    throw badRequestError(`times must be a non-negative integer, but is '${times}'`);
+  const targetPlaceholder = requiredFaultTarget(name as FaultName);
+  if (targetPlaceholder !== undefined && target === undefined)
+    throw badRequestError(`The fault ${name} requires a target. Use ${name}:${targetPlaceholder}`);
+  return { name: name as FaultName, target, times: times === undefined ? undefined : Number(times) };
+}
+
+/**
+ * Returns the placeholder for a fault's required argument, such as `COMPONENT` or `NODE`, or undefined if none is
+ * required.
+ */
+export function requiredFaultTarget(name: FaultName): string | undefined {
+  return faultDescriptions[name].match(/^[A-Z]{2,}/)?.[0];
+}

@@ -1,0 +1,211 @@
+import { z } from 'zod';
+import type { KubeObject } from '../kube/object.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import type { CandidateTransition } from '../machines/engine/machine/next-state.ts';
+import type { StepStatus } from '../machines/engine/machine/machine-input.ts';
+import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
+import type { ResourceEvaluation, OperatorView } from '../runtime/server/operator-view.ts';
+import type { Authorizer } from './access/access.ts';
+import { SuggestedAction, buildSuggestedAction } from './advice.ts';
+import { RootCause, findRootCause, getBlockingObject, ResourceRef, followBlockingChain } from './root-cause.ts';
+import { findFailingContainer } from './children.ts';
+import { getStatusMessage, summarizeResource, isBlockedBy, type ResourceSummary } from './summary.ts';
+
+/** The result of one guard clause, with the value that it read and the value that it requires. */
+export const GuardDiagnosis = z.object({
+  term: z.string(),
+  holds: z.boolean(),
+  read: z.object({
+    path: z.string().describe('Name of the observed value that the guard reads'),
+    value: z.string(),
+    wanted: z.string(),
+    object: z.string().optional().describe('Object that determines the value, as Kind/name'),
+  }),
+  because: z.string(),
+});
+
+/**
+ * An outgoing transition and the results of its guard clauses. `leads` is `on` toward the next state, `back` to an
+ * earlier step, or `aside` for pausing and deletion.
+ */
+export const TransitionDiagnosis = z.object({
+  to: z.string(),
+  leads: z.enum(['on', 'back', 'aside']),
+  holds: z.boolean(),
+  terms: z.array(GuardDiagnosis),
+});
+export type TransitionDiagnosis = z.infer<typeof TransitionDiagnosis>;
+
+/** The progress and health of one step. `by` is the object that determines them. */
+export const StepDiagnosis = z.object({
+  name: z.string(),
+  is: z.string(),
+  healthy: z.boolean(),
+  reason: z.string(),
+  message: z.string(),
+  by: ResourceRef.optional(),
+});
+
+/** Explains the current state of a resource. It is derived from the same evaluation that the reconciler uses. */
+export const ResourceDiagnosis = z.object({
+  message: z.string().describe('Value of status.waitingFor, or a fixed message if the resource is Ready'),
+  state: z.string(),
+  transitions: z.array(TransitionDiagnosis).describe('Outgoing transitions of the current state, with their guards'),
+  steps: z.array(StepDiagnosis),
+  blockedBy: z.array(ResourceRef).describe('Object that blocks the resource'),
+  cause: RootCause.optional().describe('Root cause. Present only if the resource is waiting for another resource.'),
+  blocks: z.array(ResourceRef).describe('Resources in the same namespace that are waiting for this one'),
+  attempts: z.record(z.string(), z.int()).describe('Number of failed attempts for each owned object'),
+  retryAt: z.string().optional(),
+  advice: SuggestedAction.optional().describe('Suggested action for the root cause'),
+  commands: z.array(z.string()).describe('Commands of the suggested action'),
+});
+export type ResourceDiagnosis = z.infer<typeof ResourceDiagnosis>;
+
+/** Builds the diagnosis of a resource. If `evaluation` is an error message, the result has no steps or transitions. */
+export function diagnoseResource(
+  view: OperatorView,
+  authorizer: Authorizer,
+  kind: KindDefinition,
+  cr: KubeObject,
+  evaluation: ResourceEvaluation | string,
+): ResourceDiagnosis {
+  const status = readStoredStatus(cr);
+  const summary = summarizeResource(kind, cr, view.now());
+  const attempts = Object.fromEntries(
+    Object.entries(status?.machine.attempts ?? {}).map(([child, { failures }]) => [child, failures]),
+  );
+  const findSummary = (ref: ResourceRef) => {
+    const found = findVisibleResource(view, authorizer, cr.metadata.namespace, ref);
+    return found === undefined ? undefined : summarizeResource(found.kind, found.cr);
+  };
+  const cause = findRootCause(summary, findSummary);
+  const advice = suggestActionForResource(
+    view,
+    authorizer,
+    followBlockingChain(summary, findSummary).at(-1) ?? summary,
+  );
+  const common = {
+    message: getStatusMessage(summary),
+    attempts,
+    blocks: findBlockedResources(view, authorizer, kind, cr),
+    ...(cause === undefined ? {} : { cause }),
+    ...(advice === undefined ? {} : { advice }),
+    commands: advice?.commands ?? [],
+    ...(summary.retryAt === undefined ? {} : { retryAt: summary.retryAt }),
+  };
+  if (typeof evaluation === 'string') {
+    return { ...common, state: summary.state, transitions: [], steps: [], blockedBy: [] };
+  }
+  const { decision } = evaluation;
+  const steps = diagnoseSteps(kind, evaluation);
+  const blockingStep = steps.find((step) => step.is !== 'done') ?? steps.find((step) => !step.healthy);
+  const { namespace = '' } = cr.metadata;
+  const isVisible = ({ kind: refKind }: ResourceRef): boolean =>
+    authorizer.canView(refKind, namespace) || !view.kinds.some(({ declaration }) => declaration.kind === refKind);
+  const blockedBy = blockingStep?.by !== undefined && isVisible(blockingStep.by) ? [blockingStep.by] : [];
+  return {
+    ...common,
+    state: decision.state,
+    transitions: diagnoseTransitions(kind, evaluation),
+    steps,
+    blockedBy,
+  };
+}
+
+/**
+ * Returns the suggested action for a resource. If a cached Pod blocks the resource, the commands name its failing
+ * container.
+ */
+export function suggestActionForResource(
+  view: OperatorView,
+  authorizer: Authorizer,
+  summary: ResourceSummary,
+): SuggestedAction | undefined {
+  const object = getBlockingObject(summary);
+  const found = object === undefined ? undefined : findVisibleResource(view, authorizer, summary.namespace, summary);
+  const pod =
+    found &&
+    view
+      .managedResources(found.kind, found.cr)
+      .find((child) => child.kind === object?.kind && child.metadata.name === object.name);
+  return buildSuggestedAction(summary, { container: pod && findFailingContainer(pod) });
+}
+
+/** Returns the status of the deletion steps if the resource is being deleted, and of the regular steps otherwise. */
+export function diagnoseSteps(
+  kind: KindDefinition,
+  { machineInput }: Pick<ResourceEvaluation, 'machineInput'>,
+): z.infer<typeof StepDiagnosis>[] {
+  const entries: [string, StepStatus | undefined][] =
+    machineInput.lifecycle === 'deleting'
+      ? Object.entries(machineInput.deletion)
+      : kind.stepNames.map((name) => [name, machineInput.steps[name]]);
+  return entries.flatMap(([name, stepStatus]) => {
+    if (stepStatus === undefined) return [];
+    const { health, healthy, reason, message, involvedObject } = stepStatus;
+    return [
+      { name, is: health, healthy, reason, message, ...(involvedObject === undefined ? {} : { by: involvedObject }) },
+    ];
+  });
+}
+
+/** Returns all outgoing transitions of the current state, or an empty list if the resource could not be evaluated. */
+export function diagnoseTransitions(
+  kind: KindDefinition,
+  evaluation: ResourceEvaluation | string,
+): TransitionDiagnosis[] {
+  if (typeof evaluation === 'string') return [];
+  const { state, candidates } = evaluation.decision;
+  return candidates.map((candidate) => diagnoseTransition(kind, state, candidate));
+}
+
+function diagnoseTransition(
+  kind: KindDefinition,
+  state: string,
+  { to, guardResults }: CandidateTransition,
+): TransitionDiagnosis {
+  const order = ['Pending', ...kind.stepNames, 'Ready'];
+  const isDeletionState = (path: string): boolean => path.startsWith('Deleting.');
+  const [from, target] = [order.indexOf(state), order.indexOf(to)];
+  const isBackward = guardResults.some(({ term }) => term.startsWith('stepIncomplete('));
+  const isOutOfSequence = !isDeletionState(state) && (from < 0 || target < 0);
+  return {
+    to,
+    leads: isOutOfSequence ? 'aside' : isBackward ? 'back' : 'on',
+    holds: guardResults.every(({ holds }) => holds),
+    terms: guardResults.map((result) => ({ ...result, read: { ...result.read } })),
+  };
+}
+
+function findBlockedResources(
+  view: OperatorView,
+  authorizer: Authorizer,
+  kind: KindDefinition,
+  cr: KubeObject,
+): ResourceRef[] {
+  const self = { kind: kind.declaration.kind, name: cr.metadata.name };
+  return view.kinds.flatMap((other) =>
+    view.all(other).flatMap((dependent) => {
+      const { namespace } = dependent.metadata;
+      if (namespace !== cr.metadata.namespace || !authorizer.canView(other.declaration.kind, namespace ?? ''))
+        return [];
+      return isBlockedBy(summarizeResource(other, dependent), self)
+        ? [{ kind: other.declaration.kind, name: dependent.metadata.name }]
+        : [];
+    }),
+  );
+}
+
+/** Returns the referenced custom resource if it exists and the user may list it. */
+export function findVisibleResource(
+  view: OperatorView,
+  authorizer: Authorizer,
+  namespace = '',
+  ref: ResourceRef,
+): { readonly kind: KindDefinition; readonly cr: KubeObject } | undefined {
+  const kind = view.kinds.find(({ declaration }) => declaration.kind === ref.kind);
+  if (kind === undefined || !authorizer.canView(ref.kind, namespace)) return undefined;
+  const cr = view.find(kind, { namespace, name: ref.name });
+  return cr === undefined ? undefined : { kind, cr };
+}

@@ -1,0 +1,79 @@
+import type { KubeObject } from '../../kube/object.ts';
+import type { Outage } from '../../machines/engine/status/outages.ts';
+import type { TransitionRecord } from '../../machines/engine/status/stored-status.ts';
+import { listResourceOutages, findRootOutage, type ResourceOutage } from './outages.ts';
+import { getTransitionHistory } from '../overlay.ts';
+
+/** A state transition or an outage of a resource. */
+export interface TimelineEntry extends TransitionRecord {
+  readonly kind: string;
+  readonly namespace: string;
+  readonly name: string;
+  readonly outage?: Pick<Outage, 'startTime' | 'endTime' | 'count' | 'remainedAvailable'>;
+  /** Resources that this outage also affected, as Kind/name. */
+  readonly blocked?: readonly string[];
+}
+
+interface ResourceWithKind {
+  readonly kind: string;
+  readonly cr: KubeObject;
+}
+
+/**
+ * Returns the transitions and outages of `entries`, newest first. Transitions with the same timestamp are listed in
+ * reverse order of occurrence.
+ *
+ * An outage caused by another resource is merged into the entry of its root cause, unless that resource is not in
+ * `entries`. Root causes are looked up in `all`.
+ */
+export function buildActivityTimeline(
+  entries: readonly ResourceWithKind[],
+  all: readonly ResourceWithKind[] = entries,
+): TimelineEntry[] {
+  const requested = new Set(entries.map(({ cr }) => cr));
+  const allOutages = all.flatMap(({ kind, cr }) => listResourceOutages(kind, cr));
+  const findCauseOutages = ({ outage, cr }: ResourceOutage): ResourceOutage[] =>
+    allOutages.filter(
+      ({ kind, cr: { metadata } }) =>
+        kind === outage.kind && metadata.name === outage.name && metadata.namespace === cr.metadata.namespace,
+    );
+  const roots = new Map(allOutages.map((current) => [current, findRootOutage(current, findCauseOutages)]));
+  const outages = allOutages.flatMap((current): TimelineEntry[] => {
+    const root = roots.get(current) ?? current;
+    if (!requested.has(current.cr) || (root !== current && requested.has(root.cr))) return [];
+    const blocked = allOutages.filter((other) => other !== current && roots.get(other) === current).map(nameOf);
+    const { cr, kind, outage } = current;
+    const { startTime, endTime, count, remainedAvailable } = outage;
+    return [
+      {
+        at: startTime ?? endTime ?? '',
+        from: 'Ready',
+        to: 'Degraded',
+        why:
+          root === current
+            ? outage.message
+            : `${nameOf(root)} ${root.outage.endTime === undefined ? 'is' : 'was'} Degraded: ${root.outage.message}`,
+        kind,
+        namespace: cr.metadata.namespace ?? '',
+        name: cr.metadata.name,
+        outage: {
+          ...(startTime === undefined ? {} : { startTime }),
+          ...(endTime === undefined ? {} : { endTime }),
+          ...(count === undefined ? {} : { count }),
+          ...(remainedAvailable === undefined ? {} : { remainedAvailable }),
+        },
+        ...(blocked.length === 0 ? {} : { blocked: [...new Set(blocked)] }),
+      },
+    ];
+  });
+  const transitions = entries.flatMap(({ kind, cr }) =>
+    getTransitionHistory(cr)
+      .map((transition) => ({ ...transition, kind, namespace: cr.metadata.namespace ?? '', name: cr.metadata.name }))
+      .reverse(),
+  );
+  return [...outages, ...transitions].sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
+}
+
+function nameOf({ kind, cr }: ResourceWithKind): string {
+  return `${kind}/${cr.metadata.name}`;
+}

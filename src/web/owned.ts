@@ -1,0 +1,92 @@
+import type { KubeObject } from '../kube/object.ts';
+import { Label } from '../machines/engine/annotations.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import { API_GROUP } from '../machines/engine/custom-resource.ts';
+import { managedResourceName } from '../machines/engine/render-context.ts';
+import type { ResourceRef } from './root-cause.ts';
+import { isBlockedBy, type ResourceSummary } from './summary.ts';
+
+/** A custom resource that another resource owns, with its blocking relations to its siblings. */
+export interface OwnedResourceNode extends ResourceRef {
+  /** Undefined if the resource is expected but has not been created yet. */
+  readonly summary?: ResourceSummary;
+  /** The sibling that this resource is waiting for. */
+  readonly blockedBy?: ResourceRef;
+  /** The siblings that are waiting for this resource. */
+  readonly blocks: readonly ResourceRef[];
+}
+
+/** A step of the owner and the custom resources that the step creates. */
+export interface OwnedResourceStage {
+  readonly step: string;
+  readonly members: readonly OwnedResourceNode[];
+}
+
+/** A custom resource and its status summary. */
+export interface ResourceWithSummary {
+  readonly cr: KubeObject;
+  readonly summary: ResourceSummary;
+}
+
+/** Returns the names of the custom resource kinds that this kind creates. The list is empty for most kinds. */
+export function getOwnedCustomKinds(kind: KindDefinition): readonly string[] {
+  return kind.managedResources.flatMap(({ type }) => (type.group === API_GROUP ? [type.kind] : []));
+}
+
+/** Returns true if `cr` has a controller owner reference to `owner`. */
+export function isControlledBy(cr: KubeObject, owner: KubeObject): boolean {
+  return (cr.metadata.ownerReferences ?? []).some(
+    ({ controller, uid }) => controller === true && uid === owner.metadata.uid,
+  );
+}
+
+/**
+ * Groups the custom resources that `cr` owns by the step that creates them, in step order. Steps without custom
+ * resources are omitted. `owned` must contain only resources that the user may see. `isKindVisible` also hides
+ * resources that are expected but not created yet.
+ */
+export function groupOwnedResourcesByStep(
+  kind: KindDefinition,
+  cr: KubeObject,
+  owned: readonly ResourceWithSummary[],
+  isKindVisible: (kind: string) => boolean = () => true,
+): OwnedResourceStage[] {
+  const expected = getExpectedServices(cr);
+  return Object.entries(kind.plan.steps).flatMap(([step, { resources }]) => {
+    const members = resources.flatMap(({ id, type }): OwnedResourceNode[] => {
+      if (type.group !== API_GROUP || !isKindVisible(type.kind)) return [];
+      const found = owned.find(
+        (candidate) => candidate.cr.kind === type.kind && candidate.cr.metadata.labels?.[Label.component] === id,
+      );
+      const ref = { kind: type.kind, name: found?.summary.name ?? managedResourceName(cr.metadata, id) };
+      if (found === undefined)
+        return expected.some((candidate) => isSameRef(candidate, ref)) ? [{ ...ref, blocks: [] }] : [];
+      const { summary } = found;
+      const blocker = owned.find((other) => isBlockedBy(summary, other.summary))?.summary;
+      const blocked = owned.filter((other) => isBlockedBy(other.summary, summary));
+      return [
+        {
+          ...ref,
+          summary,
+          ...(blocker === undefined ? {} : { blockedBy: toRef(blocker) }),
+          blocks: blocked.map((other) => toRef(other.summary)),
+        },
+      ];
+    });
+    return members.length === 0 ? [] : [{ step, members }];
+  });
+}
+
+function toRef({ kind, name }: ResourceRef): ResourceRef {
+  return { kind, name };
+}
+
+function isSameRef(a: ResourceRef, b: ResourceRef): boolean {
+  return a.kind === b.kind && a.name === b.name;
+}
+
+/** Returns the services listed in `status.services`, including those that have not been created yet. */
+function getExpectedServices(cr: KubeObject): readonly ResourceRef[] {
+  const { services } = (cr['status'] ?? {}) as { services?: unknown };
+  return Array.isArray(services) ? (services as ResourceRef[]) : [];
+}

@@ -1,0 +1,32 @@
+import type { KubeObject } from '../../kube/object.ts';
+import type { Authorizer } from '../access/access.ts';
+import type { WebContext } from '../context.ts';
+import { html, type Html } from '../html.ts';
+import { findVisibleResource } from '../diagnosis.ts';
+import { resourcePagePath } from './components.ts';
+
+/** Matches `Kind/name`. */
+const objectRefPattern = /\b[A-Z][A-Za-z]+\/[a-z0-9](?:[a-z0-9.-]*[a-z0-9])?/g;
+
+/**
+ * Renders a status message of `cr`, and turns each `Kind/name` of a visible custom resource into a link to its page.
+ */
+export function linkifyResourceNames(
+  { view }: WebContext,
+  authorizer: Authorizer,
+  cr: KubeObject,
+  message: string,
+): Html {
+  const { namespace = '' } = cr.metadata;
+  let offset = 0;
+  const parts: Html[] = [];
+  for (const { 0: text, index } of message.matchAll(objectRefPattern)) {
+    const [kind = '', name = ''] = text.split('/');
+    if (findVisibleResource(view, authorizer, namespace, { kind, name }) === undefined) continue;
+    parts.push(
+      html`${message.slice(offset, index)}<a href="${resourcePagePath({ kind, namespace, name })}">${text}</a>`,
+    );
+    offset = index + text.length;
+  }
+  return html`${parts}${message.slice(offset)}`;
+}

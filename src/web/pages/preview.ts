@@ -1,0 +1,112 @@
+import { stringify } from 'yaml';
+import type { KubeObject } from '../../kube/object.ts';
+import type { Authorizer } from '../access/access.ts';
+import { listVisibleChildren, requireVisibleResource, type WebContext } from '../context.ts';
+import { stepProgressLabel } from '../health.ts';
+import { html, type Html } from '../html.ts';
+import type { ChangePreview } from '../preview.ts';
+import type { ResourcePathParams } from './resource.ts';
+import type { WebPage } from './page.ts';
+import { resourcePagePath, renderHtmlTable } from './components.ts';
+
+/** Renders the preview form and the result of the submitted preview, if any. */
+export async function renderPreviewPage(
+  context: WebContext,
+  authorizer: Authorizer,
+  params: ResourcePathParams,
+  text: string | undefined,
+  previewOrError: ChangePreview | string | undefined,
+): Promise<WebPage> {
+  const { kind, cr, summary } = requireVisibleResource(context, authorizer, params);
+  const resourcePath = resourcePagePath(summary);
+  const images = imagesOf((await listVisibleChildren(context, authorizer, kind, cr)).shown);
+  const body = html`<p class="crumbs"><a href="${resourcePath}">${summary.kind}/${summary.name}</a></p>
+    <h1>Preview a change</h1>
+    <p class="note">The preview runs the state machine on a copy of the resource. The cluster is not modified.</p>
+    <form method="get" action="${resourcePath}/whatif">
+      <label
+        >Spec fields to change (YAML)<textarea name="spec" rows="5" spellcheck="false">
+${text ?? 'replicas: 3\n'}</textarea>
+      </label>
+      <p><button>Preview</button></p>
+    </form>
+    ${previewOrError === undefined ? '' : typeof previewOrError === 'string' ? html`<p class="message failed">${previewOrError}</p>` : renderPreview(previewOrError, kind.stepNames)}
+    <h2>Current spec</h2>
+    <pre>${stringify(cr['spec'] ?? {}, { lineWidth: 0 })}</pre>
+    ${images.length === 0 ? '' : html`<p>Images in use: ${images.map((image, index) => html`${index === 0 ? '' : ', '}<code>${image}</code>`)}.</p>`}
+    <details>
+      <summary>${summary.kind} spec fields</summary>
+      ${renderHtmlTable(
+        ['Field', 'Description'],
+        Object.entries(kind.declaration.spec.shape).map(([field, { description }]) => [
+          html`<span class="mono">${field}</span>`,
+          description ?? '',
+        ]),
+      )}
+    </details>`;
+  return { title: `Preview: ${summary.kind}/${summary.name}`, path: '/resources', body };
+}
+
+/**
+ * Returns the images that the workloads run. If the spec sets no image, this is the only place where the user can see
+ * the current one.
+ */
+function imagesOf(children: readonly (KubeObject & Workload)[]): string[] {
+  const containers = children.flatMap(({ spec }) => spec?.template?.spec?.containers ?? []);
+  return [...new Set(containers.flatMap(({ image }) => image ?? []))].sort();
+}
+
+interface Workload {
+  readonly spec?: { readonly template?: { readonly spec?: { readonly containers?: readonly { image?: string }[] } } };
+}
+
+/** Describes the state that the resource would move to, and the states that it would pass through afterward. */
+function renderPreviewHeadline({ from, to, steps, transitions }: ChangePreview, order: readonly string[]): Html {
+  const onward = transitions.filter(({ leads }) => leads === 'on');
+  if (from === to) {
+    const because = onward.flatMap(({ terms }) => terms).find(({ holds }) => !holds)?.because ?? '';
+    return html`The resource would stay in state
+      <strong>${to}</strong>${because === '' ? '.' : `. The next step is not complete: ${because}`}`;
+  }
+  const stages = ['Pending', ...order, 'Ready'];
+  const [start, target] = [stages.indexOf(from), stages.indexOf(to)];
+  const direction = start < 0 || target < 0 ? '' : target < start ? 'back ' : 'forward ';
+  const blockedStep = steps.find(({ is }) => is === 'blocked');
+  const remainingStates = target < 0 || onward.length === 0 ? [] : stages.slice(target + 1);
+  const continuation =
+    blockedStep !== undefined
+      ? ` and then be blocked: ${blockedStep.message}`
+      : remainingStates.length > 0
+        ? `. It would then continue through ${remainingStates.join(' → ')} as each step completes.`
+        : '.';
+  return html`The resource would move from state <strong>${from}</strong> ${direction}to
+    <strong>${to}</strong>${continuation}`;
+}
+
+function renderPreview(preview: ChangePreview, order: readonly string[]): Html {
+  const { steps, requests } = preview;
+  return html`<div class="card">
+    <p class="message active">${renderPreviewHeadline(preview, order)}</p>
+    ${
+      steps.length === 0
+        ? html`<p>No step would change.</p>`
+        : html`${renderHtmlTable(
+            ['Step', 'Current status', 'Predicted status', 'Message'],
+            steps.map((step) => [
+              step.name,
+              stepProgressLabel(step.before),
+              `${stepProgressLabel(step.is)}${step.is === 'done' && !step.healthy ? ', update pending' : ''}`,
+              step.message,
+            ]),
+          )}`
+    }
+    ${
+      requests.length === 0
+        ? html`<p>The operator would not modify any objects.</p>`
+        : html`<p>The operator would start with these actions:</p>
+            <ul>
+              ${requests.map(({ verb, object, why }) => html`<li>${verb} <strong>${object}</strong>${why === undefined ? '' : `: ${why}`}</li>`)}
+            </ul>`
+    }
+  </div>`;
+}

@@ -1,0 +1,126 @@
+import type { KubeObject } from '../../kube/object.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import type { Authorizer } from '../access/access.ts';
+import type { ResourceRef } from '../root-cause.ts';
+import type { WebContext } from '../context.ts';
+import { html, type Html } from '../html.ts';
+import { getStatusMessage, summarizeResource } from '../summary.ts';
+import {
+  isControlledBy,
+  getOwnedCustomKinds,
+  groupOwnedResourcesByStep,
+  type OwnedResourceNode,
+  type OwnedResourceStage,
+} from '../owned.ts';
+import type { ResourceHealth } from '../health.ts';
+import { linkifyResourceNames } from './linkify.ts';
+import { resourcePagePath, renderHealthBadge } from './components.ts';
+
+/** Renders the custom resources that `cr` owns, with one column per step. Returns an empty string if it owns none. */
+export function renderServicesSection(
+  context: WebContext,
+  authorizer: Authorizer,
+  kind: KindDefinition,
+  cr: KubeObject,
+): Html | '' {
+  const { namespace = '' } = cr.metadata;
+  if (getOwnedCustomKinds(kind).length === 0) return '';
+  const owned = context.view.managedResources(kind, cr).flatMap((child) => {
+    const definition = context.view.kinds.find(({ declaration }) => declaration.kind === child.kind);
+    return definition === undefined || !authorizer.canView(child.kind, namespace) || !isControlledBy(child, cr)
+      ? []
+      : [{ cr: child, summary: summarizeResource(definition, child) }];
+  });
+  const stages = groupOwnedResourcesByStep(kind, cr, owned, (name) => authorizer.canView(name, namespace));
+  const members = stages.flatMap((stage) => stage.members);
+  if (members.length === 0) return '';
+  const { phase, release, rollback, services } = (cr['status'] ?? {}) as Partial<ControlPlaneStatus>;
+  // During an upgrade `status.release` names several releases, so it differs from the release of every service.
+  const isUpgrading =
+    services?.some((service) => service.release !== undefined && service.release !== release) === true;
+  const releases = new Map(isUpgrading ? services?.map((service) => [service.name, service.release]) : []);
+  const link = ({ kind: refKind, name }: ResourceRef): Html =>
+    html`<a href="${resourcePagePath({ kind: refKind, namespace, name })}">${refKind}/${name}</a>`;
+  return html`<section aria-label="Services by phase" id="services">
+    <h2>
+      Services by phase
+      <span class="segments" aria-hidden="true"
+        >${members.map((member) => html`<i class="${healthOf(member) ?? 'later'}"></i>`)}</span
+      >
+      <span class="note"
+        >${countReadyMembers(members)} of ${members.length}
+        Ready${typeof phase === 'string' && phase !== 'Ready' ? `, in phase ${phase}` : ''}</span
+      >
+    </h2>
+    ${isUpgrading ? html`<p id="release">The services are changing to a different release, one at a time. Release: <b>${release}</b>. ${rollback === undefined ? '' : `${rollback}.`}</p>` : ''}
+    <div class="stages">
+      ${stages.map(
+        (stage, index) =>
+          html`<section
+            aria-label="${stage.step}"
+            class="${countReadyMembers(stage.members) === stage.members.length ? '' : 'open'}"
+          >
+            <h3>${index + 1}. ${stage.step} ${renderStageBadge(stage)}</h3>
+            ${stage.members.map((member) => renderServiceCard(member, link, (text) => linkifyResourceNames(context, authorizer, cr, text), releases.get(member.name)))}
+          </section>`,
+      )}
+    </div>
+  </section>`;
+}
+
+/** The status fields of a control plane that this section shows. */
+interface ControlPlaneStatus {
+  readonly phase: string;
+  readonly release: string;
+  readonly rollback: string;
+  readonly services: readonly { readonly name: string; readonly release?: string }[];
+}
+
+function renderServiceCard(
+  member: OwnedResourceNode,
+  link: (ref: ResourceRef) => Html,
+  renderMessage: (message: string) => Html,
+  release: string | undefined,
+): Html {
+  const { kind, name, summary, blockedBy, blocks } = member;
+  if (summary === undefined)
+    return html`<div class="card later">
+      <strong>${kind}/${name}</strong> <span class="note">not created yet</span>
+    </div>`;
+  const isReady = summary.ready === 'True';
+  const statusText =
+    blockedBy === undefined ? renderMessage(getStatusMessage(summary)) : html`Waiting for ${link(blockedBy)}`;
+  return html`<div class="card ${summary.health}">
+    <strong>${link(member)}</strong> ${renderHealthBadge(summary.health)}
+    ${release === undefined ? '' : html`<span class="mono">${release}</span>`}
+    ${summary.state === 'Ready' ? '' : html`<span class="mono">${summary.state}</span>`}
+    ${isReady ? '' : html`<p>${statusText}</p>`}
+    ${isReady || blocks.length === 0 ? '' : html`<p class="note">Also affected: ${blocks.map((ref, index) => html`${index === 0 ? '' : ', '}${link(ref)}`)}</p>`}
+  </div>`;
+}
+
+/** Renders a badge with the worst health in the stage and the number of Ready services. */
+function renderStageBadge({ members }: OwnedResourceStage): Html {
+  const healths = members.flatMap((member) => healthOf(member) ?? []);
+  if (healths.length === 0) return html`<span class="note">not started</span>`;
+  const order: readonly ResourceHealth[] = [
+    'actionRequired',
+    'failed',
+    'unknown',
+    'paused',
+    'active',
+    'waiting',
+    'done',
+  ];
+  const fallback = healths.length < members.length ? 'active' : 'done';
+  const health = order.find((candidate) => healths.includes(candidate) && candidate !== 'done') ?? fallback;
+  return renderHealthBadge(health, `${countReadyMembers(members)} of ${members.length}`);
+}
+
+function healthOf({ summary }: OwnedResourceNode): ResourceHealth | undefined {
+  return summary?.health;
+}
+
+function countReadyMembers(members: readonly OwnedResourceNode[]): number {
+  return members.filter(({ summary }) => summary?.ready === 'True').length;
+}

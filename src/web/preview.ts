@@ -1,0 +1,197 @@
+import { z } from 'zod';
+import { createMergePatch } from '../kube/foreign-fields.ts';
+import { isApiError } from '../kube/errors.ts';
+import { Builtin, refOf, type KubeObject } from '../kube/object.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import { nextState } from '../machines/engine/machine/next-state.ts';
+import {
+  lifecyclePhases,
+  stepProgressValues,
+  type MachineInput,
+  type StepStatus,
+} from '../machines/engine/machine/machine-input.ts';
+import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
+import { parseCustomResource } from '../runtime/controller/snapshot.ts';
+import type { ResourceEvaluation, OperatorView } from '../runtime/server/operator-view.ts';
+import type { DryRunPatch, Authorizer } from './access/access.ts';
+import { HttpProblemError } from './api/problem.ts';
+import { StepDiagnosis, diagnoseSteps, TransitionDiagnosis, diagnoseTransitions } from './diagnosis.ts';
+
+/** Input of a preview: spec fields to change, and a lifecycle or step progress to assume. */
+export const PreviewRequest = z.strictObject({
+  spec: z.record(z.string(), z.unknown()).optional().describe('Top-level spec fields that replace the current values'),
+  lifecycle: z
+    .enum(lifecyclePhases)
+    .optional()
+    .describe('Lifecycle to assume. live means neither paused nor being deleted.'),
+  steps: z
+    .record(z.string(), z.enum(stepProgressValues))
+    .optional()
+    .describe('Progress to assume for each step, by step name'),
+});
+export type PreviewRequest = z.infer<typeof PreviewRequest>;
+
+/** Result of a preview: the transitions, step changes and first API requests that the input would cause. */
+export const ChangePreview = z.object({
+  from: z.string(),
+  to: z.string(),
+  path: z
+    .array(z.object({ from: z.string(), to: z.string() }))
+    .describe('Transitions that the resource would take, in order'),
+  transitions: z.array(TransitionDiagnosis).describe('Outgoing transitions of the predicted state'),
+  steps: z.array(StepDiagnosis.extend({ before: z.string() })).describe('Steps whose progress or message would change'),
+  requests: z
+    .array(z.object({ verb: z.string(), object: z.string(), why: z.string().optional() }))
+    .describe('First requests that the operator would send to the Kubernetes API'),
+});
+export type ChangePreview = z.infer<typeof ChangePreview>;
+
+/** Thrown if a preview request is invalid or not permitted. The message is shown to the user. */
+export class InvalidPreviewError extends Error {}
+
+/**
+ * Evaluates the state machine on a copy of the resource without writing anything.
+ *
+ * A changed spec is first sent to the API server as a dry run with the user's permissions, because the server enforces
+ * rules that the state machine does not know, such as immutable fields.
+ * @throws `InvalidPreviewError` if the request is invalid or not permitted.
+ */
+export async function previewChange(
+  {
+    view,
+    authorizer,
+    dryRun,
+  }: { readonly view: OperatorView; readonly authorizer: Authorizer; readonly dryRun: DryRunPatch },
+  kind: KindDefinition,
+  cr: KubeObject,
+  previewRequest: PreviewRequest,
+  signal: AbortSignal,
+): Promise<ChangePreview> {
+  const changed =
+    previewRequest.spec === undefined ? cr : await dryRunSpecChange(dryRun, kind, cr, previewRequest.spec, signal);
+  const current = await evaluateOrThrow(view, kind, cr, signal);
+  const proposed = changed === cr ? current : await evaluateOrThrow(view, kind, changed, signal);
+  await assertCanReadNewReferences(authorizer, cr, current, proposed);
+  const facts = applyAssumptions(kind, proposed.machineInput, previewRequest);
+  const decision = nextState(kind, readStoredStatus(cr)?.machine, facts);
+  const evaluation: ResourceEvaluation = { ...proposed, machineInput: facts, decision };
+  const before = new Map(diagnoseSteps(kind, current).map((step) => [step.name, step]));
+  return {
+    from: current.decision.state,
+    to: decision.state,
+    path: decision.transitions.map(({ from, to }) => ({ from, to })),
+    transitions: diagnoseTransitions(kind, evaluation),
+    steps: diagnoseSteps(kind, evaluation).flatMap((step) => {
+      const old = before.get(step.name);
+      return old?.is === step.is && old.message === step.message ? [] : [{ ...step, before: old?.is ?? 'todo' }];
+    }),
+    requests: proposed.actions.map((action) => ({
+      verb: action.verb,
+      object: `${action.type.kind}/${'ref' in action ? action.ref.name : action.object.metadata.name}`,
+      ...('why' in action ? { why: action.why } : {}),
+    })),
+  };
+}
+
+/** Returns the resource as the API server would store it with the given spec fields. */
+async function dryRunSpecChange(
+  dryRun: DryRunPatch,
+  kind: KindDefinition,
+  cr: KubeObject,
+  fields: Readonly<Record<string, unknown>>,
+  signal: AbortSignal,
+): Promise<KubeObject> {
+  const before = cr['spec'] ?? {};
+  const desired = { ...before, ...fields };
+  // Validate locally first, because the API server silently prunes unknown fields.
+  const parsed = parseCustomResource(kind, { ...cr, spec: desired });
+  if (typeof parsed === 'string') throw new InvalidPreviewError(parsed);
+  const patch = { metadata: { uid: cr.metadata.uid }, spec: createMergePatch(before, desired) };
+  try {
+    const { spec } = await dryRun(kind.type, refOf(cr), patch, signal);
+    return { ...cr, spec, metadata: { ...cr.metadata, generation: (cr.metadata.generation ?? 0) + 1 } };
+  } catch (error) {
+    if (!isApiError(error)) throw error;
+    if (!isApiError(error, 'Invalid', 'BadRequest', 'Forbidden', 'Conflict', 'NotFound'))
+      throw new HttpProblemError(
+        503,
+        'Service unavailable',
+        'The dry-run request to the Kubernetes API server failed, so the spec could not be validated. Try again.',
+      );
+    const causes = error.causes.map(({ field, message }) => [field, message].filter((part) => part !== '').join(': '));
+    throw new InvalidPreviewError(
+      `The Kubernetes API server rejected the change in a dry run: ${causes.length > 0 ? causes.join('; ') : error.message}`,
+    );
+  }
+}
+
+/**
+ * Throws if the new spec references an object that the user may not list. The preview would otherwise reveal whether a
+ * Secret exists, which keys it has and whether its values match the current Secret. For a custom resource, it would
+ * reveal the status.
+ */
+async function assertCanReadNewReferences(
+  authorizer: Authorizer,
+  cr: KubeObject,
+  current: ResourceEvaluation,
+  proposed: ResourceEvaluation,
+): Promise<void> {
+  const { namespace = '' } = cr.metadata;
+  const newReads = proposed.dependencies.filter(
+    ({ kind, name }) => !current.dependencies.some((read) => read.kind === kind && read.name === name),
+  );
+  for (const { kind } of newReads) {
+    const isAllowed =
+      kind === 'Secret' ? await authorizer.canList(Builtin.Secret, namespace) : authorizer.canView(kind, namespace);
+    if (!isAllowed)
+      throw new InvalidPreviewError(
+        `The new spec references a different ${kind}. To preview it, you need permission to list ${kind} objects in namespace ${namespace}.`,
+      );
+  }
+}
+
+async function evaluateOrThrow(
+  view: OperatorView,
+  kind: KindDefinition,
+  cr: KubeObject,
+  signal: AbortSignal,
+): Promise<ResourceEvaluation> {
+  const evaluation = await view.evaluate(kind, cr, signal);
+  if (typeof evaluation === 'string') throw new InvalidPreviewError(evaluation);
+  return evaluation;
+}
+
+function applyAssumptions(
+  kind: KindDefinition,
+  facts: MachineInput,
+  { lifecycle, steps = {} }: PreviewRequest,
+): MachineInput {
+  for (const name of Object.keys(steps)) {
+    if (facts.steps[name] === undefined && !Object.hasOwn(facts.deletion, name))
+      throw new InvalidPreviewError(
+        `${kind.declaration.kind} has no step '${name}'. Valid steps: ${[...kind.stepNames, ...Object.keys(facts.deletion)].join(', ')}`,
+      );
+  }
+  const overrideSteps = <T extends Readonly<Record<string, StepStatus>>>(stepStatuses: T): T =>
+    Object.fromEntries(
+      Object.entries(stepStatuses).map(([name, stepStatus]) => {
+        const is = steps[name];
+        return [
+          name,
+          is === undefined
+            ? stepStatus
+            : {
+                health: is,
+                healthy: is === 'done',
+                reason: 'Assumed',
+                message: `The preview assumes the progress '${is}' for this step`,
+              },
+        ];
+      }),
+    ) as T;
+  return {
+    lifecycle: lifecycle ?? facts.lifecycle,
+    steps: overrideSteps(facts.steps),
+    deletion: overrideSteps(facts.deletion),
+  };
+}

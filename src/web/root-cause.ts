@@ -1,0 +1,82 @@
+import { z } from 'zod';
+import { blockerCategories } from '../machines/engine/status/blocker-category.ts';
+import { getStatusMessage, type ResourceSummary } from './summary.ts';
+import { formatResourceKey } from './keys.ts';
+import { healthValues } from './health.ts';
+
+/** Identifies an object by kind and name within a known namespace. */
+export const ResourceRef = z.object({ kind: z.string(), name: z.string() });
+export type ResourceRef = z.infer<typeof ResourceRef>;
+
+/** The last resource in a chain of resources that wait for each other, and the reason why it is not Ready. */
+export const RootCause = z.object({
+  through: z
+    .array(ResourceRef)
+    .describe('Chain of blocking resources. Each one waits for the next, and the last one is the root cause.'),
+  health: z.enum(healthValues).describe('Health of the last resource in the chain'),
+  message: z.string().describe('Status message of the last resource in the chain'),
+  object: ResourceRef.optional().describe(
+    'Object that blocks the last resource in the chain. Omitted if the problem is in that resource itself.',
+  ),
+  reason: z.string().optional(),
+  since: z.string().optional().describe('Time when the problem started, in RFC 3339 format'),
+  needs: z
+    .enum(blockerCategories)
+    .optional()
+    .describe('Type of action or event that is required to resolve the problem'),
+});
+export type RootCause = z.infer<typeof RootCause>;
+
+/**
+ * Returns the resource, followed by the resource that it waits for, and so on until the root cause. The chain stops
+ * before a Ready resource or a cycle. `findResource` must return only resources in the same namespace that the user is
+ * allowed to see.
+ */
+export function followBlockingChain(
+  summary: ResourceSummary,
+  findResource: (ref: ResourceRef) => ResourceSummary | undefined,
+): [ResourceSummary, ...ResourceSummary[]] {
+  const chain: [ResourceSummary, ...ResourceSummary[]] = [summary];
+  const seen = new Set([formatResourceKey(summary)]);
+  for (let last = summary; ;) {
+    // A resource that needs manual action is the root cause, even if its message names another resource.
+    const { ready, cause } = last;
+    const next =
+      ready === 'True' || cause === undefined || cause.needs === 'UserAction' ? undefined : findResource(cause);
+    if (next === undefined || next.ready === 'True' || seen.has(formatResourceKey(next))) return chain;
+    seen.add(formatResourceKey(next));
+    chain.push(next);
+    last = next;
+  }
+}
+
+/**
+ * Returns the root cause of a blocked resource, or undefined if it is not waiting for another custom resource that is
+ * not Ready.
+ */
+export function findRootCause(
+  summary: ResourceSummary,
+  findResource: (ref: ResourceRef) => ResourceSummary | undefined,
+): RootCause | undefined {
+  const [, ...chain] = followBlockingChain(summary, findResource);
+  const last = chain.at(-1);
+  if (last === undefined) return undefined;
+  const object = getBlockingObject(last);
+  const { health, cause } = last;
+  return {
+    through: chain.map(({ kind, name }) => ({ kind, name })),
+    health,
+    message: getStatusMessage(last),
+    ...(object === undefined ? {} : { object }),
+    ...(cause === undefined ? {} : { reason: cause.reason, since: cause.since, needs: cause.needs }),
+  };
+}
+
+/**
+ * Returns the object that keeps the resource from being Ready. Returns undefined if nothing blocks the resource or if
+ * the problem is in the resource itself.
+ */
+export function getBlockingObject({ kind, name, cause, ready }: ResourceSummary): ResourceRef | undefined {
+  if (cause === undefined || ready === 'True' || (cause.kind === kind && cause.name === name)) return undefined;
+  return { kind: cause.kind, name: cause.name };
+}

@@ -1,0 +1,265 @@
+import { z } from 'zod';
+import type { KubeObject } from '../kube/object.ts';
+import { Annotation } from '../machines/engine/annotations.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import { getControllerRef } from '../machines/engine/ownership.ts';
+import { blockerCategories, type BlockerCategory } from '../machines/engine/status/blocker-category.ts';
+import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
+import { findLastSpecWrite } from './history/managed-fields.ts';
+import { formatResourceKey } from './keys.ts';
+import { healthValues, type ResourceHealth } from './health.ts';
+
+/** A one-row summary of a custom resource, derived only from its metadata and status. */
+export const ResourceSummary = z.object({
+  kind: z.string(),
+  namespace: z.string(),
+  name: z.string(),
+  uid: z.string(),
+  health: z
+    .enum(healthValues)
+    .describe(
+      'Overall health. done: Ready. active: work is in progress. waiting: blocked by another resource. failed: failing and retried automatically. actionRequired: needs manual intervention. paused: reconciliation is paused. unknown: the operator has not reconciled the current spec.',
+    ),
+  state: z.string().describe('Current state of the state machine, such as DBSynced or Deleting.Stopped'),
+  since: z.string().optional().describe('Time when the resource entered this state, in RFC 3339 format'),
+  ready: z.enum(['True', 'False', 'Unknown']),
+  reason: z.string().describe('Reason of the Ready condition'),
+  available: z
+    .enum(['True', 'False', 'Unknown'])
+    .describe('Whether the resource is serving requests, even if it is not Ready'),
+  waitingFor: z
+    .string()
+    .optional()
+    .describe('Message that names the object that blocks the resource and describes the problem'),
+  cause: z
+    .object({
+      kind: z.string(),
+      name: z.string(),
+      reason: z.string(),
+      since: z.string(),
+      needs: z.enum(blockerCategories),
+    })
+    .optional()
+    .describe('Machine-readable form of waitingFor'),
+  stalled: z.boolean().describe('Whether manual intervention is required'),
+  paused: z.boolean(),
+  failures: z.int().describe('Number of failed attempts of the Job that is being retried'),
+  retryAt: z.string().optional(),
+  generation: z.int(),
+  observedGeneration: z.int(),
+  created: z.string().optional(),
+  owner: z
+    .object({ kind: z.string(), name: z.string() })
+    .optional()
+    .describe('Resource that created this one and controls its spec'),
+});
+export type ResourceSummary = z.infer<typeof ResourceSummary>;
+
+/**
+ * Summarizes a custom resource. The status may be missing or malformed. If `now` (epoch milliseconds) is given, the
+ * health is `unknown` when a spec change has not been reconciled within `reconcileGracePeriodMs`.
+ */
+export function summarizeResource(kind: KindDefinition, cr: KubeObject, now?: number): ResourceSummary {
+  const status = readStoredStatus(cr);
+  const { metadata } = cr;
+  const conditions = status?.conditions ?? readRawConditions(cr);
+  const storedReady = conditions.find(({ type }) => type === 'Ready');
+  // The status predates the deletion if the operator has not reconciled the resource since.
+  const isStale = metadata.deletionTimestamp !== undefined && storedReady?.status === 'True';
+  const ready = isStale ? ({ ...storedReady, status: 'False', reason: 'Deleting' } as const) : storedReady;
+  const stalled = conditions.some(({ type, status }) => type === 'Stalled' && status === 'True');
+  const failures = Math.max(0, ...Object.values(status?.machine.attempts ?? {}).map(({ failures }) => failures));
+  const paused = metadata.annotations?.[Annotation.paused] === 'true';
+  const waitingFor =
+    status?.waitingFor ??
+    asString((cr['status'] as { waitingFor?: unknown } | undefined)?.waitingFor) ??
+    (metadata.deletionTimestamp === undefined ? undefined : 'The resource is being deleted');
+  const retryAt = status?.machine.retryAt;
+  // The state can remain Ready after a component fails. In that case, report when the Ready condition changed.
+  const degradedConditions = status?.machine.state === 'Ready' && ready?.status === 'False' ? status.conditions : [];
+  const since = degradedConditions.find(({ type }) => type === 'Ready')?.lastTransitionTime ?? status?.machine.since;
+  const reconciledGeneration = Math.max(status?.observedGeneration ?? 0, ready?.observedGeneration ?? 0);
+  const isReconcileOverdue =
+    now !== undefined && now - (unreconciledSince(cr, reconciledGeneration) ?? Infinity) > reconcileGracePeriodMs;
+  const available = conditions.find(({ type }) => type === 'Available')?.status ?? 'Unknown';
+  const controllerRef = getControllerRef(cr);
+  const { needs, reason } = status?.cause ?? {};
+  // A degraded resource that is also unavailable counts as failing, regardless of `cause.needs`.
+  const isDown = reason === 'Degraded' && available !== 'True';
+  const health = computeHealth({
+    ready: ready?.status === 'True',
+    needs: isDown ? 'Retry' : needs,
+    stalled,
+    failures,
+    paused,
+  });
+  return {
+    kind: kind.declaration.kind,
+    namespace: metadata.namespace ?? '',
+    name: metadata.name,
+    uid: metadata.uid ?? '',
+    health: isReconcileOverdue ? 'unknown' : health,
+    state: status?.machine.state ?? 'Pending',
+    ...(since === undefined ? {} : { since }),
+    ready: ready?.status ?? 'Unknown',
+    available,
+    reason: ready?.reason ?? 'NotSeen',
+    ...(waitingFor === undefined ? {} : { waitingFor }),
+    ...(status?.cause === undefined ? {} : { cause: status.cause }),
+    stalled,
+    paused,
+    failures,
+    ...(retryAt === undefined ? {} : { retryAt }),
+    generation: metadata.generation ?? 0,
+    observedGeneration: reconciledGeneration,
+    ...(metadata.creationTimestamp === undefined ? {} : { created: metadata.creationTimestamp }),
+    ...(controllerRef === undefined ? {} : { owner: { kind: controllerRef.kind, name: controllerRef.name } }),
+  };
+}
+
+/** Time within which a running operator is expected to reconcile a spec change. */
+export const reconcileGracePeriodMs = 15_000;
+
+/**
+ * Returns the time of the spec change that has not been reconciled, in epoch milliseconds. Returns undefined if there
+ * is no such change or its time is unknown.
+ */
+function unreconciledSince(cr: KubeObject, reconciledGeneration: number): number | undefined {
+  if (reconciledGeneration >= (cr.metadata.generation ?? 1)) return undefined;
+  const at = findLastSpecWrite(cr)?.at ?? (reconciledGeneration > 0 ? undefined : cr.metadata.creationTimestamp);
+  return at === undefined ? undefined : Date.parse(at);
+}
+
+function computeHealth(input: {
+  ready: boolean;
+  needs: BlockerCategory | undefined;
+  stalled: boolean;
+  failures: number;
+  paused: boolean;
+}): ResourceHealth {
+  if (input.paused) return 'paused';
+  if (input.ready) return 'done';
+  if (input.needs === 'Dependency') return 'waiting';
+  if (input.stalled || input.needs === 'UserAction') return 'actionRequired';
+  return input.failures > 0 || input.needs === 'Retry' ? 'failed' : 'active';
+}
+
+interface RawCondition {
+  readonly type: string;
+  readonly status: 'True' | 'False' | 'Unknown';
+  readonly reason: string;
+  readonly observedGeneration?: number;
+}
+
+function readRawConditions(cr: KubeObject): readonly RawCondition[] {
+  const { conditions } = (cr['status'] ?? {}) as { conditions?: unknown };
+  return Array.isArray(conditions) ? (conditions as RawCondition[]) : [];
+}
+
+function asString(value: unknown): string | undefined {
+  return typeof value === 'string' ? value : undefined;
+}
+
+/**
+ * Returns the message that explains the resource's readiness. The web UI, the HTTP API and the CLI all show this
+ * message.
+ */
+export function getStatusMessage({
+  waitingFor,
+  ready,
+  health,
+  generation,
+  observedGeneration,
+}: ResourceSummary): string {
+  if (ready === 'Unknown') return waitingFor ?? 'The operator has not reconciled this resource yet';
+  if (health === 'unknown' && observedGeneration < generation)
+    return 'The spec changed, but the operator has not reconciled the change yet';
+  return (
+    waitingFor ??
+    (health === 'unknown' ? 'The resource was Ready when the operator last reconciled it' : 'The resource is Ready')
+  );
+}
+
+/** Returns true if the resource is not Ready, or if its latest spec change is overdue for reconciliation. */
+export function isUnreadyOrOutdated({ ready, health, generation, observedGeneration }: ResourceSummary): boolean {
+  return ready !== 'True' || (health === 'unknown' && observedGeneration < generation);
+}
+
+/** Returns true if the resource is not Ready and its `status.cause` names `other`. */
+export function isBlockedBy(
+  { cause, ready }: ResourceSummary,
+  other: { readonly kind: string; readonly name: string },
+): boolean {
+  return ready !== 'True' && cause?.kind === other.kind && cause.name === other.name;
+}
+
+/** Counts the resources whose Ready condition is True. This can include paused resources. */
+export function countReadyResources(summaries: readonly ResourceSummary[]): number {
+  return summaries.filter(({ ready }) => ready === 'True').length;
+}
+
+/** Filter for resource lists. A resource must match every field that is set. */
+export const ResourceFilter = z.strictObject({
+  kind: z.string().optional(),
+  namespace: z.string().optional(),
+  state: z
+    .string()
+    .optional()
+    .describe('State name. A parent state, such as Deleting, also matches its nested states.'),
+  health: z.enum(healthValues).optional(),
+  waitingOn: z.string().optional().describe('Object that the resource is waiting for, as Kind/name'),
+  q: z
+    .string()
+    .max(200)
+    .optional()
+    .describe('Search terms. Each must occur in the kind, namespace, name or waitingFor message.'),
+});
+export type ResourceFilter = z.infer<typeof ResourceFilter>;
+
+export function matchesFilter(summary: ResourceSummary, filter: ResourceFilter): boolean {
+  const { kind, namespace, state, health, waitingOn, q } = filter;
+  if (kind !== undefined && summary.kind.toLowerCase() !== kind.toLowerCase()) return false;
+  if (namespace !== undefined && summary.namespace !== namespace) return false;
+  if (state !== undefined && summary.state !== state && !summary.state.startsWith(`${state}.`)) return false;
+  if (health !== undefined && summary.health !== health) return false;
+  const [blockerKind = '', name = ''] = waitingOn?.split('/') ?? [];
+  if (waitingOn !== undefined && !isBlockedBy(summary, { kind: blockerKind, name })) return false;
+  const searchText = `${summary.kind}/${summary.namespace}/${summary.name} ${summary.waitingFor ?? ''}`.toLowerCase();
+  return (
+    q === undefined ||
+    q
+      .toLowerCase()
+      .split(/\s+/)
+      .every((word) => searchText.includes(word))
+  );
+}
+
+/** Sorts by kind (in the order of `kinds`), then by namespace and name. */
+export function sortSummaries(
+  kinds: readonly KindDefinition[],
+  summaries: readonly ResourceSummary[],
+): ResourceSummary[] {
+  const order = new Map(kinds.map((kind, index) => [kind.declaration.kind, String(index).padStart(3, '0')]));
+  const sortKeys = new Map(summaries.map((summary) => [summary, sortKeyOf(order, summary)]));
+  return [...summaries].sort((a, b) => ((sortKeys.get(a) ?? '') < (sortKeys.get(b) ?? '') ? -1 : 1));
+}
+
+function sortKeyOf(order: ReadonlyMap<string, string>, { kind, namespace, name }: ResourceSummary): string {
+  return `${order.get(kind) ?? '999'}\u0000${namespace}\u0000${name}`;
+}
+
+/**
+ * Returns up to `limit` items that follow the key `after` in a sorted list. `next` is the key to pass for the following
+ * page.
+ */
+export function paginateSummaries(
+  list: readonly ResourceSummary[],
+  limit: number,
+  after: string | undefined,
+): { items: readonly ResourceSummary[]; next?: string; remaining: number } {
+  const from = after === undefined ? 0 : list.findIndex((summary) => formatResourceKey(summary) === after) + 1;
+  const items = list.slice(from, from + limit);
+  const last = items.at(-1);
+  const remaining = list.length - from - items.length;
+  return { items, remaining, ...(remaining > 0 && last !== undefined ? { next: formatResourceKey(last) } : {}) };
+}

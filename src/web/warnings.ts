@@ -1,0 +1,35 @@
+import type { KubeObject } from '../kube/object.ts';
+import { invalidAnnotationEvents } from '../machines/engine/request-annotations.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import { ROTATION_PENDING } from '../machines/engine/rotation-gate.ts';
+import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
+
+/**
+ * Returns messages about problems that do not affect readiness: unavailable capabilities (such as starting instances),
+ * a pending rotation and invalid annotations.
+ */
+export function getResourceWarnings(kind: KindDefinition, cr: KubeObject): string[] {
+  const warningConditions = (readStoredStatus(cr)?.conditions ?? []).filter(
+    ({ type, reason }) =>
+      type === ROTATION_PENDING || (type.endsWith('Available') && type !== 'Available' && reason !== 'Available'),
+  );
+  return [...warningConditions, ...invalidAnnotationEvents(kind, cr)].map(({ message }) => message);
+}
+
+/**
+ * Returns the warnings of several resources, with each message once per namespace. An owner repeats the warnings of its
+ * children, so the first resource that reports a message is kept.
+ */
+export function collectUniqueWarnings(
+  resources: readonly { readonly kind: KindDefinition; readonly cr: KubeObject }[],
+): { readonly resource: KubeObject; readonly message: string }[] {
+  const seen = new Set<string>();
+  return resources.flatMap(({ kind, cr }) =>
+    getResourceWarnings(kind, cr).flatMap((message) => {
+      const key = `${cr.metadata.namespace ?? ''}/${message}`;
+      if (seen.has(key)) return [];
+      seen.add(key);
+      return [{ resource: cr, message }];
+    }),
+  );
+}

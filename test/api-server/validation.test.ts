@@ -1,0 +1,183 @@
+import { randomUUID } from 'node:crypto';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { ApiError } from '../../src/kube/errors.ts';
+import { Builtin, type KubeObject } from '../../src/kube/object.ts';
+import { kinds } from '../../src/machines/index.ts';
+import { HttpKubeClient } from '../../src/runtime/client/client.ts';
+import { loadKubeConfig } from '../../src/runtime/client/kubeconfig.ts';
+import { systemClock } from '../../src/runtime/system.ts';
+import { mergePatch } from '../../src/sandbox/json.ts';
+import { admitCustomResource } from '../../src/sandbox/schema/custom-resource.ts';
+import { findCelRule } from '../support/cel-rules.ts';
+import { byTier } from '../support/tier.ts';
+import { allowImages } from './allowed-images.ts';
+import { kubectl } from './kubectl.ts';
+import { testClusterEnv } from './operator.ts';
+import {
+  acceptedResourceCases,
+  acceptedUpdateCases,
+  controlPlaneSectionKinds,
+  getCrdForKind,
+  expectedValidationCause,
+  getKindDefinition,
+  rejectedResourceCases,
+  rejectedUpdateCases,
+  buildCustomResource,
+  getCelRulesForField,
+  type AcceptedResourceCase,
+  type RejectedResourceCase,
+} from './validation-cases.ts';
+import { listFieldConstraints, getCrdSchema } from './validation/schema-constraints.ts';
+
+const namespace = `refusals-${randomUUID().slice(0, 8)}`;
+let client: HttpKubeClient;
+
+const sectionPath = new RegExp(`^spec\\.(${Object.keys(controlPlaneSectionKinds).join('|')})\\b`);
+
+// Most rows repeat a rule for another kind or another invalid value, and the sandbox validates all of them in
+// `npm test`. The gate sends only the first row of each rule to the API server.
+const selectedCases = byTier({
+  gate: [...new Map(rejectedResourceCases.toReversed().map((row) => [ruleOf(row), row])).values()],
+  nightly: rejectedResourceCases,
+});
+
+/** Identifies the rule that a row violates, regardless of the kind or control plane section that contains it. */
+function ruleOf({ kind, field, expectedError }: RejectedResourceCase): string {
+  const check =
+    typeof expectedError === 'string'
+      ? expectedError
+      : findCelRule(getCelRulesForField(kind, field), expectedError.rule).expression;
+  return `${field.replace(sectionPath, 'spec')} ${check}`;
+}
+
+beforeAll(async () => {
+  const kubeconfig = testClusterEnv('KUBECONFIG');
+  client = new HttpKubeClient(await loadKubeConfig({ clock: systemClock, kubeconfig }), { clock: systemClock });
+  await client.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } });
+  // These tests check the format of image references, not the allowlist.
+  await allowImages(client, namespace, 'quay.io', 'docker.io', 'registry.example.com:5000');
+});
+
+afterAll(async () => {
+  kubectl('apply', '-f', 'config/admission/images.yaml');
+  await client.delete(Builtin.Namespace, { name: namespace });
+  await client.close();
+});
+
+it.each(selectedCases)('$kind › rejects $description with the same message as the sandbox', async (row) => {
+  const object = buildCustomResource(row, { namespace });
+  const outcome = await captureRejection(() => client.create(getKindDefinition(row).type, object, { dryRun: true }));
+  expect(outcome.causes).toContainEqual(expectedValidationCause(row));
+  expect(outcome).toEqual(await captureRejection(() => validateInSandbox(object)));
+});
+
+it.each([
+  { kind: 'Nova', path: 'spec', spec: { virtType: 'xen', cellName: 'Cell_1', image: 'my image', replicas: -1 } },
+  { kind: 'OpenStackControlPlane', path: 'spec.nova', spec: { virtType: 'xen', cellName: 'Cell_1', replicas: -1 } },
+])('$kind › reports the other invalid fields together with an invalid enum value', async ({ kind, path, spec }) => {
+  const object = buildCustomResource({ kind, spec: path === 'spec' ? spec : { nova: spec } }, { namespace });
+  const outcome = await captureRejection(() => client.create(getKindDefinition(object).type, object, { dryRun: true }));
+  const fields = Object.keys(spec).map((name) => `${path}.${name}`);
+  expect(outcome.causes.map(({ field }) => field)).toEqual(expect.arrayContaining(fields));
+  expect(outcome).toEqual(await captureRejection(() => validateInSandbox(object)));
+});
+
+it.each(rejectedUpdateCases)(
+  '$kind › rejects $description with the same message as the sandbox',
+  async ({ patch, ...row }) => {
+    const { old, update } = await prepareUpdate(row, patch);
+    const outcome = await captureRejection(update);
+    expect(outcome.causes).toContainEqual(expectedValidationCause(row));
+    expect(outcome).toEqual(
+      await captureRejection(() => validateInSandbox(mergePatch(old, { spec: patch }) as KubeObject, old)),
+    );
+  },
+);
+
+it.each(acceptedResourceCases)(
+  '$kind › accepts $description, stores the same spec as the sandbox, and the operator parses it',
+  async (row) => {
+    const object = buildCustomResource(row, { namespace });
+    const { spec } = await client.create(getKindDefinition(row).type, object, { dryRun: true });
+    expect(spec).toEqual(validateInSandbox(object)['spec']);
+    expect(getKindDefinition(row).declaration.spec.parse(spec)).toEqual(spec);
+  },
+);
+
+it.each(acceptedUpdateCases)(
+  '$kind › accepts $description and applies the rest of the patch',
+  async ({ patch, ...row }) => {
+    const { update } = await prepareUpdate(row, patch);
+    expect((await update())['spec']).toMatchObject(patch);
+  },
+);
+
+describe.each(kinds.map((kind) => kind.type))('$kind', ({ kind, plural, group }) => {
+  it('stores the CRD schema unchanged and applies the same defaults as the operator', async () => {
+    const name = `${plural}.${group}`;
+    const stored = JSON.parse(kubectl('get', 'crd', name, '-o', 'json')) as KubeObject;
+    expect(getCrdSchema(stored)).toEqual(getCrdSchema(getCrdForKind(kind)));
+    const { minimalSpec } = getKindDefinition({ kind }).declaration;
+    const object = buildCustomResource(
+      { kind, ...(minimalSpec === undefined ? {} : { spec: minimalSpec }) },
+      { namespace },
+    );
+    const { spec } = await client.create(getKindDefinition({ kind }).type, object, { dryRun: true });
+    expect(spec).toEqual(getKindDefinition({ kind }).declaration.spec.parse(minimalSpec ?? {}));
+  });
+
+  it('supports kubectl explain for its most deeply nested field', () => {
+    const depth = (path: string): number => path.split('.').length;
+    const paths = listFieldConstraints(getCrdForKind(kind)).flatMap(({ path, isValueField }) =>
+      isValueField ? [path] : [],
+    );
+    const [deepest = 'spec'] = paths.filter((path) => !path.includes('*')).toSorted((a, b) => depth(b) - depth(a));
+    const fieldPath = deepest.replaceAll('[]', '');
+    expect(kubectl('explain', `${plural}.${fieldPath}`)).toContain(`FIELD: ${fieldPath.split('.').at(-1)} <`);
+  });
+});
+
+/** Creates the resource of a test case. Returns it with a function that sends the update. */
+async function prepareUpdate(
+  row: Omit<AcceptedResourceCase, 'description'>,
+  patch: object,
+): Promise<{ old: KubeObject; update: () => Promise<KubeObject> }> {
+  const { type } = getKindDefinition(row);
+  const name = `cr-${randomUUID().slice(0, 8)}`;
+  const old = await client.create(type, buildCustomResource(row, { namespace, name }));
+  return { old, update: () => client.mergePatch(type, { namespace, name }, { spec: patch }) };
+}
+
+function validateInSandbox(object: KubeObject, old?: KubeObject): KubeObject {
+  const { type } = getKindDefinition(object);
+  return admitCustomResource(getCrdForKind(object.kind), type, object, old, { fieldValidation: 'Strict' }).object;
+}
+
+interface Rejection {
+  readonly reason: string;
+  /** The sorted words of the message, because the API server validates fields in no fixed order. */
+  readonly words: readonly string[];
+  readonly causes: readonly { readonly field: string; readonly message: string }[];
+}
+
+async function captureRejection(request: () => unknown): Promise<Rejection> {
+  try {
+    await request();
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    // The client prefixes the message with the request.
+    const message = error.message.replace(/^(create|mergePatch) \S+ \S+: /, '');
+    return { reason: error.reason, words: message.split(/[ ,[\]]+/).toSorted(), causes: causesOf(error) };
+  }
+  throw new Error('the request was accepted');
+}
+
+/** Returns the causes sorted by field. Unknown fields appear only in the message, so they are parsed from it. */
+function causesOf({ causes, message }: ApiError): Rejection['causes'] {
+  const unknown = [...message.matchAll(/unknown field "(.+?)"/g)].map(([match, field = '']) => ({
+    field,
+    message: match,
+  }));
+  const all = causes.length > 0 ? causes.map(({ field, message }) => ({ field, message })) : unknown;
+  return all.toSorted((a, b) => (`${a.field} ${a.message}` < `${b.field} ${b.message}` ? -1 : 1));
+}

@@ -1,0 +1,338 @@
+import {
+  withInvalidCases,
+  enumFieldCases,
+  integerFieldCases,
+  type FieldValidationCases,
+  unsupportedFlagCases,
+  objectFieldCases,
+  type InvalidSpecCase,
+  unsupportedFieldCases,
+  unsupportedValueCase,
+  celRuleMatching,
+  type ValidSpecCase,
+  stringFieldCases,
+  invalidValueCase,
+} from './field-cases.ts';
+import { publicEndpointCases } from './endpoints.ts';
+import { extraConfigCases } from './extra-config.ts';
+import {
+  certificateOptionCases,
+  issuerRefCases,
+  withImmutabilityCases,
+  networkPolicyCases,
+  nodeRolloutCases,
+  multiImageFieldCases,
+  releaseFieldCases,
+  secretNameCases,
+  storageFieldCases,
+} from './shared-fields.ts';
+
+/** The test cases that are specific to one kind. They add to or override `sharedFieldCases`. */
+export interface KindValidationCases {
+  readonly maxNameLength?: number;
+  /** The smallest valid spec. */
+  readonly minimal?: object;
+  readonly fields: Readonly<Record<string, FieldValidationCases>>;
+  readonly invalid?: readonly InvalidSpecCase[];
+  /** Additional specs that must be accepted. */
+  readonly valid?: readonly ValidSpecCase[];
+}
+
+const invalidNames = ['', '1st', 'One', 'one-', 'a_b'];
+
+const oneReplica: FieldValidationCases = {
+  ...withInvalidCases(
+    integerFieldCases('replicas', 32),
+    unsupportedValueCase('replicas', 2, celRuleMatching('self.replicas <= 1')),
+  ),
+  typical: 1,
+  boundary: 1,
+};
+const oneMember = (name: string): FieldValidationCases => ({
+  ...withInvalidCases(
+    integerFieldCases(name, 5),
+    unsupportedValueCase(name, 3, celRuleMatching('self.enableRaftClustering || (')),
+  ),
+  typical: 1,
+  boundary: 1,
+});
+
+const invalidTokenLifetime = (section: string, key: string, value: string): InvalidSpecCase => ({
+  description: `the option ${key} of [${section}] with ${value}`,
+  spec: { extraConfig: [{ file: 'keystone.conf', section, key, value }] },
+  field: 'spec.extraConfig[0]',
+  expectedError: celRuleMatching("'allow_expired_window'"),
+});
+
+/** Returns the cases for an enum of which this version supports only the first value. */
+function onlyFirstValueSupported(name: string, values: readonly string[]): FieldValidationCases {
+  const expectedError = celRuleMatching(`self.${name} == '${values[0]}'`);
+  return withInvalidCases(
+    enumFieldCases(name, values),
+    ...values.slice(1).map((value) => unsupportedValueCase(name, value, expectedError)),
+  );
+}
+
+/** Returns the cases for the fields of a server that runs as a cluster if `clusterFlag` is true. */
+function clusterableServerFields(clusterFlag: string): Readonly<Record<string, FieldValidationCases>> {
+  return {
+    replicas: {
+      ...withInvalidCases(
+        integerFieldCases('replicas', 5),
+        unsupportedValueCase(
+          'replicas',
+          3,
+          celRuleMatching(`self.${clusterFlag} || !has(self.replicas) || self.replicas <= 1`),
+        ),
+      ),
+      typical: 1,
+      boundary: 1,
+    },
+    [clusterFlag]: enableOnlyFlag(clusterFlag),
+    spread,
+  };
+}
+
+/** Returns the cases for a flag that cannot be disabled after it has been enabled. */
+function enableOnlyFlag(name: string): FieldValidationCases {
+  const disable = { description: `disabling ${name}`, spec: { [name]: true }, patch: { [name]: false } };
+  return {
+    invalid: [invalidValueCase(name, 'yes', 'must be of type boolean: "string"')],
+    invalidUpdates: [{ ...disable, field: 'spec', expectedError: celRuleMatching(`!oldSelf.${name}`) }],
+    typical: false,
+    boundary: true,
+  };
+}
+
+function clusterSizeCases(clusterFlag: string, cluster: string): Pick<KindValidationCases, 'invalid' | 'valid'> {
+  const clusterOf = (replicas: number) => ({
+    description: `${cluster} of ${replicas}`,
+    spec: { [clusterFlag]: true, replicas },
+  });
+  return {
+    invalid: [2, 4].map((replicas) => ({
+      ...clusterOf(replicas),
+      field: 'spec',
+      expectedError: celRuleMatching('self.replicas in [0, 1, 3, 5]'),
+    })),
+    valid: [0, 3, 5].map(clusterOf),
+  };
+}
+
+const spread = enumFieldCases('spread', ['Required', 'Preferred']);
+
+export const validationCasesByKind: Readonly<Record<string, KindValidationCases>> = {
+  MariaDB: {
+    fields: {
+      ...clusterableServerFields('galeraEnabled'),
+      backupMaxAgeHours: integerFieldCases('backupMaxAgeHours', 8760, 1),
+    },
+    ...clusterSizeCases('galeraEnabled', 'a Galera cluster'),
+  },
+  RabbitMQ: {
+    fields: clusterableServerFields('clusterEnabled'),
+    ...clusterSizeCases('clusterEnabled', 'a cluster of brokers'),
+  },
+  Memcached: {
+    fields: { replicas: oneReplica },
+  },
+  OVNNetwork: {
+    fields: {
+      image: multiImageFieldCases('ovn-nb-db-server'),
+      northboundDBReplicas: oneMember('northboundDBReplicas'),
+      southboundDBReplicas: oneMember('southboundDBReplicas'),
+      northdReplicas: integerFieldCases('northdReplicas', 9),
+      dbStorage: storageFieldCases('dbStorage'),
+      enableRaftClustering: enableOnlyFlag('enableRaftClustering'),
+      spread,
+      openVSwitchUpdateStrategy: enumFieldCases('openVSwitchUpdateStrategy', ['RollingUpdate', 'OnDelete']),
+      sharedWithCNI: unsupportedFlagCases('sharedWithCNI'),
+      externalNorthboundDB: unsupportedFieldCases(
+        stringFieldCases('externalNorthboundDB', 255, ['', 'ovn.example.com', 'udp:ovn:6641', 'tcp:'], {}),
+        'externalNorthboundDB',
+        'tcp:ovn.example.com:6641',
+      ),
+    },
+    invalid: ['northboundDBReplicas', 'southboundDBReplicas'].map((name) => ({
+      description: `a cluster with 4 ${name}`,
+      spec: { enableRaftClustering: true, [name]: 4 },
+      field: 'spec',
+      expectedError: celRuleMatching('DBReplicas in [0, 1, 3, 5]'),
+    })),
+    valid: [
+      {
+        description: 'clusters of three',
+        spec: { enableRaftClustering: true, northboundDBReplicas: 3, southboundDBReplicas: 3 },
+      },
+    ],
+  },
+  Keystone: {
+    fields: {
+      fernetKeyRotationInterval: integerFieldCases('fernetKeyRotationInterval', 8760, 1),
+      extraConfig: withInvalidCases(
+        extraConfigCases('keystone.conf'),
+        invalidTokenLifetime('token', 'expiration', '1h'),
+        invalidTokenLifetime('Token', 'expiration', '99999999'),
+        invalidTokenLifetime('token', 'allow_expired_window', ''),
+      ),
+    },
+  },
+  Glance: {
+    fields: {
+      replicas: oneReplica,
+      storageType: onlyFirstValueSupported('storageType', ['pvc', 'ceph', 'swift']),
+      cephPoolName: unsupportedFieldCases(
+        stringFieldCases('cephPoolName', 64, ['', 'a b', '-a', 'a/b'], {}),
+        'cephPoolName',
+        'images',
+      ),
+    },
+  },
+  Neutron: {
+    fields: {
+      image: multiImageFieldCases('neutron-server'),
+      mechanism: onlyFirstValueSupported('mechanism', ['ovn', 'ovs']),
+      externalBridge: withInvalidCases(
+        stringFieldCases('externalBridge', 15, invalidNames, {
+          typical: 'br-provider',
+          boundary: `br-${'z'.repeat(12)}`,
+        }),
+        ...['cni0', 'docker0', 'br0', 'br-int', 'br-0123456789ab'].map((reservedName) =>
+          invalidValueCase('externalBridge', reservedName, celRuleMatching("'^br-'")),
+        ),
+      ),
+      tunnelType: onlyFirstValueSupported('tunnelType', ['geneve', 'vxlan', 'gre']),
+      novaMetadataHost: stringFieldCases(
+        'novaMetadataHost',
+        253,
+        ['', 'http://nova', 'nova metadata', '-nova', 'nova_metadata'],
+        {
+          typical: '2001:db8::1',
+          boundary: 'a'.repeat(253),
+        },
+      ),
+    },
+  },
+  Nova: {
+    fields: {
+      image: multiImageFieldCases('nova-api'),
+      virtType: enumFieldCases('virtType', ['kvm', 'qemu', 'fake'], 'fake'),
+      cellName: withImmutabilityCases(
+        withInvalidCases(
+          stringFieldCases('cellName', 32, invalidNames, {
+            typical: 'my-cell',
+            boundary: 'a'.repeat(32),
+          }),
+          unsupportedValueCase('cellName', 'cell0', celRuleMatching("self.cellName != 'cell0'")),
+        ),
+        'cellName',
+      ),
+      computeReplicas: withInvalidCases(
+        integerFieldCases(
+          { path: 'computeReplicas', toSpec: (value) => ({ virtType: 'fake', computeReplicas: value }) },
+          32,
+        ),
+        ...[{}, { virtType: 'qemu' }].map((spec) => ({
+          description: `computeReplicas with ${JSON.stringify(spec)}`,
+          spec: { ...spec, computeReplicas: 1 },
+          field: 'spec',
+          expectedError: celRuleMatching('!has(self.computeReplicas)'),
+        })),
+      ),
+      nodeRollout: withInvalidCases(nodeRolloutCases, {
+        description: 'nodeRollout with the fake driver',
+        spec: { virtType: 'fake', nodeRollout: {} },
+        field: 'spec',
+        expectedError: celRuleMatching('!has(self.nodeRollout)'),
+      }),
+      ephemeralStorage: onlyFirstValueSupported('ephemeralStorage', ['local', 'ceph']),
+    },
+  },
+  OpenStackControlPlane: {
+    maxNameLength: 20,
+    minimal: { ovnNetwork: {} },
+    fields: {
+      release: releaseFieldCases,
+      availability: {
+        ...enumFieldCases('availability', ['Single', 'HA']),
+        invalidUpdates: [
+          {
+            description: 'a change of availability from HA to Single',
+            spec: { availability: 'HA' },
+            patch: { availability: 'Single' },
+            field: 'spec',
+            expectedError: celRuleMatching('oldSelf.availability'),
+          },
+        ],
+      },
+      storageBackend: onlyFirstValueSupported('storageBackend', ['pvc', 'ceph', 'lvm']),
+      networkBackend: onlyFirstValueSupported('networkBackend', ['ovn', 'ovs']),
+      endpoints: publicEndpointCases,
+      networkPolicy: withInvalidCases(networkPolicyCases, {
+        description: 'compute nodes without networkPolicy.nodeCIDRs',
+        spec: { networkPolicy: {}, nova: { virtType: 'qemu' } },
+        field: 'spec',
+        expectedError: celRuleMatching('self.networkPolicy.nodeCIDRs'),
+      }),
+      tls: objectFieldCases('tls', {
+        enabled: {
+          invalid: [invalidValueCase('tls.enabled', 'yes', 'must be of type boolean: "string"')],
+          typical: true,
+          boundary: false,
+        },
+        caSecretName: secretNameCases('tls.caSecretName'),
+        issuerRef: issuerRefCases,
+        certificate: certificateOptionCases({}),
+      }),
+    },
+    invalid: [
+      { description: 'no spec', field: 'spec', expectedError: 'Required value' },
+      ...[
+        { mariadb: { replicas: 3 } },
+        { rabbitmq: { replicas: 3 } },
+        { ovnNetwork: { northboundDBReplicas: 3 } },
+        { ovnNetwork: { southboundDBReplicas: 5 } },
+      ].map((spec) => ({
+        description: `${JSON.stringify(spec)} without high availability`,
+        spec,
+        field: 'spec',
+        expectedError: celRuleMatching('self.mariadb.replicas <= 1'),
+      })),
+      ...[{ mariadb: { replicas: 2 } }, { rabbitmq: { replicas: 4 } }].map((spec) => ({
+        description: `${JSON.stringify(spec)}, an even number`,
+        spec: { availability: 'HA', ...spec },
+        field: 'spec',
+        expectedError: celRuleMatching('self.mariadb.replicas in [0, 1, 3, 5]'),
+      })),
+      {
+        description: 'an OVN database with four members',
+        spec: { availability: 'HA', ovnNetwork: { northboundDBReplicas: 4 } },
+        field: 'spec.ovnNetwork',
+        expectedError: celRuleMatching('DBReplicas in [0, 1, 3, 5]'),
+      },
+      { description: 'null as spec', spec: null, field: 'spec', expectedError: 'Required value' },
+      ...[{ ovnNetwork: null }, { ovnNetwork: null, networkBackend: 'ovn', neutron: {} }].map((spec) => ({
+        description: `${JSON.stringify(spec)}: no OVN at all`,
+        spec,
+        field: 'spec',
+        expectedError: celRuleMatching("self.networkBackend != 'ovn'"),
+      })),
+      invalidValueCase(
+        'neutron.ovnRef',
+        'my-ovn',
+        celRuleMatching('!has(self.ovnNetwork) || !has(self.neutron.ovnRef)'),
+        {
+          description: 'two OVNs',
+          field: 'spec',
+        },
+      ),
+    ],
+    valid: [
+      { description: 'an existing OVNNetwork', spec: { ovnNetwork: null, neutron: { ovnRef: 'my-ovn' } } },
+      {
+        description: 'null for every section',
+        spec: { mariadb: null, keystone: null, neutron: null, nova: null, tls: null },
+      },
+    ],
+  },
+};

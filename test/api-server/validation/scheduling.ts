@@ -1,0 +1,134 @@
+import {
+  enumFieldCases,
+  integerFieldCases,
+  type FieldValidationCases,
+  stringFormatRule,
+  objectFieldCases,
+  oversizedString,
+  withValidValues,
+  quantityFieldCases,
+  celRuleMatching,
+  stringFieldCases,
+  unknownFieldCase,
+  invalidValueCase,
+} from './field-cases.ts';
+
+function resourceListCases(path: string): FieldValidationCases {
+  const invalidCpu = ['', 'two', '1Gi', '-1', -1, 10_001];
+  const invalidMemory = ['512m', '2GB', '-1Gi', 2];
+  return objectFieldCases(path, {
+    cpu: quantityFieldCases(`${path}.cpu`, invalidCpu, {
+      typical: '500m',
+      boundary: '9999.999',
+      valid: [2, '.5', '0.0005', 0],
+    }),
+    memory: quantityFieldCases(`${path}.memory`, invalidMemory, {
+      typical: '512Mi',
+      boundary: '1Mi',
+      valid: [1_073_741_824, 0],
+    }),
+  });
+}
+
+export const resourceRequirementsCases: FieldValidationCases = withValidValues(
+  objectFieldCases(
+    'resources',
+    { requests: resourceListCases('resources.requests'), limits: resourceListCases('resources.limits') },
+    [
+      invalidValueCase(
+        'resources',
+        { requests: { cpu: '2' }, limits: { cpu: '1500m' } },
+        celRuleMatching('self.limits.cpu'),
+      ),
+      invalidValueCase(
+        'resources',
+        { requests: { memory: '1Gi' }, limits: { memory: '1000Mi' } },
+        celRuleMatching('self.limits.memory'),
+      ),
+    ],
+  ),
+  'resources',
+  null,
+  { limits: null },
+);
+
+export const labelsWithLongestKeys = (length: number): object =>
+  Object.fromEntries(Array.from({ length }, (_, i) => [`${'a'.repeat(188)}/${'b'.repeat(62)}${i % 10}`, 'x']));
+const numberedLabels = (length: number): object =>
+  Object.fromEntries(Array.from({ length }, (_, i) => [`label-${i}`, 'x'.repeat(63)]));
+
+export const nodeSelectorCases: FieldValidationCases = withValidValues(
+  {
+    invalid: [
+      ...['', 'a b', '__proto__', 'a'.repeat(64), `${'a'.repeat(190)}/${'b'.repeat(63)}`, oversizedString].map((key) =>
+        invalidValueCase('nodeSelector', { [key]: 'x' }, celRuleMatching('self.all(key,')),
+      ),
+      ...['-ssd', 'größe'].map((disk) =>
+        invalidValueCase('nodeSelector', { disk }, stringFormatRule, { field: 'spec.nodeSelector[disk]' }),
+      ),
+      invalidValueCase('nodeSelector.disk', true, 'must be of type string: "boolean"'),
+      invalidValueCase('nodeSelector.disk', 'x'.repeat(64), 'may not be more than 63'),
+      invalidValueCase('nodeSelector', numberedLabels(17), 'at most 16 items'),
+      invalidValueCase('nodeSelector', [], 'must be of type object: "array"'),
+    ],
+    typical: { 'openstack.k8s.io/control-plane': 'enabled' },
+    boundary: { ...labelsWithLongestKeys(5), ...numberedLabels(10), empty: '' },
+  },
+  'nodeSelector',
+  { constructor: 'x' },
+  {},
+);
+
+/** Locates a field inside an otherwise valid toleration. */
+const tolerationField = (name: string, rest: object = {}) => ({
+  path: `tolerations[0].${name}`,
+  toSpec: (value: unknown) => ({ tolerations: [{ operator: 'Exists', ...rest, [name]: value }] }),
+});
+const tolerationItem = { path: 'tolerations[0]', toSpec: (value: unknown) => ({ tolerations: [value] }) };
+const equal = { key: 'a', operator: 'Equal' };
+const evicting = { effect: 'NoExecute' };
+const toleration = {
+  key: 'example.com/dedicated',
+  operator: 'Equal',
+  value: 'cloud',
+  effect: 'NoExecute',
+  tolerationSeconds: 0,
+};
+
+export const tolerationCases: FieldValidationCases = {
+  invalid: [
+    invalidValueCase(
+      'tolerations',
+      Array.from({ length: 17 }, () => ({ operator: 'Exists' })),
+      'at most 16 items',
+    ),
+    invalidValueCase('tolerations', {}, 'must be of type array: "object"'),
+    invalidValueCase(tolerationItem, null, 'must be of type object: "null"'),
+    unknownFieldCase(tolerationItem),
+    ...stringFieldCases(tolerationField('key'), 253, ['a/b/c', 'a b'], {}).invalid,
+    ...enumFieldCases(tolerationField('operator'), ['Exists', 'Equal']).invalid,
+    ...stringFieldCases(tolerationField('value', equal), 63, ['x y', '-'], {}).invalid,
+    ...enumFieldCases(tolerationField('effect'), ['NoSchedule', 'PreferNoSchedule', 'NoExecute']).invalid,
+    ...integerFieldCases(tolerationField('tolerationSeconds', evicting), 86_400).invalid,
+    invalidValueCase(
+      tolerationItem,
+      { key: 'a', operator: 'Exists', value: 'x' },
+      celRuleMatching("self.operator != 'Exists'"),
+    ),
+    invalidValueCase(tolerationItem, {}, celRuleMatching('has(self.key) ||')),
+    ...['NoSchedule', 'PreferNoSchedule'].map((effect) =>
+      invalidValueCase(
+        tolerationItem,
+        { operator: 'Exists', effect, tolerationSeconds: 60 },
+        celRuleMatching('self.tolerationSeconds'),
+      ),
+    ),
+  ],
+  typical: [toleration],
+  boundary: Array.from({ length: 16 }, (_, i) => ({
+    ...toleration,
+    key: `${'a'.repeat(187)}/${'b'.repeat(61)}${String(i).padStart(2, '0')}`,
+    value: 'x'.repeat(63),
+    tolerationSeconds: 86_400,
+  })),
+};

@@ -1,0 +1,128 @@
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { keystone } from '../../src/machines/kinds/keystone/index.ts';
+import { hostileValues, isRejectedByEncoding, randomAsciiPasswords } from './hostile-values.ts';
+import { parseWithPython, runSubprocess } from './subprocess.ts';
+import { MariaDBTestServer } from './mariadb-server.ts';
+import { renderConfigFiles, renderJobContainer, type ResourceFixture } from './render.ts';
+
+/**
+ * The results of logging in with the right password and with a wrong one.
+ *
+ * These tests follow the password of a service's database user along both paths. The Job passes it in SQL to the
+ * MariaDB client. The service reads it from keystone.conf with oslo.config and logs in with SQLAlchemy and PyMySQL.
+ */
+interface LoginResult {
+  readonly right: unknown;
+  readonly wrong: unknown;
+}
+
+const encodable = hostileValues.filter((row) => !isRejectedByEncoding(row, 'sql'));
+const values = [...encodable.map(({ value }) => value), ...randomAsciiPasswords];
+const resourceName = (index: number): string => `v${index}`;
+const logins: LoginResult[] = [];
+let server: MariaDBTestServer;
+
+beforeAll(async () => {
+  server = await MariaDBTestServer.start('root');
+  for (const [index, { value }] of encodable.entries())
+    await runJob([buildFixture(index, value)], 'db-create', 'database.sql');
+  await runJob(
+    values.map((value, index) => buildFixture(index, value)).slice(encodable.length),
+    'db-create',
+    'database.sql',
+  );
+  logins.push(...(await tryLogins(values)));
+});
+afterAll(() => server.stop());
+
+it.each(encodable.map(({ description }, index) => ({ what: description, index })))(
+  '$what: gives access to only its own database',
+  ({ index }) => {
+    expectLogin(index);
+  },
+);
+
+it(`gives each of ${randomAsciiPasswords.length} random passwords access to only its own database`, () => {
+  for (let index = encodable.length; index < values.length; index++) expectLogin(index);
+});
+
+it('rejects a password with one extra character', () => {
+  for (const { wrong } of logins) expect(wrong).toMatch(/^\(1045, "Access denied for user/);
+});
+
+it('creates only the requested users and databases', async () => {
+  const users = await server.query("SELECT User FROM mysql.global_priv WHERE User LIKE 'v%' ORDER BY User");
+  expect(users).toEqual(values.map((_, index) => `v${index}__keystone`).sort());
+  expect(await server.query("SHOW DATABASES LIKE 'v%'")).toEqual(users);
+});
+
+it('accepts the new password and rejects the old one after a rotation', async () => {
+  const rotated = values.slice(0, 40).toReversed();
+  await runJob(
+    rotated.map((value, index) => buildFixture(index, value)),
+    'db-create',
+    'database.sql',
+  );
+  const before = await tryLogins(values.slice(0, 40), 'old');
+  expect(before.filter(({ right }) => typeof right !== 'string')).toEqual([]);
+  const after = await tryLogins(rotated);
+  for (const [index, { right }] of after.entries()) expect(right).toEqual(expectedSession(index));
+});
+
+it('drops only the requested database and user', async () => {
+  for (const [index, value] of values.slice(0, 10).entries())
+    await runJob([buildFixture(index, value)], 'db-drop', 'drop.sql');
+  const remaining = values
+    .map((_, index) => `v${index}__keystone`)
+    .slice(10)
+    .sort();
+  expect(await server.query("SELECT User FROM mysql.global_priv WHERE User LIKE 'v%' ORDER BY User")).toEqual(
+    remaining,
+  );
+  expect(await server.query("SHOW DATABASES LIKE 'v%'")).toEqual(remaining);
+});
+
+function buildFixture(index: number, value: string): ResourceFixture {
+  const name = resourceName(index);
+  const secrets = { mine: { password: value }, [`${name}-admin-password`]: { password: 'x' } };
+  return { kind: keystone, name, spec: { database: { secretName: 'mine' } }, secrets };
+}
+
+/**
+ * Runs the Job's real command on the concatenated SQL files of all fixtures. A value that escapes its quotes then
+ * breaks the statements that follow it.
+ */
+async function runJob(fixtures: readonly ResourceFixture[], id: 'db-create' | 'db-drop', file: string): Promise<void> {
+  const [first] = fixtures;
+  if (first === undefined) throw new Error('at least one fixture is required');
+  const texts = await Promise.all(
+    fixtures.map(async (fixture) => (await renderConfigFiles(fixture, server.rewriteForHost))[file] ?? ''),
+  );
+  server.writeConfigFile(file, texts.join(''));
+  const { command } = await renderJobContainer(first, id, server.rewriteForHost);
+  const { code, stdout, stderr } = await runSubprocess(command);
+  expect({ code, stdout, stderr }, JSON.stringify(first.secrets)).toEqual({ code: 0, stdout: '', stderr: '' });
+}
+
+/** Logs in with the connection URL in each rendered keystone.conf. */
+async function tryLogins(passwords: readonly string[], suffix = ''): Promise<LoginResult[]> {
+  const files = await Promise.all(
+    passwords.map((value, index) => renderConfigFiles(buildFixture(index, value), server.rewriteForHost)),
+  );
+  const paths = files.map((file, index) =>
+    server.writeConfigFile(`${resourceName(index)}${suffix}.conf`, file['keystone.conf'] ?? ''),
+  );
+  return parseWithPython<LoginResult>(
+    'login',
+    paths.map((path) => [path]),
+  );
+}
+
+function expectLogin(index: number): void {
+  expect(logins[index]?.right, JSON.stringify(values[index])).toEqual(expectedSession(index));
+}
+
+function expectedSession(index: number): object {
+  const database = `v${index}__keystone`;
+  return { 'CURRENT_USER()': `${database}@%`, 'DATABASE()': database };
+}

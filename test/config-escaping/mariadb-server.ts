@@ -1,0 +1,152 @@
+import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
+import { tmpdir, userInfo } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { mariadb } from '../../src/machines/kinds/mariadb/index.ts';
+import { createTestCa, issueTestTlsSecretData } from '../support/certificates.ts';
+import { runSubprocess } from './subprocess.ts';
+import { renderConfigFiles, type ResourceFixture, type HostPathRewriter } from './render.ts';
+
+type InitStatements = (server: MariaDBTestServer) => Promise<string>;
+const noStatements: InitStatements = () => Promise.resolve('');
+
+/** A dedicated MariaDB process on the loopback interface. The same files as in the Pod initialize and start it. */
+export class MariaDBTestServer {
+  readonly folder = mkdtempSync(join(tmpdir(), 'values-'));
+  #port = 0;
+  #child: ChildProcess | undefined;
+
+  static async start(password: string, extraStatements: InitStatements = noStatements) {
+    const server = new MariaDBTestServer();
+    const { port, close } = await freePort();
+    server.#port = port;
+    await close();
+    for (const folder of ['etc', 'lib', 'run']) mkdirSync(join(server.folder, folder));
+    server.writeConfigFile('database.crt', serverCertificate['ca.crt']);
+    await server.restart(password, extraStatements);
+    return server;
+  }
+
+  /** Replaces container paths, users and addresses with their local equivalents. */
+  readonly rewriteForHost: HostPathRewriter = (text) =>
+    text
+      // Clients connect to 127.0.0.1, which the certificate does not name.
+      .replaceAll('?ssl_ca=', '?ssl_check_hostname=false&ssl_ca=')
+      .replaceAll(/\/etc\/(mariadb|database|openstack)/g, join(this.folder, 'etc'))
+      .replaceAll('/var/lib/mysql', join(this.folder, 'lib'))
+      .replaceAll('/run/mysqld', join(this.folder, 'run'))
+      .replaceAll("'mysql'@", `'${userInfo().username}'@`)
+      .replaceAll('user = mysql', `user = ${userInfo().username}`)
+      .replaceAll('0.0.0.0', '127.0.0.1')
+      .replaceAll('mariadb.ns.svc', '127.0.0.1')
+      .replaceAll('3306', String(this.#port));
+
+  /**
+   * Restarts the server with a new root password, as a rotation does. `extraStatements` run before those in init.sql.
+   */
+  async restart(password: string, extraStatements: InitStatements = noStatements): Promise<void> {
+    await this.#terminate();
+    const files = await renderConfigFiles(mariadbFixture('mariadb', password), this.rewriteForHost);
+    files['init.sql'] = (await extraStatements(this)) + (files['init.sql'] ?? '');
+    if (process.getuid?.() === 0) files['my.cnf'] += 'user = root\n';
+    files['my.cnf'] += 'innodb_flush_log_at_trx_commit = 0\n'; // This matters only if the host crashes.
+    for (const [file, text] of Object.entries(files)) this.writeConfigFile(file, text);
+    const log = openSync(join(this.folder, 'log'), 'a');
+    const env = { PATH: `${process.env['PATH']}:/usr/sbin`, LC_ALL: 'C' };
+    const child = spawn('bash', [join(this.folder, 'etc', 'start.sh')], {
+      stdio: ['ignore', log, log],
+      env,
+      detached: true,
+    });
+    this.#child = child;
+    // Child processes must exit with the main process, as they do in a container.
+    const killProcessGroup = (): void => {
+      process.off('exit', killProcessGroup);
+      spawnSync('bash', ['-c', `kill -KILL -- -${child.pid}`]);
+    };
+    child.once('exit', killProcessGroup);
+    closeSync(log);
+    process.once('exit', killProcessGroup);
+    await this.#waitUntilReady();
+  }
+
+  /** Replaces the mounted files without a restart, as the kubelet does when the Secret changes. */
+  async remountSecret(password: string): Promise<void> {
+    const files = await renderConfigFiles(mariadbFixture('mariadb', password), this.rewriteForHost);
+    for (const file of ['local.cnf', 'init.sql', 'admin.cnf']) this.writeConfigFile(file, files[file] ?? '');
+  }
+
+  /** Writes a file to the configuration directory of the server and returns its path. */
+  writeConfigFile(file: string, text: string): string {
+    const path = join(this.folder, 'etc', file);
+    writeFileSync(path, text, { mode: 0o600 });
+    return path;
+  }
+
+  /** Runs a statement as root and returns one string per row. */
+  async query(statement: string): Promise<string[]> {
+    const { code, stdout, stderr } = await runSubprocess([
+      ...this.clientCommand('admin.cnf'),
+      '--skip-column-names',
+      '-e',
+      statement,
+    ]);
+    if (code !== 0) throw new Error(stderr);
+    return stdout.split('\n').slice(0, -1);
+  }
+
+  clientCommand(file: string): string[] {
+    return ['mariadb', `--defaults-file=${join(this.folder, 'etc', file)}`, '--batch'];
+  }
+
+  get log(): string {
+    return readFileSync(join(this.folder, 'log'), 'utf8');
+  }
+
+  async stop(): Promise<void> {
+    await this.#terminate();
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+
+  async #waitUntilReady(): Promise<void> {
+    const deadline = Date.now() + 60_000;
+    for (;;) {
+      const { code, stderr } = await runSubprocess([...this.clientCommand('local.cnf'), '-e', 'SELECT 1']);
+      if (code === 0) return;
+      if (this.#child?.exitCode !== null || Date.now() > deadline) {
+        const message = `MariaDB is not responding: ${stderr}\n${this.log.slice(-4000)}`;
+        await this.stop();
+        throw new Error(message);
+      }
+      await sleep(100);
+    }
+  }
+
+  async #terminate(): Promise<void> {
+    const child = this.#child;
+    if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
+    const exited = new Promise((resolve) => child.once('exit', resolve));
+    child.kill('SIGTERM');
+    await exited;
+  }
+}
+
+/** Returns a MariaDB resource with the Secrets for its root password and its TLS certificate. */
+export function mariadbFixture(name: string, password: string): ResourceFixture {
+  return {
+    kind: mariadb,
+    name,
+    secrets: { [`${name}-root-password`]: { password }, [`${name}-tls`]: serverCertificate },
+  };
+}
+
+const serverCertificate = await issueTestTlsSecretData(await createTestCa(), []);
+
+async function freePort(): Promise<{ port: number; close: () => Promise<void> }> {
+  const server = createServer();
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const { port } = server.address() as AddressInfo;
+  return { port, close: () => new Promise((resolve) => server.close(() => resolve())) };
+}

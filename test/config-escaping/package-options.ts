@@ -1,0 +1,33 @@
+import { execFileSync } from 'node:child_process';
+import { runSubprocess } from './subprocess.ts';
+
+export type OsloOptionName = readonly [section: string, key: string];
+
+/**
+ * The oslo.config options of a Python package. Each entry has the section, the key, whether the option is secret,
+ * whether it is multi-valued, and the options that its default value may reference.
+ */
+export type PackageOptionList = readonly (readonly [
+  ...OsloOptionName,
+  isSecret: boolean,
+  isMultiValued: boolean,
+  defaultReferences: readonly OsloOptionName[],
+])[];
+
+/** Returns the path of a Python interpreter that has the packages of an OpenStack release installed. */
+export function pythonPathForRelease(release: string): string {
+  const args = ['cluster/python.sh', `cluster/images/releases/${release}.txt`];
+  return execFileSync('bash', args, { stdio: ['ignore', 'pipe', 'inherit'] })
+    .toString()
+    .trim();
+}
+
+/** Lists the oslo.config options of a service's package by running options.py. */
+export async function listPackageOptions(release: string, service: string): Promise<PackageOptionList> {
+  const command = [pythonPathForRelease(release), new URL('options.py', import.meta.url).pathname, service];
+  const { code, stdout, stderr } = await runSubprocess(command);
+  if (code !== 0) throw new Error(`options.py ${service} of ${release} exited with code ${code}: ${stderr}`);
+  const options = JSON.parse(stdout) as PackageOptionList;
+  if (options.length === 0) throw new Error(`${release} has no options of ${service}: is its package in the list?`);
+  return options;
+}

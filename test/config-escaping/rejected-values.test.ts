@@ -1,0 +1,67 @@
+import { expect, it } from 'vitest';
+import { createObject } from '../../src/effects/create.ts';
+import { TerminalError } from '../../src/kube/errors.ts';
+import { Builtin } from '../../src/kube/object.ts';
+import { escapeIniValue, type SecretValueRef } from '../../src/machines/engine/secret-template.ts';
+import { keystone } from '../../src/machines/kinds/keystone/index.ts';
+import { createTestEffectContext, ownedObject, defaultNamespaceRef } from '../support/effect-context.ts';
+import { hostileValues } from './hostile-values.ts';
+
+/**
+ * Values that cannot be encoded. The error must name the Secret, and no file may be written, not even a valid earlier
+ * one.
+ */
+const rows = hostileValues.flatMap(({ description, value, rejected }) =>
+  (rejected?.as ?? []).map((as) => ({ what: description, value, as })),
+);
+
+it.each(rows.filter(({ value }) => value.isWellFormed()))(
+  'the $encoding encoding rejects $what',
+  async ({ value, as }) => {
+    await expectRejected(as, Buffer.from(value));
+  },
+);
+
+it.each([
+  { what: 'an unpaired surrogate', bytes: Buffer.from([0xed, 0xa0, 0xbd]) },
+  { what: 'Latin-1', bytes: Buffer.from('pässwort', 'latin1') },
+  { what: 'binary data', bytes: Buffer.from([0x00, 0xff, 0xfe, 0x80]) },
+])('every encoding rejects $what in a Secret', async ({ bytes }) => {
+  for (const as of ['url', 'ini', 'sql', 'option', 'json'] as const) await expectRejected(as, bytes);
+});
+
+it.each(hostileValues.filter(({ rejected }) => rejected?.as.includes('ini')))(
+  'extraConfig rejects $what as a value',
+  ({ value }) => {
+    const extraConfig = [{ file: 'keystone.conf', section: 'DEFAULT', key: 'x', value }];
+    // The API server never returns an unpaired surrogate, because it replaces invalid Unicode in JSON.
+    if (value.isWellFormed())
+      expect(keystone.declaration.spec.safeParse({ extraConfig }).error?.issues).toMatchObject([
+        { path: ['extraConfig', 0, 'value'] },
+      ]);
+    expect(() => escapeIniValue(value)).toThrow(TerminalError);
+  },
+);
+
+async function expectRejected(as: SecretValueRef['encoding'], value: Uint8Array): Promise<void> {
+  const ctx = createTestEffectContext();
+  const secret = { data: { password: Buffer.from(value).toString('base64') } };
+  await ctx.admin.apply(Builtin.Secret, { ...ownedObject(Builtin.Secret, 'given', secret) });
+  const files = {
+    first: ['written before\n'],
+    second: ['x = "', { secret: 'given', key: 'password', encoding: as }, '"\n'],
+  };
+  const action = {
+    verb: 'create',
+    type: Builtin.Secret,
+    object: ownedObject(Builtin.Secret, 'config'),
+    files,
+  } as const;
+  const rejection: unknown = await createObject(action, ctx).catch((error: unknown) => error);
+  expect(rejection).toBeInstanceOf(TerminalError);
+  for (const part of ['Secret/given', 'password']) expect((rejection as Error).message).toContain(part);
+  expect(ctx.calls).toEqual(['get Secret']);
+  await expect(ctx.admin.get(Builtin.Secret, defaultNamespaceRef('config'))).rejects.toMatchObject({
+    reason: 'NotFound',
+  });
+}

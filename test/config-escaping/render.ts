@@ -1,0 +1,135 @@
+import type { V1PodSpec } from '@kubernetes/client-node';
+import { renderObjectFiles } from '../../src/effects/render.ts';
+import type { KubeClient } from '../../src/kube/client.ts';
+import { Builtin, type KubeObject, type ObjectRef, type ResourceType } from '../../src/kube/object.ts';
+import type { ManagedResource } from '../../src/machines/engine/managed-resource.ts';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+import type { Checkpoint } from '../../src/machines/engine/checkpoint.ts';
+import type { RenderContext } from '../../src/machines/engine/render-context.ts';
+import { createTestEffectContext } from '../support/effect-context.ts';
+import { digest, buildLiveObject, readyMariaDbWithStatus, createRenderContext } from '../support/render-context.ts';
+
+/** A custom resource and the Secrets that it reads. `secrets` maps each Secret name to its keys and values. */
+export interface ResourceFixture {
+  readonly kind: KindDefinition;
+  readonly name: string;
+  readonly spec?: object;
+  readonly secrets: Readonly<Record<string, Readonly<Record<string, string | Uint8Array>>>>;
+}
+
+/** Replaces container paths and addresses with local ones. It is applied to template text, never to Secret values. */
+export type HostPathRewriter = (text: string) => string;
+
+const ctx = createTestEffectContext();
+
+/** Renders the configuration files of a resource with the kind's real declaration and the real effect. */
+export async function renderConfigFiles(
+  fixture: ResourceFixture,
+  rewriteForHost: HostPathRewriter = (text) => text,
+): Promise<Record<string, string>> {
+  const { action } = findManagedResource(fixture.kind, 'config').observe(buildRenderContext(fixture));
+  if (action?.verb !== 'create')
+    throw new Error(`${fixture.kind.declaration.kind}/${fixture.name}: no configuration Secret is created`);
+  const files = Object.fromEntries(
+    Object.entries(action.files ?? {}).map(([file, text]) => [
+      file,
+      text.map((part) => (typeof part === 'string' ? rewriteForHost(part) : part)),
+    ]),
+  );
+  const { data } = await renderObjectFiles(
+    { object: action.object, files },
+    { ...ctx, client: fakeSecretClient(fixture.secrets) },
+  );
+  return Object.fromEntries(
+    Object.entries(data as Record<string, string>).map(([file, text]) => [
+      file,
+      Buffer.from(text, 'base64').toString(),
+    ]),
+  );
+}
+
+/**
+ * Returns the command and environment of a Job's container, and its mounted Secret files as `[path, text]` pairs.
+ * `files` lists the `subPath` mounts and `directoryFiles` lists the directory mounts.
+ */
+export async function renderJobContainer(
+  fixture: ResourceFixture,
+  id: string,
+  rewriteForHost: HostPathRewriter,
+  checkpoint: Partial<Checkpoint> = {},
+) {
+  const resource = findManagedResource(fixture.kind, id);
+  const objects = [...secretObjects(fixture), buildLiveObject(Builtin.Secret, `${fixture.name}-config`)];
+  // A cleanup Job runs only if the checkpoint records the Job that it undoes.
+  const storedCheckpoint =
+    resource.undoes === undefined ? checkpoint : { dataID: 'd1', jobs: { [resource.undoes]: {} } };
+  const { action, message } = resource.observe(buildRenderContext(fixture, { objects, checkpoint: storedCheckpoint }));
+  if (action?.verb !== 'create') throw new Error(`${fixture.kind.declaration.kind}/${fixture.name}: ${id}: ${message}`);
+  const { containers, volumes = [] } = (action.object['spec'] as { template: { spec: V1PodSpec } }).template.spec;
+  const { command = [], env = [], volumeMounts = [] } = containers[0] ?? {};
+  const secrets = { ...fixture.secrets, [`${fixture.name}-config`]: await renderConfigFiles(fixture, rewriteForHost) };
+  const readSecretValue = (secret: string, key: string): string => {
+    const value = secrets[secret]?.[key];
+    if (value === undefined) throw new Error(`${id} reads '${key}' of Secret/${secret}, which does not exist`);
+    return Buffer.from(value).toString();
+  };
+  const files = () =>
+    volumeMounts.flatMap(({ name, mountPath, subPath }): [string, string][] => {
+      const secret = volumes.find((volume) => volume.name === name)?.secret?.secretName;
+      return secret === undefined || subPath === undefined
+        ? []
+        : [[rewriteForHost(mountPath), readSecretValue(secret, subPath)]];
+    });
+  const directoryFiles = () =>
+    volumeMounts.flatMap(({ name, mountPath, subPath }): [string, string][] => {
+      const secret = volumes.find((volume) => volume.name === name)?.secret?.secretName;
+      if (secret === undefined || subPath !== undefined) return [];
+      return Object.keys(secrets[secret] ?? {}).map((key) => [
+        rewriteForHost(`${mountPath}/${key}`),
+        readSecretValue(secret, key),
+      ]);
+    });
+  const variables = env.map(({ name, value, valueFrom }): [string, string] => {
+    const { name: secret = '', key = '' } = valueFrom?.secretKeyRef ?? {};
+    return [name, value === undefined ? readSecretValue(secret, key) : rewriteForHost(value)];
+  });
+  return { command: command.map(rewriteForHost), env: Object.fromEntries(variables), files, directoryFiles };
+}
+
+function findManagedResource(kind: KindDefinition, id: string): ManagedResource<unknown> {
+  const found = [...kind.managedResources, ...(kind.plan.cleanUp ?? [])].find((resource) => resource.id === id);
+  if (found === undefined) throw new Error(`${kind.declaration.kind} has no managed resource '${id}'`);
+  return found;
+}
+
+function secretObjects({ secrets }: ResourceFixture): KubeObject[] {
+  return Object.entries(secrets).map(([secret, keys]) =>
+    buildLiveObject(Builtin.Secret, secret, {
+      digests: Object.fromEntries(Object.keys(keys).map((key) => [key, digest(key)])),
+    }),
+  );
+}
+
+function buildRenderContext(
+  fixture: ResourceFixture,
+  overrides: Parameters<typeof createRenderContext>[0] = {},
+): RenderContext<unknown> {
+  return createRenderContext<unknown>({
+    kind: fixture.kind.declaration.kind,
+    name: fixture.name,
+    spec: fixture.kind.declaration.spec.parse(fixture.spec ?? {}),
+    objects: secretObjects(fixture),
+    dependencies: { database: readyMariaDbWithStatus({ dataID: 'd1' }), identity: readyMariaDbWithStatus({}) },
+    ...overrides,
+  });
+}
+
+function fakeSecretClient(secrets: ResourceFixture['secrets']): KubeClient {
+  const get = (_: ResourceType, { name }: ObjectRef) =>
+    Promise.resolve({
+      data: Object.fromEntries(
+        Object.entries(secrets[name] ?? {}).map(([key, value]) => [key, Buffer.from(value).toString('base64')]),
+      ),
+    });
+  return { get } as unknown as KubeClient;
+}

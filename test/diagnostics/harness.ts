@@ -1,0 +1,198 @@
+import { createTestCli } from '../support/cli.ts';
+import { runCli } from '../../src/cli/run.ts';
+import { Builtin, type KubeObject } from '../../src/kube/object.ts';
+import type { Outage } from '../../src/machines/engine/status/outages.ts';
+import type { NotReadyCause, CustomResourceStatus } from '../../src/machines/engine/status/stored-status.ts';
+import { kinds } from '../../src/machines/index.ts';
+import { createLogger } from '../../src/runtime/server/log.ts';
+import { crdTablePrinter } from '../../src/sandbox/http/tables/table-custom.ts';
+import type { SimulatedCluster } from '../../src/sandbox/cluster.ts';
+import { loopbackAuthenticator } from '../../src/web/access/access.ts';
+import { conditionOf, isReady, namespace, createTestCluster, type TestCluster } from '../support/test-cluster.ts';
+import { startTestWebServer } from '../support/web-server.ts';
+import type { FaultTestCase } from './faults.ts';
+
+/** The output of every diagnostic channel for one custom resource. */
+export interface DiagnosticOutput {
+  /** The `kubectl get` output, keyed by column name. */
+  readonly columns: Readonly<Record<string, unknown>>;
+  readonly cause: NotReadyCause | undefined;
+  /** Outages that were active at any time since `startCapture`. */
+  readonly outages: readonly Outage[];
+  readonly ready: string;
+  readonly available: string;
+  /** This field and the next four hold the output of `kubectl openstack` subcommands. */
+  readonly why: string;
+  readonly whyAll: string;
+  readonly whyControlPlane: string;
+  readonly status: string;
+  readonly history: string;
+  readonly page: string;
+  /** Events and log entries since `startCapture`, oldest first. */
+  readonly events: readonly LogEntry[];
+  readonly log: readonly LogEntry[];
+  /** The transitions that the metrics counted, in the form `Keystone Ready Degraded`. */
+  readonly transitions: readonly string[];
+}
+
+export interface LogEntry {
+  readonly time: string;
+  readonly level: string;
+  readonly msg: string;
+  readonly kind?: string;
+  readonly namespace?: string;
+  readonly name?: string;
+}
+
+export type DiagnosticsHarness = Awaited<ReturnType<typeof startDiagnosticsHarness>>;
+
+/** Creates a simulated control plane with an operator, and gives access to every diagnostic channel. */
+export async function startDiagnosticsHarness() {
+  const nodes = ['one', 'two', 'three'].map((name) => ({ name }));
+  const cloud = await createTestCluster({ nodes, delays: 'real-looking' });
+  const { clock, world } = cloud;
+  let lines: LogEntry[] = [];
+  let transitions: string[] = [];
+  const destination = { write: (line: string) => void lines.push(JSON.parse(line) as LogEntry) };
+  const operator = await cloud.start({
+    log: createLogger({ clock, destination }),
+    hooks: { onTransition: (...transition) => void transitions.push(transition.join(' ')) },
+  });
+  const pages = await startTestWebServer(cloud, operator.view, loopbackAuthenticator);
+  await cloud.apply('OpenStackControlPlane', 'cloud', { ovnNetwork: {}, nova: { virtType: 'fake' } });
+
+  const resources = (): KubeObject[] => kinds.flatMap(({ type }) => world.api.store.list(type));
+  const isAllReady = (): boolean => resources().length > 9 && resources().every(isReady);
+  const captureCliOutput = async (...args: string[]): Promise<string> => {
+    let text = '';
+    const print = (chunk: string): void => void (text += chunk);
+    await runCli(args, createTestCli({ client: cloud.admin, clock, namespace }, print));
+    return text;
+  };
+  const printerColumns = (cr: KubeObject): DiagnosticOutput['columns'] => {
+    const type = cloud.typeOf(cr.kind);
+    const definition = world.api.get(Builtin.CustomResourceDefinition, { name: `${type.plural}.${type.group}` });
+    const printer = crdTablePrinter(definition);
+    const cells = printer.cells(cr, clock.now());
+    return Object.fromEntries(printer.columns.map(({ name }, index) => [name, cells[index]]));
+  };
+  let captureStart = clock.now();
+
+  return {
+    cloud,
+    resources,
+    isAllReady,
+    /** Discards earlier output, so that `collectDiagnostics` returns only what happens from now on. */
+    startCapture: (): void => {
+      [lines, transitions, captureStart] = [[], [], clock.now()];
+    },
+    collectDiagnostics: async (kind: string): Promise<DiagnosticOutput> => {
+      const cr = getResourceByKind(cloud, kind);
+      const { name, uid } = cr.metadata;
+      const { cause, outages = [] } = cr['status'] as CustomResourceStatus;
+      const events = world.api.store.list(Builtin.Event) as Event[];
+      return {
+        columns: printerColumns(cr),
+        cause,
+        outages: outages.filter(({ endTime }) => endTime === undefined || Date.parse(endTime) >= captureStart),
+        ready: conditionOf(cr, 'Ready')?.status ?? 'Unknown',
+        available: conditionOf(cr, 'Available')?.status ?? 'Unknown',
+        why: await captureCliOutput('why', `${kind}/${name}`),
+        whyAll: await captureCliOutput('why'),
+        whyControlPlane: await captureCliOutput('why', 'OpenStackControlPlane/cloud'),
+        status: await captureCliOutput('status', '-o', 'wide'),
+        history: await captureCliOutput('history', `${kind}/${name}`, '-o', 'wide'),
+        page: plainText((await pages.request(`/resources/${kind}/${namespace}/${name}`)).text),
+        events: events
+          .filter(({ regarding }) => regarding?.uid === uid)
+          .map(({ type, note, eventTime, series }) => ({
+            time: series?.lastObservedTime ?? eventTime,
+            level: type,
+            msg: note,
+          }))
+          .filter(({ time }) => Date.parse(time) >= captureStart)
+          .sort((a, b) => a.time.localeCompare(b.time)),
+        log: lines.filter((line) => line.kind === kind && line.namespace === namespace && line.name === name),
+        transitions,
+      };
+    },
+    close: async () => {
+      operator.kill();
+      await pages.close();
+    },
+  };
+}
+
+interface Event extends KubeObject {
+  readonly type: string;
+  readonly note: string;
+  readonly eventTime: string;
+  readonly series?: { readonly lastObservedTime: string };
+  readonly regarding?: { readonly uid?: string };
+}
+
+/** Returns the custom resource of a kind in the test control plane. Throws if it does not exist. */
+export function getResourceByKind(cloud: TestCluster, kind: string): KubeObject {
+  const names: Readonly<Record<string, string>> = { OpenStackControlPlane: 'cloud', OVNNetwork: 'cloud-ovn' };
+  const found = cloud.cr(kind, names[kind] ?? `cloud-${kind.toLowerCase()}`);
+  if (found === undefined) throw new Error(`there is no ${kind}`);
+  return found;
+}
+
+/** Starts and triggers the fault. Returns a function that stops it. */
+export async function injectFault({ cloud }: DiagnosticsHarness, faultCase: FaultTestCase): Promise<() => void> {
+  const { admin, world } = cloud;
+  const pods = listAffectedPods(world, faultCase);
+  const node = String((pods[0]?.['spec'] as { nodeName?: string } | undefined)?.nodeName);
+  const faultName = faultCase.fault.replace('COMPONENT', faultCase.component).replace('NODE', node);
+  const { [faultName]: begin = () => (world.faults.inject(faultName), () => void world.faults.clear(faultName)) } =
+    manualFaults(world);
+  const end = begin();
+  if (faultCase.trigger === 'another Pod') {
+    for (const { metadata } of pods) await admin.delete(Builtin.Pod, metadata);
+  } else if (faultCase.trigger === 'another image') {
+    const section = faultCase.kind.toLowerCase();
+    const spec = cloud.get(Builtin.Deployment, `cloud-${section}-api`)?.['spec'] as { template: { spec: PodSpec } };
+    const image = `${spec.template.spec.containers[0]?.image}-2`;
+    await admin.mergePatch(
+      cloud.typeOf('OpenStackControlPlane'),
+      { namespace, name: 'cloud' },
+      { spec: { [section]: { image } } },
+    );
+  }
+  return end;
+}
+
+interface PodSpec {
+  readonly containers: readonly { readonly image: string }[];
+}
+
+/** Returns the Pods of the component that the fault affects. */
+export function listAffectedPods(world: SimulatedCluster, { component }: FaultTestCase): readonly KubeObject[] {
+  return world.api.store.list(Builtin.Pod).filter(({ metadata: { labels = {} } }) => {
+    const { 'app.kubernetes.io/instance': instance, 'app.kubernetes.io/component': podComponent } = labels;
+    return `${instance}-${podComponent}` === component;
+  });
+}
+
+/** Faults that use the ordinary Kubernetes API and therefore need no sandbox support. */
+function manualFaults({ api }: SimulatedCluster): Readonly<Record<string, () => () => void>> {
+  const cordon = (unschedulable: boolean): void => {
+    for (const { metadata } of api.store.list(Builtin.Node))
+      api.update(Builtin.Node, metadata, (node) => ({ ...node, spec: { ...(node['spec'] as object), unschedulable } }));
+  };
+  return { cordon: () => (cordon(true), () => cordon(false)) };
+}
+
+/** Reduces HTML to the text that is visible in a browser. */
+function plainText(html: string): string {
+  return html
+    .replace(/<style[\s\S]*?<\/style>|<script[\s\S]*?<\/script>|<details>[\s\S]*?<\/details>/g, '')
+    .replaceAll(/<[^>]*>/g, '')
+    .replaceAll('&quot;', '"')
+    .replaceAll('&#39;', "'")
+    .replaceAll('&gt;', '>')
+    .replaceAll('&lt;', '<')
+    .replaceAll('&amp;', '&')
+    .replaceAll(/\s+/g, ' ');
+}

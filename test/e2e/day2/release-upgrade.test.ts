@@ -1,0 +1,109 @@
+import { beforeAll, beforeEach, expect, it } from 'vitest';
+import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/openstack/releases.ts';
+import { dumpClusterState } from '../support/dump.ts';
+import { getObject, listObjects, waitFor } from '../support/kubectl.ts';
+import { expectRecoveryFrom } from '../support/disruption.ts';
+import {
+  controlPlaneNamespace,
+  runAdminScript,
+  controlPlaneName,
+  expectedVerifyResults,
+  runVerifyCommand,
+} from '../support/minimal-control-plane.ts';
+import { patchControlPlaneSpec } from '../support/control-plane.ts';
+import { deployControlPlaneWithTraffic } from './harness.ts';
+
+/**
+ * Upgrades a control plane release by release under continuous requests, and rolls the first upgrade back once. The
+ * longest path is `RELEASES=2025.1,2025.2,2026.1,2026.2`. By default, the test upgrades from the default release to the
+ * next one.
+ */
+
+const [initialRelease = '', ...upgradePath] = process.env['RELEASES']?.split(',') ?? [
+  defaultRelease,
+  ...allowedUpgradeTargets(defaultRelease).slice(0, 1),
+];
+const services = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
+let networkId: string;
+
+beforeAll(async () => {
+  const twoReplicas = { replicas: 2 };
+  const apis = {
+    keystone: twoReplicas,
+    placement: twoReplicas,
+    neutron: twoReplicas,
+    nova: { ...twoReplicas, virtType: 'fake' },
+  };
+  await deployControlPlaneWithTraffic({ release: initialRelease, ovnNetwork: {}, ...apis });
+  [networkId = ''] = await runAdminScript('openstack network create before -f value -c id');
+});
+beforeEach(({ onTestFailed }) => {
+  onTestFailed(async () => console.log(await dumpClusterState([controlPlaneNamespace])), 120_000);
+});
+
+const [, secondRelease = ''] = [initialRelease, ...upgradePath];
+const servicesBeforeNova = services.slice(0, -1);
+
+/** Changes the release, waits for the services to follow in the given order, and then verifies the control plane. */
+async function changeRelease(
+  from: string,
+  to: string,
+  spec: object,
+  order: readonly string[],
+  reruns: readonly string[],
+): Promise<void> {
+  const startedAt = Date.now();
+  const hasTargetRelease = async (service: string): Promise<boolean> => {
+    const { release } = ((await getObject(controlPlaneNamespace, service, `${controlPlaneName}-${service}`))?.[
+      'spec'
+    ] ?? {}) as { release?: string };
+    return release === to;
+  };
+  await expectRecoveryFrom({
+    description: `from ${from} to ${to}${order.length < services.length ? ', without Nova' : ''}`,
+    change: async () => {
+      await patchControlPlaneSpec({ release: to, ...spec });
+      for (const service of order) {
+        await waitFor(`${service} to have spec.release ${to}`, 400, () => hasTargetRelease(service));
+        console.log(`  ${service} starts after ${((Date.now() - startedAt) / 1000).toFixed(0)} s`);
+      }
+    },
+    // The Glance volume can be mounted by only one Pod, so Glance is down during its rollout.
+    mayFail: ['glance', 'image bytes'],
+    reruns,
+    timeoutSeconds: 400,
+  });
+  const images = (await listObjects(controlPlaneNamespace, 'pods', '-l', `app.kubernetes.io/name in (${order.join()})`))
+    .filter(({ metadata: { ownerReferences: [owner] = [] } }) => owner?.kind !== 'Job')
+    .flatMap((pod) => (pod['spec'] as { containers: { image: string }[] }).containers.map(({ image }) => image));
+  expect(images.filter((image) => !image.includes(`:${to}-`))).toEqual([]);
+  expect(await runAdminScript(`openstack network show ${networkId} -f value -c name`)).toEqual(['before']);
+  expect(await runVerifyCommand()).toEqual(expectedVerifyResults);
+}
+
+const dbSyncJobs = (...serviceNames: readonly string[]): string[] =>
+  serviceNames.map((service) => `${service}-db-sync`);
+
+it(`upgrades all services except Nova from ${initialRelease} to ${secondRelease}, and rolls back without running a Job`, async () => {
+  await changeRelease(
+    initialRelease,
+    secondRelease,
+    { nova: { release: initialRelease } },
+    servicesBeforeNova,
+    dbSyncJobs(...servicesBeforeNova),
+  );
+  await changeRelease(secondRelease, initialRelease, {}, servicesBeforeNova.toReversed(), []);
+});
+
+it.each(upgradePath.map((to, index) => ({ from: [initialRelease, ...upgradePath][index] ?? '', to })))(
+  'upgrades from $from to $to one service at a time, keeps its data, and continues to serve requests',
+  async ({ from, to }) => {
+    // The previous test already migrated the schemas of the other services to the second release.
+    const migratedServices = to === secondRelease ? ['nova'] : services;
+    await changeRelease(from, to, { nova: { release: null } }, services, [
+      ...dbSyncJobs(...migratedServices),
+      'nova-compute-versions',
+      'nova-online-migrations',
+    ]);
+  },
+);

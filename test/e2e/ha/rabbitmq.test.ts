@@ -1,0 +1,79 @@
+import { readFileSync } from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { installOperator, createRestrictedNamespace } from '../support/cluster.ts';
+import { applyObject, kubectl, kubectlTimeoutFlag } from '../support/kubectl.ts';
+import { startClientPod, runPythonInClientPod, waitForReadyMembers } from '../support/cluster-members.ts';
+
+/** Tests how RPC calls are affected by faults and scaling of a RabbitMQ cluster on one node. */
+
+const namespace = 'brokers';
+const clusterSpec = { clusterEnabled: true, replicas: 3, spread: 'Preferred' };
+
+beforeAll(async () => {
+  await installOperator();
+  await createRestrictedNamespace(namespace);
+  await applyRabbitMQ({});
+  const fromSecret = (key: string) => ({ valueFrom: { secretKeyRef: { name: 'q-credentials', key } } });
+  await startClientPod(namespace, [
+    { name: 'USER', ...fromSecret('username') },
+    { name: 'PASSWORD', ...fromSecret('password') },
+    { name: 'TRANSPORT_URL', value: `rabbit://$(USER):$(PASSWORD)@q.${namespace}.svc:5672//` },
+  ]);
+  await waitForReadyMembers(namespace, 'rabbitmq/q', 1);
+});
+afterAll(() => kubectl(['delete', 'namespace', namespace, kubectlTimeoutFlag(120)]));
+
+it('scales from a single broker to a cluster', async () => {
+  await runRpcCalls(2);
+  await applyRabbitMQ(clusterSpec);
+  await waitForReadyMembers(namespace, 'rabbitmq/q', 3);
+  expect(await runRpcCalls(3)).toMatchObject({ failed: 0 });
+});
+
+it('fails no RPC call when one broker is killed', async () => {
+  for (const broker of ['q-0', 'q-1']) {
+    await injectFaultDuringCalls(() =>
+      kubectl(['exec', '-n', namespace, broker, '--', 'pkill', '-9', 'beam.smp']).catch(() => undefined),
+    );
+  }
+});
+
+it('rejoins a broker that has lost its volume', async () => {
+  await injectFaultDuringCalls(async () => {
+    await kubectl(['delete', '-n', namespace, 'pvc/data-q-2', '--wait=false']);
+    await kubectl(['delete', '-n', namespace, 'pod/q-2']);
+  });
+});
+
+it('scales down to one broker that still serves RPC calls', async () => {
+  await applyRabbitMQ({ ...clusterSpec, replicas: 1 });
+  await waitForReadyMembers(namespace, 'rabbitmq/q', 1);
+  expect(await runRpcCalls(3)).toMatchObject({ failed: 0 });
+});
+
+interface RpcStats {
+  readonly answered: number;
+  readonly failed: number;
+  readonly longest: number;
+}
+
+async function injectFaultDuringCalls(injectFault: () => Promise<unknown>): Promise<void> {
+  const [stats] = await Promise.all([runRpcCalls(20), pause(4000).then(injectFault)]);
+  console.log(`  ${expect.getState().currentTestName}: ${JSON.stringify(stats)}`);
+  expect(stats.failed).toBe(0);
+  await waitForReadyMembers(namespace, 'rabbitmq/q', 3);
+}
+
+function runRpcCalls(seconds: number): Promise<RpcStats> {
+  return runPythonInClientPod(namespace, readFileSync(new URL('calls.py', import.meta.url), 'utf8'), String(seconds));
+}
+
+function applyRabbitMQ(spec: object): Promise<string> {
+  return applyObject({
+    apiVersion: 'openstack.k8s.io/v1alpha1',
+    kind: 'RabbitMQ',
+    metadata: { name: 'q', namespace },
+    spec,
+  });
+}

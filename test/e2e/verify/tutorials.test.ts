@@ -1,0 +1,53 @@
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { uninstallOperator } from '../support/cluster.ts';
+import { dumpClusterState } from '../support/dump.ts';
+import { waitFor } from '../support/kubectl.ts';
+import { commandsUnderHeadings, helmInstallCommands, createDocsShell, type DocsShell } from '../support/docs-shell.ts';
+
+let shell: DocsShell;
+
+beforeAll(async () => {
+  await uninstallOperator();
+  shell = await createDocsShell();
+});
+afterAll(() => shell?.close());
+
+it('the documented commands install, verify, use, diagnose, repair and delete a control plane', async ({
+  onTestFailed,
+}) => {
+  onTestFailed(async () => console.log(await dumpClusterState(['openstack'])), 120_000);
+  const firstTutorial = 'docs/tutorials/first-control-plane.md';
+  const commands = [
+    ...helmInstallCommands(),
+    ...commandsUnderHeadings(firstTutorial, 'Create the control plane', 'Verify the control plane'),
+    ...commandsUnderHeadings(
+      'docs/tutorials/launch-an-instance.md',
+      'Set up the OpenStack client (clouds.yaml)',
+      'Create an instance',
+      'Clean up',
+    ),
+    ...commandsUnderHeadings('docs/tutorials/diagnose-a-failure.md', 'Diagnose an invalid image'),
+    ...commandsUnderHeadings(firstTutorial, 'Clean up'),
+  ];
+  const start = Date.now();
+  for (const command of commands) {
+    if (command.includes(' why ')) {
+      // `why` is expected to exit with an error code here. It names the image only after a Job has started, as the
+      // tutorial explains.
+      await waitFor(
+        'why to name the image',
+        60,
+        async () => (await shell.run(command, 1, 2)).includes('keystone:missing'),
+        5_000,
+      );
+      continue;
+    }
+    const output = await shell.run(command);
+    console.log(output);
+    if (command.includes(' verify ')) {
+      expect(output).toMatch(/^clean\b/m);
+      console.log(`verified ${Math.round((Date.now() - start) / 1000)} s after the first command`);
+    }
+    if (command.includes(' retained ')) expect(output).toContain('cloud-keystone-admin-password');
+  }
+});

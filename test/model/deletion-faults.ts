@@ -1,0 +1,154 @@
+import { Builtin } from '../../src/kube/object.ts';
+import type { ManagedResource } from '../../src/machines/engine/managed-resource.ts';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+import type { DeletionStep, StepProgress } from '../../src/machines/engine/machine/machine-input.ts';
+import type { PodFault } from './cluster.ts';
+import type { FaultTiming } from './graph.ts';
+import * as tampering from './tampering.ts';
+import type { FaultTarget, UndoFault } from './tampering.ts';
+import {
+  injectResourcePodFault,
+  describeManagedResource,
+  isCustomResource,
+  persistentFault,
+  withoutCheckpointEntry,
+  workloadKinds,
+  type ActiveFault,
+  type StepBlocker,
+  type InjectableFault,
+} from './faults.ts';
+import { buildCustomResource, hasDeletionPolicy } from './specs.ts';
+
+const isStoppable = (resource: ManagedResource<unknown>): boolean =>
+  [...workloadKinds, Builtin.Job.kind].includes(resource.type.kind) || isCustomResource(resource);
+
+/** Returns the blocker that keeps a deletion step from completing, or undefined if the step cannot be blocked. */
+export function deletionStepBlocker(kind: KindDefinition, step: DeletionStep): StepBlocker | undefined {
+  if (step !== 'Unreferenced' && !hasDeletionPolicy(kind)) return undefined;
+  switch (step) {
+    case 'Unreferenced':
+      return { progress: 'blocked', inject: createReferrer };
+    case 'Stopped':
+      return finalizerBlocker(kind.managedResources.filter(isStoppable));
+    case 'CleanedUp': {
+      const resource = findCleanUpJob(kind);
+      return resource && { progress: 'working', inject: (target) => injectResourcePodFault(target, resource, 'hang') };
+    }
+    case 'Removed':
+      return finalizerBlocker(
+        kind.managedResources.filter(({ verb, holds }) => holds === 'data' && verb !== 'require'),
+      );
+  }
+}
+
+/** Explains, for the report, why a deletion step of this kind cannot be blocked or reverted. */
+export function explainMissingDeletionFault(kind: KindDefinition, step: DeletionStep, timing: FaultTiming): string {
+  if (step !== 'Unreferenced' && !hasDeletionPolicy(kind))
+    return 'the kind has no deletionPolicy, so everything is retained';
+  switch (step) {
+    case 'Unreferenced':
+      return 'no resource refers to it';
+    case 'Stopped':
+      return 'the kind has no workload to stop';
+    case 'CleanedUp':
+      return 'the kind has no clean-up Job';
+    case 'Removed':
+      return timing === 'before'
+        ? 'the kind has no data to remove'
+        : 'the custom resource is deleted together with its data';
+  }
+}
+
+/**
+ * Returns the faults that make a deletion step fail or regress. `Removed` has none, because the custom resource
+ * disappears when that step completes.
+ */
+export function deletionFaults(kind: KindDefinition): InjectableFault[] {
+  const cleanUp = findCleanUpJob(kind);
+  return [
+    deletionFault('Unreferenced', 'blocked', 'after', 'another resource refers to it', async (target) =>
+      persistentFault(await createReferrer(target)),
+    ),
+    deletionFault('Stopped', 'working', 'after', 'a workload is restored from a backup', async (target) => {
+      const resource = kind.managedResources.find(
+        (candidate) => isStoppable(candidate) && target.backups.has(candidate.id),
+      );
+      const backup = target.backups.get(resource?.id ?? '');
+      if (resource === undefined || backup === undefined) throw new Error('there is no workload backup to restore');
+      return persistentFault(await tampering.restoreWithFinalizer(target.cluster, resource.type, backup));
+    }),
+    ...(cleanUp === undefined ? [] : cleanUpFaults(cleanUp)),
+  ];
+}
+
+function cleanUpFaults(resource: ManagedResource<unknown>): InjectableFault[] {
+  const rerunWith = (fault: PodFault) => async (target: FaultTarget) => {
+    const undo = await injectResourcePodFault(target, resource, fault);
+    await tampering.rewriteCheckpoint(target, resource, (checkpoint) => withoutCheckpointEntry(checkpoint, resource));
+    return persistentFault(undo);
+  };
+  const failJob = async (target: FaultTarget) =>
+    persistentFault(await injectResourcePodFault(target, resource, 'fail'));
+  return [
+    deletionFault('CleanedUp', 'failed', 'before', `${describeManagedResource(resource)} fails`, failJob),
+    deletionFault(
+      'CleanedUp',
+      'working',
+      'after',
+      `${describeManagedResource(resource)} reruns and hangs`,
+      rerunWith('hang'),
+    ),
+    deletionFault(
+      'CleanedUp',
+      'failed',
+      'after',
+      `${describeManagedResource(resource)} reruns and fails`,
+      rerunWith('fail'),
+    ),
+  ];
+}
+
+function deletionFault(
+  step: DeletionStep,
+  progress: StepProgress,
+  timing: FaultTiming,
+  description: string,
+  inject: (target: FaultTarget) => ActiveFault | Promise<ActiveFault>,
+): InjectableFault {
+  return {
+    change: { field: 'deletion', step, value: progress },
+    timing,
+    description,
+    inject: async (target) => await inject(target),
+  };
+}
+
+function findCleanUpJob(kind: KindDefinition): ManagedResource<unknown> | undefined {
+  return kind.plan.cleanUp?.find((resource) => resource.verb === 'run');
+}
+
+/**
+ * Blocks deletion with a finalizer on the first of `resources` that exists. Does nothing if none has been created yet.
+ */
+function finalizerBlocker(resources: readonly ManagedResource<unknown>[]): StepBlocker | undefined {
+  if (resources.length === 0) return undefined;
+  return {
+    progress: 'working',
+    inject: async (target) => {
+      for (const resource of resources) {
+        const live = tampering.getLiveObject(target, resource);
+        if (live !== undefined) return await tampering.addBlockingFinalizer(target.cluster, resource.type, live);
+      }
+      return () => Promise.resolve();
+    },
+  };
+}
+
+/** Creates a custom resource that refers to the target. Returns a function that deletes it. */
+async function createReferrer({ cluster, name }: FaultTarget): Promise<UndoFault> {
+  const kind = cluster.kinds.find(({ declaration }) => declaration.kind === 'Referrer');
+  if (kind === undefined) throw new Error('the Referrer kind is not installed');
+  const ref = { namespace: cluster.namespace, name: 'referrer' };
+  await cluster.client.create(kind.type, buildCustomResource(kind, ref.namespace, ref.name, { target: name }));
+  return () => tampering.ignoreNotFound(cluster.client.delete(kind.type, ref));
+}

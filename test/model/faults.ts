@@ -1,0 +1,104 @@
+import { Builtin } from '../../src/kube/object.ts';
+import type { ManagedResource } from '../../src/machines/engine/managed-resource.ts';
+import { applyPatch, type Checkpoint } from '../../src/machines/engine/checkpoint.ts';
+import type { StepProgress } from '../../src/machines/engine/machine/machine-input.ts';
+import { selectorLabels } from '../../src/machines/engine/ownership.ts';
+import { API_GROUP } from '../../src/machines/engine/custom-resource.ts';
+import type { PodFault } from './cluster.ts';
+import type { StepChange, FaultTiming } from './graph.ts';
+import type { FaultTarget, UndoFault } from './tampering.ts';
+import { emptyRenderContext } from './observed.ts';
+import { buildCustomResource, kindOfManagedResource } from './specs.ts';
+
+/** A reversible fault that causes one change in the progress of a step. */
+export interface InjectableFault {
+  readonly change: StepChange;
+  readonly timing: FaultTiming;
+  /** Describes the fault and the affected object, for the report. */
+  readonly description: string;
+  inject(target: FaultTarget): Promise<ActiveFault>;
+}
+
+/** A fault that has been injected. */
+export interface ActiveFault {
+  readonly undo: UndoFault;
+  /** False if the operator repairs the fault immediately. The test then checks only the transitions. */
+  readonly isPersistent: boolean;
+  /** True if the step's blocker would mask this fault, and must be removed when the fault is injected. */
+  readonly releasesBlocker?: boolean;
+}
+
+/** Keeps a step from completing from the start, so that the machine waits in the preceding state. */
+export interface StepBlocker {
+  readonly progress: StepProgress;
+  /** Spec fields that the custom resource must be created with. */
+  readonly spec?: object;
+  inject(target: FaultTarget): Promise<UndoFault>;
+}
+
+/** Returns an active fault that lasts until `undo` is called. */
+export function persistentFault(undo: UndoFault): ActiveFault {
+  return { undo, isPersistent: true };
+}
+
+/** An active fault that the operator repairs automatically. */
+export const transientFault: ActiveFault = { undo: () => Promise.resolve(), isPersistent: false };
+
+export const workloadKinds: readonly string[] = [Builtin.Deployment.kind, Builtin.StatefulSet.kind];
+
+export function isWorkload(resource: ManagedResource<unknown>): boolean {
+  return resource.verb === 'apply' && workloadKinds.includes(resource.type.kind);
+}
+
+/** Returns true if the managed resource is itself a custom resource of this operator. */
+export function isCustomResource(resource: ManagedResource<unknown>): boolean {
+  return resource.type.group === API_GROUP;
+}
+
+/**
+ * Returns the fault that stalls the Pods of a managed resource without failing them, or undefined if it has no Pods.
+ */
+export function stallingFaultFor(resource: ManagedResource<unknown>): PodFault | undefined {
+  return resource.verb === 'run'
+    ? 'hang'
+    : isWorkload(resource) || isCustomResource(resource)
+      ? 'neverReady'
+      : undefined;
+}
+
+/**
+ * Injects a fault into the Pods of a managed resource. For a nested custom resource, it targets the Pods of the first
+ * workload.
+ */
+export function injectResourcePodFault(
+  { cluster, kind, name }: Pick<FaultTarget, 'cluster' | 'kind' | 'name'>,
+  resource: ManagedResource<unknown>,
+  fault: PodFault,
+): Promise<UndoFault> {
+  const nestedKind = kindOfManagedResource(resource, cluster.kinds);
+  if (nestedKind === undefined)
+    return cluster.injectPodFault(selectorLabels({ kind: kind.declaration.kind, name }, resource.id), fault);
+  const workload = nestedKind.managedResources.find(isWorkload);
+  if (workload === undefined) throw new Error(`${nestedKind.declaration.kind} has no Pods`);
+  const nestedOwner = {
+    kind: nestedKind.declaration.kind,
+    name: resource.name(emptyRenderContext(kind, buildCustomResource(kind, cluster.namespace, name))),
+  };
+  return cluster.injectPodFault(selectorLabels(nestedOwner, workload.id), fault);
+}
+
+/** Formats a managed resource by kind and ID, for example `Job 'db-sync'`. */
+export function describeManagedResource(resource: ManagedResource<unknown>): string {
+  return `${resource.type.kind} '${resource.id}'`;
+}
+
+/** Returns the checkpoint as if the managed resource had never completed. */
+export function withoutCheckpointEntry(checkpoint: Checkpoint, resource: ManagedResource<unknown>): Checkpoint {
+  return applyPatch(checkpoint, { jobs: { [resource.id]: undefined }, completed: { [resource.id]: undefined } });
+}
+
+/** Returns the checkpoint as if the Job had run with different inputs. */
+export function withStaleJobInputs(checkpoint: Checkpoint, resource: ManagedResource<unknown>): Checkpoint {
+  const inputs = Object.keys(checkpoint.jobs[resource.id] ?? {}).map((input) => [input, 'something else']);
+  return applyPatch(checkpoint, { jobs: { [resource.id]: Object.fromEntries(inputs) as Record<string, string> } });
+}

@@ -1,0 +1,363 @@
+import type { ManagedResource } from '../../src/machines/engine/managed-resource.ts';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+import type { StepProgress } from '../../src/machines/engine/machine/machine-input.ts';
+import { kinds as allKinds } from '../../src/machines/index.ts';
+import { isReady } from '../support/test-cluster.ts';
+import type { ModelCluster } from './cluster.ts';
+import type { FaultTiming } from './graph.ts';
+import * as tampering from './tampering.ts';
+import type { FaultTarget, UndoFault } from './tampering.ts';
+import {
+  injectResourcePodFault,
+  describeManagedResource,
+  type ActiveFault,
+  withStaleJobInputs,
+  type StepBlocker,
+  isCustomResource,
+  isWorkload,
+  persistentFault,
+  type InjectableFault,
+  transientFault,
+  stallingFaultFor,
+  withoutCheckpointEntry,
+} from './faults.ts';
+import { emptyRenderContext } from './observed.ts';
+import { buildCustomResource, kindOfManagedResource, findReferencePatch, defaultDependenciesOf } from './specs.ts';
+
+/** A step, with the managed resources and dependencies that faults can target. */
+export interface StepFaultTargets {
+  readonly kind: KindDefinition;
+  readonly step: string;
+  readonly resources: readonly ManagedResource<unknown>[];
+  /** One outage for each dependency of the step. */
+  readonly outages: readonly DependencyOutage[];
+  /** The first managed resource whose Pods can be stalled. */
+  readonly stallable: ManagedResource<unknown> | undefined;
+}
+
+interface DependencyOutage {
+  readonly description: string;
+  /** Starts the outage, and resolves when the dependency is no longer Ready. */
+  readonly inject: (cluster: ModelCluster) => Promise<UndoFault>;
+}
+
+export function listStepFaultTargets(kind: KindDefinition, kinds: readonly KindDefinition[]): StepFaultTargets[] {
+  const scope = emptyRenderContext(kind, buildCustomResource(kind, 'default', 'probe'));
+  // A resource that is already complete in an empty cluster is either unnecessary or disabled.
+  const isRequired = (resource: ManagedResource<unknown>) =>
+    resource.verb === 'require' || !resource.observe(scope).completed;
+  return kind.stepNames.map((step) => {
+    const { resources: apply = [], dependsOn = [] } = kind.plan.steps[step] ?? {};
+    const dependencies = defaultDependenciesOf(kind, kinds).filter(({ id }) =>
+      (dependsOn as readonly string[]).includes(id),
+    );
+    const resources = apply.flatMap((resource) => resource.instances?.(scope) ?? [resource]).filter(isRequired);
+    return {
+      kind,
+      step,
+      resources,
+      outages: dependencies.flatMap((dependency) => outageOf(dependency) ?? []),
+      stallable: resources.find((resource) => stallingFaultFor(resource) !== undefined),
+    };
+  });
+}
+
+/** Returns an outage that makes the Pods of a dependency unready, or undefined if the dependency has no workload. */
+function outageOf(dependency: { readonly kind: KindDefinition; readonly name: string }): DependencyOutage | undefined {
+  const server = dependency.kind.managedResources.find(isWorkload);
+  if (server === undefined) return undefined;
+  const description = `${dependency.kind.declaration.kind}/${dependency.name} is not Ready`;
+  return {
+    description,
+    inject: async (cluster) => {
+      const undo = await injectResourcePodFault({ cluster, ...dependency }, server, 'neverReady');
+      const isUnready = () => !isReady(cluster.get(dependency.kind.type, dependency.name));
+      if (!(await cluster.waitFor(isUnready))) throw new Error(`timed out waiting until ${description}`);
+      return undo;
+    },
+  };
+}
+
+/**
+ * Returns a blocker for the step, using the first method that applies: stall its Pods, create a name conflict, or refer
+ * to a missing object in the spec.
+ */
+export function blockerForStep({ kind, resources, stallable }: StepFaultTargets): StepBlocker | undefined {
+  if (stallable !== undefined) return { progress: 'working', inject: (target) => stall(target, stallable) };
+  const conflicting = resources.find(({ verb }) => verb === 'generate' || verb === 'apply');
+  if (conflicting !== undefined) {
+    return {
+      progress: 'failed',
+      inject: (target) =>
+        tampering.createConflictingObject(
+          target,
+          conflicting,
+          emptyRenderContext(kind, buildCustomResource(kind, target.cluster.namespace, target.name)),
+        ),
+    };
+  }
+  for (const resource of resources) {
+    const patches = resource.verb === 'require' ? findReferencePatch(kind, resource, 'nowhere') : undefined;
+    if (patches === undefined) continue;
+    return {
+      progress: 'blocked',
+      spec: patches.set,
+      inject: (target) => Promise.resolve(() => tampering.patchTargetSpec(target, patches.unset)),
+    };
+  }
+  return undefined;
+}
+
+/** Returns the faults that change the progress of a step while it is still blocked. */
+export function faultsBeforeCompletion({
+  kind,
+  step,
+  resources,
+  outages,
+  stallable,
+}: StepFaultTargets): InjectableFault[] {
+  const defineFault = faultFactory(step, 'before');
+  // If the blocker only stalls Pods, the step's objects exist and its dependencies are Ready.
+  const created = stallable === undefined ? [] : resources;
+  const hasNoJobs = resources.every(({ verb }) => verb !== 'run');
+  return [
+    ...resources
+      .filter(({ verb }) => verb === 'require')
+      .flatMap((resource) => missingReferenceFaults(defineFault, kind, resource)),
+    ...created
+      .filter(({ verb }) => verb === 'run')
+      .map((resource) =>
+        defineFault('failed', `${describeManagedResource(resource)} fails`, async (target) =>
+          persistentFault(await injectResourcePodFault(target, resource, 'fail')),
+        ),
+      ),
+    ...created
+      .filter(({ verb }) => verb === 'apply' || verb === 'generate')
+      .map((resource) => foreignOwnerFault(defineFault, resource)),
+    ...(stallable !== undefined && hasNoJobs && !isShared(kind, stallable)
+      ? [stuckTerminatingFault(defineFault, stallable)]
+      : []),
+    ...outages.map((outage) =>
+      defineFault('blocked', outage.description, async ({ cluster }) => ({
+        ...persistentFault(await outage.inject(cluster)),
+        releasesBlocker: stallable === undefined,
+      })),
+    ),
+  ];
+}
+
+/** Returns the faults that revert a completed step. */
+export function faultsAfterCompletion({
+  kind,
+  step,
+  resources,
+  outages,
+  stallable,
+}: StepFaultTargets): InjectableFault[] {
+  const defineFault = faultFactory(step, 'after');
+  // These Jobs are skipped for a new custom resource, but may have to run later.
+  const { resources: apply = [] } = kind.plan.steps[step] ?? {};
+  const skippedJobs = resources.length > 0 ? [] : apply.filter(({ verb }) => verb === 'run');
+  return [
+    ...skippedJobs.map((resource) => staleJobFault(defineFault, resource)),
+    ...resources.flatMap((resource) => {
+      switch (resource.verb) {
+        case 'require':
+          return missingReferenceFaults(defineFault, kind, resource);
+        case 'run':
+          return [
+            lostCheckpointFault(
+              defineFault,
+              resource,
+              'working',
+              `the Pods of ${describeManagedResource(resource)} are stalled`,
+              async (target) => [await stall(target, resource)],
+            ),
+            lostCheckpointFault(
+              defineFault,
+              resource,
+              'failed',
+              `${describeManagedResource(resource)} fails`,
+              async (target) => [await injectResourcePodFault(target, resource, 'fail')],
+            ),
+            staleJobFault(defineFault, resource),
+          ];
+        case 'generate':
+          return [
+            defineFault('lost', `${describeManagedResource(resource)} is deleted`, async (target) => {
+              // The Secret becomes irreplaceable only when its PVC exists, and the PVC is created slightly later.
+              for (const claim of claimsUpTo(kind, kind.stepNames.indexOf(step) + 1))
+                await waitForCreation(target, claim);
+              if (isIrreplaceable(target, resource))
+                return persistentFault(await tampering.deleteWithBackup(target, resource));
+              await tampering.deleteLiveObject(target, resource);
+              return transientFault;
+            }),
+            foreignOwnerFault(defineFault, resource),
+          ];
+        case 'apply':
+          return [
+            ...(isWorkload(resource) || isCustomResource(resource)
+              ? [
+                  lostCheckpointFault(
+                    defineFault,
+                    resource,
+                    'working',
+                    `the Pods of ${describeManagedResource(resource)} are stalled`,
+                    async (target) => [await stall(target, resource)],
+                  ),
+                ]
+              : []),
+            foreignOwnerFault(defineFault, resource),
+            // Skip resources that others depend on. Their deletion blocks until a user deletes the dependents.
+            ...(isShared(kind, resource)
+              ? []
+              : [
+                  stuckTerminatingFault(defineFault, resource),
+                  defineFault('todo', `${describeManagedResource(resource)} is deleted`, async (target) => {
+                    await tampering.deleteLiveObject(target, resource);
+                    return transientFault;
+                  }),
+                ]),
+          ];
+        case 'claim':
+          // Recovery from a lost volume requires manual intervention, and no transition needs this fault.
+          return [];
+      }
+    }),
+    ...(stallable === undefined
+      ? []
+      : outages.map((outage) =>
+          lostCheckpointFault(defineFault, stallable, 'blocked', outage.description, async (target) => [
+            await stall(target, stallable),
+            await outage.inject(target.cluster),
+          ]),
+        )),
+  ];
+}
+
+/** Returns true if `resource` is a custom resource that another nested custom resource of the kind depends on. */
+function isShared(kind: KindDefinition, resource: ManagedResource<unknown>): boolean {
+  if (!isCustomResource(resource)) return false;
+  const nestedKinds = kind.managedResources.flatMap((other) => kindOfManagedResource(other, allKinds) ?? []);
+  return nestedKinds.some(({ plan }) =>
+    Object.values(plan.dependencies ?? {}).some((dependency) => dependency.kind === resource.type.kind),
+  );
+}
+
+type FaultFactory = (
+  progress: StepProgress,
+  description: string,
+  inject: (target: FaultTarget) => ActiveFault | Promise<ActiveFault>,
+) => InjectableFault;
+
+function faultFactory(step: string, timing: FaultTiming): FaultFactory {
+  return (progress, description, inject) => ({
+    change: { field: 'step', step, value: progress },
+    timing,
+    description,
+    inject: async (target) => await inject(target),
+  });
+}
+
+async function stall(target: FaultTarget, resource: ManagedResource<unknown>): Promise<UndoFault> {
+  const undo = await injectResourcePodFault(target, resource, stallingFaultFor(resource) ?? 'hang');
+  // A nested custom resource reports the failure with a short delay.
+  if (isCustomResource(resource) && target.cluster.get(target.kind.type, target.name) !== undefined)
+    await target.cluster.waitFor(() => !isReady(tampering.getLiveObject(target, resource)));
+  return undo;
+}
+
+function foreignOwnerFault(defineFault: FaultFactory, resource: ManagedResource<unknown>): InjectableFault {
+  return defineFault('failed', `${describeManagedResource(resource)} has a foreign owner`, async (target) => {
+    await waitForCreation(target, resource);
+    return persistentFault(await tampering.assignForeignOwner(target, resource));
+  });
+}
+
+function stuckTerminatingFault(defineFault: FaultFactory, resource: ManagedResource<unknown>): InjectableFault {
+  return defineFault('todo', `${describeManagedResource(resource)} is stuck terminating`, async (target) => {
+    const live = await waitForCreation(target, resource);
+    const undo = await tampering.addBlockingFinalizer(target.cluster, resource.type, live);
+    await tampering.deleteLiveObject(target, resource);
+    return persistentFault(undo);
+  });
+}
+
+function missingReferenceFaults(
+  defineFault: FaultFactory,
+  kind: KindDefinition,
+  resource: ManagedResource<unknown>,
+): InjectableFault[] {
+  const patches = findReferencePatch(kind, resource, 'nowhere');
+  if (patches === undefined) return [];
+  return [
+    defineFault(
+      'blocked',
+      `spec.${patches.field} names a ${resource.type.kind} that does not exist`,
+      async (target) => {
+        await tampering.patchTargetSpec(target, patches.set);
+        return {
+          undo: () => tampering.patchTargetSpec(target, patches.unset),
+          isPersistent: true,
+          releasesBlocker: true,
+        };
+      },
+    ),
+  ];
+}
+
+function staleJobFault(defineFault: FaultFactory, resource: ManagedResource<unknown>): InjectableFault {
+  return defineFault(
+    'lost',
+    `${describeManagedResource(resource)} has stale inputs in the checkpoint`,
+    async (target) => {
+      const undo = await stall(target, resource);
+      await tampering.rewriteCheckpoint(target, resource, (checkpoint) => withStaleJobInputs(checkpoint, resource));
+      return { undo, isPersistent: false };
+    },
+  );
+}
+
+function lostCheckpointFault(
+  defineFault: FaultFactory,
+  resource: ManagedResource<unknown>,
+  progress: StepProgress,
+  description: string,
+  injectFaults: (target: FaultTarget) => Promise<readonly UndoFault[]>,
+): InjectableFault {
+  return defineFault(progress, `${description}, and its checkpoint entry is lost`, async (target) => {
+    const undos = await injectFaults(target);
+    await tampering.rewriteCheckpoint(target, resource, (checkpoint) => withoutCheckpointEntry(checkpoint, resource));
+    return persistentFault(async () => {
+      for (const undo of undos.toReversed()) await undo();
+    });
+  });
+}
+
+/** Returns the PVCs of all steps up to and including the one at `index`. */
+function claimsUpTo(kind: KindDefinition, index: number): ManagedResource<unknown>[] {
+  const steps = Object.values(kind.plan.steps).slice(0, index + 1);
+  return steps.flatMap(({ resources }) => resources.filter(({ verb }) => verb === 'claim'));
+}
+
+/** Waits until the live object exists. A step creates its objects even while its Pods are stalled. */
+async function waitForCreation(target: FaultTarget, resource: ManagedResource<unknown>) {
+  await target.cluster.waitFor(() => tampering.getLiveObject(target, resource) !== undefined);
+  const live = tampering.getLiveObject(target, resource);
+  if (live === undefined) throw new Error(`${describeManagedResource(resource)} was never created`);
+  return live;
+}
+
+/**
+ * Returns true if the operator would not regenerate the object. This is determined by observing the resource with the
+ * object hidden from the cache.
+ */
+function isIrreplaceable(target: FaultTarget, resource: ManagedResource<unknown>): boolean {
+  const scope = tampering.renderContextOfTarget(target);
+  const name = resource.name(scope);
+  const { lookup } = scope;
+  const get: typeof lookup.get = (type, ref) =>
+    type === resource.type && ref.name === name ? undefined : lookup.get(type, ref);
+  return resource.observe({ ...scope, lookup: { ...lookup, get } }).action?.verb !== 'generate';
+}

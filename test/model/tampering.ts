@@ -1,0 +1,241 @@
+import { isApiError } from '../../src/kube/errors.ts';
+import {
+  apiVersionOf,
+  Builtin,
+  refOf,
+  type KubeObject,
+  type ObjectMeta,
+  type ResourceType,
+} from '../../src/kube/object.ts';
+import { Annotation, Label, MANAGED_BY } from '../../src/machines/engine/annotations.ts';
+import type { ManagedResource } from '../../src/machines/engine/managed-resource.ts';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+import { serializeCheckpoint, readCheckpoint, type Checkpoint } from '../../src/machines/engine/checkpoint.ts';
+import { selectorLabels } from '../../src/machines/engine/ownership.ts';
+import type { RenderContext } from '../../src/machines/engine/render-context.ts';
+import { readStoredStatus } from '../../src/machines/engine/status/stored-status.ts';
+import type { ModelCluster } from './cluster.ts';
+import { getCheckpointSecret, liveRenderContext } from './observed.ts';
+
+/** Removes an injected fault. Succeeds even if the affected object has been deleted in the meantime. */
+export type UndoFault = () => Promise<void>;
+
+/** The custom resource that faults are injected into, and its cluster. */
+export interface FaultTarget {
+  readonly cluster: ModelCluster;
+  readonly kind: KindDefinition;
+  readonly name: string;
+  /** The managed resources as they were when deletion started, by ID. */
+  readonly backups: Map<string, KubeObject>;
+}
+
+export function getCustomResource({ cluster, kind, name }: FaultTarget): KubeObject {
+  const cr = cluster.get(kind.type, name);
+  if (cr === undefined) throw new Error(`${kind.declaration.kind}/${name} does not exist`);
+  return cr;
+}
+
+export function renderContextOfTarget(target: FaultTarget): RenderContext<unknown> {
+  return liveRenderContext(target.cluster, target.kind, getCustomResource(target));
+}
+
+export function getLiveObject(target: FaultTarget, resource: ManagedResource<unknown>): KubeObject | undefined {
+  return target.cluster.get(resource.type, resource.name(renderContextOfTarget(target)));
+}
+
+function requireLiveObject(target: FaultTarget, resource: ManagedResource<unknown>): KubeObject {
+  const live = getLiveObject(target, resource);
+  if (live === undefined) throw new Error(`${resource.type.kind} '${resource.id}' does not exist`);
+  return live;
+}
+
+/**
+ * Creates an unowned object with the name and labels of a managed resource. Call it before the operator creates that
+ * resource.
+ */
+export async function createConflictingObject(
+  target: FaultTarget,
+  resource: ManagedResource<unknown>,
+  scope: RenderContext<unknown>,
+): Promise<UndoFault> {
+  const { cluster } = target;
+  const ref = { namespace: cluster.namespace, name: resource.name(scope) };
+  const labels = { ...selectorLabels(scope, resource.id), [Label.managedBy]: MANAGED_BY };
+  const { action } = resource.observe(scope);
+  const desired = action !== undefined && 'object' in action ? action.object : {};
+  const { apiVersion, kind } = { apiVersion: apiVersionOf(resource.type), kind: resource.type.kind };
+  await cluster.client.create(resource.type, { ...desired, apiVersion, kind, metadata: { ...ref, labels } });
+  return () => ignoreNotFound(cluster.client.delete(resource.type, ref));
+}
+
+/** Applies a merge patch to the spec of the target. Does nothing if the target has been deleted. */
+export async function patchTargetSpec({ cluster, kind, name }: FaultTarget, spec: object): Promise<void> {
+  await ignoreNotFound(cluster.client.mergePatch(kind.type, { namespace: cluster.namespace, name }, { spec }));
+}
+
+/** Marks the live object of a managed resource as belonging to another owner. */
+export async function assignForeignOwner(target: FaultTarget, resource: ManagedResource<unknown>): Promise<UndoFault> {
+  const { client } = target.cluster;
+  const live = requireLiveObject(target, resource);
+  const { annotations = {}, ownerReferences = [] } = live.metadata;
+  const patch = (metadata: object) => client.mergePatch(resource.type, refOf(live), { metadata });
+  // Use a wrong signature instead of none. The operator would still treat an unsigned object as its own if the status
+  // records it.
+  const foreignOwnership = {
+    [Annotation.owner]: 'Other/owner',
+    [Annotation.proof]: target.cluster.digest('an object of another owner'),
+  };
+  await patch({ annotations: foreignOwnership, ownerReferences: [] });
+  const { [Annotation.owner]: owner, [Annotation.proof]: signature } = annotations;
+  return () =>
+    ignoreNotFound(
+      patch({ annotations: { [Annotation.owner]: owner, [Annotation.proof]: signature }, ownerReferences }),
+    );
+}
+
+export async function deleteLiveObject(target: FaultTarget, resource: ManagedResource<unknown>): Promise<void> {
+  const live = requireLiveObject(target, resource);
+  await target.cluster.client.delete(resource.type, refOf(live), { propagationPolicy: 'Background' });
+}
+
+/** Deletes an irreplaceable object. The returned function restores it from a backup. */
+export async function deleteWithBackup(target: FaultTarget, resource: ManagedResource<unknown>): Promise<UndoFault> {
+  const live = requireLiveObject(target, resource);
+  await deleteLiveObject(target, resource);
+  return async () => void (await target.cluster.client.create(resource.type, toBackupManifest(live)));
+}
+
+const finalizer = 'example.org/not-yet';
+
+/** Adds a foreign finalizer that blocks the deletion of an object. */
+export async function addBlockingFinalizer(
+  cluster: ModelCluster,
+  type: ResourceType,
+  live: KubeObject,
+): Promise<UndoFault> {
+  const patch = (finalizers: readonly string[]) =>
+    cluster.client.mergePatch(type, refOf(live), { metadata: { finalizers } });
+  await patch([...(live.metadata.finalizers ?? []), finalizer]);
+  return () => removeBlockingFinalizer(cluster, type, live);
+}
+
+/** Removes the test finalizer, and preserves concurrent changes to other finalizers. */
+async function removeBlockingFinalizer(
+  { client }: ModelCluster,
+  type: ResourceType,
+  object: KubeObject,
+): Promise<void> {
+  for (;;) {
+    try {
+      const { resourceVersion, finalizers = [] } = (await client.get(type, refOf(object))).metadata;
+      if (!finalizers.includes(finalizer)) return;
+      const metadata = { resourceVersion, finalizers: finalizers.filter((name) => name !== finalizer) };
+      await client.mergePatch(type, refOf(object), { metadata });
+      return;
+    } catch (error) {
+      if (isApiError(error, 'NotFound')) return;
+      if (!isApiError(error, 'Conflict')) throw error;
+    }
+  }
+}
+
+/**
+ * Restores an object from a backup while its owner is being deleted. A finalizer keeps the object long enough for the
+ * test to observe it.
+ */
+export async function restoreWithFinalizer(
+  cluster: ModelCluster,
+  type: ResourceType,
+  backup: KubeObject,
+): Promise<UndoFault> {
+  const metadata = { ...backup.metadata, finalizers: [finalizer] };
+  const live = await cluster.client.create(type, { ...backup, metadata });
+  return () => removeBlockingFinalizer(cluster, type, live);
+}
+
+/** Returns the object without the fields that the API server populates. */
+export function toBackupManifest(live: KubeObject): KubeObject {
+  const { status: _, ...rest } = live;
+  const { name, namespace, labels = {}, annotations = {}, ownerReferences = [] } = live.metadata;
+  const metadata = { name, ...(namespace === undefined ? {} : { namespace }), labels, annotations, ownerReferences };
+  const backup = { ...rest, apiVersion: live.apiVersion, kind: live.kind, metadata };
+  return live.kind === 'Job' ? withoutJobControllerLabels(backup) : backup;
+}
+
+/**
+ * Removes the selector and labels that tie a Job's Pods to its UID. The API server rejects them on a Job with a
+ * different UID.
+ */
+function withoutJobControllerLabels(job: KubeObject): KubeObject {
+  const { selector: _, template, ...spec } = job['spec'] as { selector?: object; template: { metadata?: ObjectMeta } };
+  const isUserLabel = ([label]: [string, string]): boolean => !/(^|\/)(controller-uid|job-name)$/.test(label);
+  const metadata = (source: ObjectMeta): ObjectMeta => ({
+    ...source,
+    labels: Object.fromEntries(Object.entries(source.labels ?? {}).filter(isUserLabel)),
+  });
+  const cleanTemplate =
+    template.metadata === undefined ? template : { ...template, metadata: metadata(template.metadata) };
+  return { ...job, metadata: metadata(job.metadata), spec: { ...spec, template: cleanTemplate } };
+}
+
+/**
+ * Stops the operator, edits the checkpoint as if an older backup had been restored, and starts the operator again. If
+ * `resource` is a Job, this also deletes the Job, its Pods, and any other Job that holds the same lock.
+ */
+export async function rewriteCheckpoint(
+  target: FaultTarget,
+  resource: ManagedResource<unknown>,
+  edit: (checkpoint: Checkpoint) => Checkpoint,
+): Promise<void> {
+  const { cluster, kind } = target;
+  await cluster.stopOperator();
+  const cr = getCustomResource(target);
+  const { machine } = readStoredStatus(cr) ?? {};
+  const checkpointSecret = getCheckpointSecret(cluster, kind, cr);
+  const checkpoint = edit(
+    readCheckpoint(checkpointSecret?.metadata.annotations?.[Annotation.record], machine?.checkpoint),
+  );
+  const status = { ...(cr['status'] as object), machine: { ...machine, checkpoint } };
+  await cluster.client.replace(kind.type, { ...cr, status }, { subresource: 'status' });
+  if (checkpointSecret !== undefined) {
+    const annotations = { [Annotation.record]: serializeCheckpoint(checkpoint) };
+    await cluster.client.mergePatch(Builtin.Secret, refOf(checkpointSecret), { metadata: { annotations } });
+  }
+  const holdsSameLock = (other: ManagedResource<unknown>) =>
+    other.lock !== undefined &&
+    other.lock.name === resource.lock?.name &&
+    other.lock.holderState(renderContextOfTarget(target)) !== undefined;
+  for (const job of [
+    resource,
+    ...kind.managedResources.filter((other) => other.id !== resource.id && holdsSameLock(other)),
+  ]) {
+    if (job.verb !== 'run' || getLiveObject(target, job) === undefined) continue;
+    await deleteLiveObject(target, job);
+    const labels = selectorLabels(renderContextOfTarget(target), job.id);
+    const isGone = () => getLiveObject(target, job) === undefined && cluster.list(Builtin.Pod, labels).length === 0;
+    if (!(await cluster.waitFor(isGone))) throw new Error(`the Pods of the Job '${job.id}' were not deleted`);
+  }
+  // If the operator observed the completed object again, it would write it back to the checkpoint.
+  if (!(await cluster.waitFor(() => !resource.observe(renderContextOfTarget(target)).completed)))
+    throw new Error(`'${resource.id}' is still complete`);
+  await cluster.startOperator();
+}
+
+/** Overwrites the state in the status while the operator is stopped, as restoring an old backup would. */
+export async function restoreStoredState(target: FaultTarget, state: string): Promise<void> {
+  const { cluster, kind } = target;
+  await cluster.stopOperator();
+  const cr = getCustomResource(target);
+  const status = cr['status'] as { machine?: object };
+  const restored = { ...status, machine: { ...status.machine, state } };
+  await cluster.client.replace(kind.type, { ...cr, status: restored }, { subresource: 'status' });
+  await cluster.startOperator();
+}
+
+export async function ignoreNotFound(request: Promise<unknown>): Promise<void> {
+  try {
+    await request;
+  } catch (error) {
+    if (!isApiError(error, 'NotFound')) throw error;
+  }
+}

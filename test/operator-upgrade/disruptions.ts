@@ -1,0 +1,110 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { KubeObject } from '../../src/kube/object.ts';
+import { API_GROUP } from '../../src/machines/engine/custom-resource.ts';
+import type { StoreEvent } from '../../src/sandbox/store/store.ts';
+import { conditionStatusOf, qualifiedNameOf, statusOf } from './objects.ts';
+
+/** Kinds that every operator process creates and that carry no state. */
+const transientKinds = new Set(['Event', 'Lease']);
+
+/** Kinds that run work or hold data. Creating one during an upgrade means that work was repeated or data was lost. */
+const protectedKinds = new Set([
+  'Job',
+  'Pod',
+  'ReplicaSet',
+  'Deployment',
+  'StatefulSet',
+  'DaemonSet',
+  'PersistentVolumeClaim',
+]);
+
+/**
+ * Describes each event that an operator upgrade must not cause: a deletion, a new workload, Pod or PVC, a change to a
+ * Pod or to generated Secret data, or a custom resource that is not Ready. New objects of other kinds and new Secret
+ * keys are allowed.
+ */
+export function findDisruptions(events: readonly StoreEvent[]): string[] {
+  return [
+    ...new Set(
+      events.flatMap((event) =>
+        disruptionsOf(event).map((description) => `${qualifiedNameOf(event.object)} ${description}`),
+      ),
+    ),
+  ];
+}
+
+/**
+ * Omits the events that a rollout causes. An operator upgrade may roll Pods when their template changes.
+ */
+export function withoutRolloutEvents(events: readonly StoreEvent[]): StoreEvent[] {
+  return events.filter(({ object }) => {
+    const { ownerReferences: owners = [] } = object.metadata;
+    const isOwnedByWorkload = owners.some(({ kind }) => workloadKinds.has(kind));
+    const isConfiguration = object.kind === 'Secret' && owners.length > 0;
+    return !isOwnedByWorkload && !isConfiguration && !object.apiVersion.startsWith(`${API_GROUP}/`);
+  });
+}
+
+const workloadKinds = new Set(['Deployment', 'ReplicaSet', 'StatefulSet', 'DaemonSet']);
+
+function disruptionsOf({ type, object, previous }: StoreEvent): string[] {
+  if (transientKinds.has(object.kind)) return [];
+  if (type === 'DELETED') return ['was deleted'];
+  if (type === 'ADDED') return protectedKinds.has(object.kind) ? ['was created'] : [];
+  if (object.apiVersion.startsWith(`${API_GROUP}/`)) {
+    return [
+      ...(conditionStatusOf(object, 'Ready') === 'True' ? [] : [`was not Ready: ${statusOf(object).waitingFor}`]),
+      ...(conditionStatusOf(object, 'Stalled') === 'True' ? ['was Stalled'] : []),
+    ];
+  }
+  if (object.kind === 'Secret') {
+    // Config Secrets can differ between versions, and Pods read them only at startup. A resulting restart is detected
+    // on the Pod.
+    if (object.metadata.ownerReferences !== undefined) return [];
+    const currentData = (object['data'] ?? {}) as Record<string, string>;
+    const data = Object.entries((previous?.['data'] ?? {}) as Record<string, string>);
+    return data.filter(([key, value]) => currentData[key] !== value).map(([key]) => `has a changed ${key}`);
+  }
+  const fields = object.kind === 'Pod' ? ['spec', 'status'] : [];
+  return fields
+    .filter((field) => !isDeepStrictEqual(object[field], previous?.[field]))
+    .map((field) => `has a changed ${field}`);
+}
+
+/**
+ * Describes each object that was created twice or deleted, and each generated Secret whose data changed. None of these
+ * may happen during a first deployment. A second Pod of a Job counts as created twice.
+ */
+export function findRepeatedWork(events: readonly StoreEvent[]): string[] {
+  const seen = new Set<string>();
+  return events.flatMap(({ type, object, previous }) => {
+    if (transientKinds.has(object.kind)) return [];
+    const { ownerReferences = [] } = object.metadata;
+    const job = ownerReferences.find(({ kind }) => object.kind === 'Pod' && kind === 'Job');
+    const name = job === undefined ? qualifiedNameOf(object) : `Pod of Job/${job.name}`;
+    // The budget of a migration exists only while its Job runs. Creating it a second time is still reported.
+    const isMigrationBudget = object.kind === 'PodDisruptionBudget' && /-(db-sync|online-migrations)$/.test(name);
+    if (type === 'DELETED') return isMigrationBudget ? [] : [`${name} was deleted`];
+    if (type === 'ADDED') return seen.size < seen.add(name).size ? [] : [`${name} was created again`];
+    const isGenerated = object.kind === 'Secret' && ownerReferences.length === 0;
+    return isGenerated && !isDeepStrictEqual(object['data'], previous?.['data']) ? [`${name} has changed data`] : [];
+  });
+}
+
+/** Returns the persisted state of each resource, which the next operator must keep. */
+export function getPersistedStates(crs: readonly KubeObject[]): Record<string, PersistedResourceState> {
+  return Object.fromEntries(
+    crs.map((cr) => {
+      const { since, history, checkpoint } = statusOf(cr).machine ?? {};
+      return [qualifiedNameOf(cr), { uid: cr.metadata.uid, since, history, checkpoint }];
+    }),
+  );
+}
+
+export interface PersistedResourceState {
+  readonly uid: string | undefined;
+  readonly since: string | undefined;
+  readonly history: readonly object[] | undefined;
+  /** Later versions may add fields. */
+  readonly checkpoint: object | undefined;
+}

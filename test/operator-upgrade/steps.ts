@@ -1,0 +1,111 @@
+import { expect } from 'vitest';
+import { Annotation } from '../../src/machines/engine/annotations.ts';
+import type { StoreEvent } from '../../src/sandbox/store/store.ts';
+import { UpgradeTestCluster } from './cluster.ts';
+import { findDisruptions, getPersistedStates, withoutRolloutEvents } from './disruptions.ts';
+import { qualifiedNameOf } from './objects.ts';
+import type { VersionedOperatorProcess } from './operator.ts';
+import { loadSampleManifest } from './samples.ts';
+import { baselineOperatorVersion, currentOperatorVersion, type OperatorVersion } from './version.ts';
+
+export async function withUpgradeTestCluster(test: (cluster: UpgradeTestCluster) => Promise<void>): Promise<void> {
+  const cluster = await UpgradeTestCluster.start();
+  try {
+    await test(cluster);
+  } finally {
+    await cluster.stop();
+  }
+}
+
+/** Deploys the minimal control plane sample in a new namespace and waits until it is Ready. */
+export async function deployControlPlane(cluster: UpgradeTestCluster, namespace: string): Promise<void> {
+  await cluster.createNamespace(namespace);
+  await cluster.apply(namespace, loadSampleManifest('controlplane-minimal'));
+  await cluster.waitForAllReady(namespace);
+}
+
+/** Deploys standalone services in a new namespace and waits until they are Ready. Some use `deletionPolicy: Delete`. */
+export async function deployStandaloneServices(cluster: UpgradeTestCluster, namespace: string): Promise<void> {
+  const deleteData = { deletionPolicy: 'Delete' };
+  await cluster.createNamespace(namespace);
+  await cluster.apply(
+    namespace,
+    loadSampleManifest('mariadb', deleteData),
+    loadSampleManifest('memcached'),
+    loadSampleManifest('keystone', deleteData),
+  );
+  await cluster.apply(namespace, loadSampleManifest('placement', deleteData), loadSampleManifest('barbican'));
+  await cluster.waitForAllReady(namespace);
+}
+
+/** Options for replacing one operator process with another. */
+interface ReplaceOptions {
+  /**
+   * Starts the new process before the old one stops, as in a Deployment rollout. By default, the old one stops first.
+   */
+  readonly rolling?: boolean;
+  /** Set if a resource is not expected to become Ready. */
+  readonly staysUnready?: boolean;
+  /** Runs after the old process has stopped and before the new one starts. */
+  readonly whileStopped?: () => Promise<void>;
+}
+
+/** Replaces the operator in the documented order: first the CRDs, then the process. Returns the new process. */
+export async function replaceOperator(
+  cluster: UpgradeTestCluster,
+  from: VersionedOperatorProcess,
+  to: OperatorVersion,
+  { rolling = false, staysUnready = false, whileStopped }: ReplaceOptions = {},
+): Promise<VersionedOperatorProcess> {
+  if (!rolling) expect(await from.stop()).toBe(0);
+  await whileStopped?.();
+  await cluster.installCrds(to);
+  const next = cluster.startOperator(to);
+  if (rolling) {
+    await cluster.waitFor(`${to.name} is up`, () => next.isReady());
+    expect(cluster.leaseHolder).toContain(from.leaseIdentityPart);
+    expect(await from.stop()).toBe(0);
+  }
+  await cluster.waitForLeader(next);
+  await (staysUnready ? cluster.waitForIdle(next) : cluster.waitForSettled(next));
+  expect(next.errors).toEqual([]);
+  return next;
+}
+
+/**
+ * Lists the disruptive events. Rollouts are allowed between different versions, but not when a build replaces itself.
+ */
+export function findUpgradeDisruptions(events: readonly StoreEvent[]): string[] {
+  return findDisruptions(baselineOperatorVersion === currentOperatorVersion ? events : withoutRolloutEvents(events));
+}
+
+/** Replaces the operator and asserts that this causes no disruption. */
+export async function replaceOperatorWithoutDisruption(
+  cluster: UpgradeTestCluster,
+  from: VersionedOperatorProcess,
+  to: OperatorVersion,
+  options: ReplaceOptions = {},
+): Promise<VersionedOperatorProcess> {
+  const { eventCount } = cluster;
+  const before = getPersistedStates(cluster.resources());
+  const next = await replaceOperator(cluster, from, to, options);
+  expect(findUpgradeDisruptions(cluster.eventsSince(eventCount))).toEqual([]);
+  if (baselineOperatorVersion === currentOperatorVersion)
+    expect(getPersistedStates(cluster.resources())).toMatchObject(before);
+  return next;
+}
+
+/** Returns the objects of a custom resource that are retained when it is deleted. */
+export function listRetainedObjects(cluster: UpgradeTestCluster, owner: string, namespace: string) {
+  return cluster
+    .contents(namespace)
+    .filter(({ metadata }) => metadata.annotations?.[Annotation.owner] === owner)
+    .filter(({ metadata }) => metadata.ownerReferences === undefined)
+    .map((object) => ({ name: qualifiedNameOf(object), uid: object.metadata.uid, data: object['data'] }));
+}
+
+export function listCreatedObjects(kind: string, events: readonly StoreEvent[]): string[] {
+  return events.flatMap(({ type, object }) =>
+    type === 'ADDED' && object.kind === kind ? [qualifiedNameOf(object)] : [],
+  );
+}

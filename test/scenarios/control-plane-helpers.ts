@@ -1,0 +1,35 @@
+import type { KubeObject } from '../../src/kube/object.ts';
+import { ScenarioContext } from './harness.ts';
+
+export const minimalControlPlaneSpec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
+
+/** The custom resources that the control plane named `cloud` creates, grouped by phase. */
+export const resourcesByPhase = [
+  ['MariaDB/cloud-mariadb', 'RabbitMQ/cloud-rabbitmq', 'Memcached/cloud-memcached', 'OVNNetwork/cloud-ovn'],
+  ['Keystone/cloud-keystone'],
+  ['Glance/cloud-glance', 'Placement/cloud-placement', 'Neutron/cloud-neutron', 'Nova/cloud-nova'],
+] as const;
+
+export const managedObjectKinds = ['Secret', 'Service', 'Deployment', 'StatefulSet', 'PersistentVolumeClaim', 'Job'];
+
+export const waitForControlPlaneReady = (ctx: ScenarioContext, name = 'cloud'): Promise<void> =>
+  ctx.waitForReady('OpenStackControlPlane', name, 300);
+/** Lists the objects of the given kinds that have the operator's managed-by label. Defaults to `managedObjectKinds`. */
+export const listManagedObjects = async (ctx: ScenarioContext, ...kinds: readonly string[]): Promise<KubeObject[]> => {
+  const found = await Promise.all(
+    (kinds.length === 0 ? managedObjectKinds : kinds).map((kind) =>
+      ctx.list(kind, 'app.kubernetes.io/managed-by=openstack-operator'),
+    ),
+  );
+  return found.flat();
+};
+
+export const debugConfigOption = { section: 'DEFAULT', key: 'debug', value: 'true' };
+
+export function formatKindAndName({ kind, metadata }: KubeObject): string {
+  return `${kind}/${metadata.name}`;
+}
+
+export function formatVersionedName({ kind, metadata }: KubeObject): string {
+  return `${kind}/${metadata.name}@${metadata.resourceVersion}`;
+}

@@ -1,0 +1,149 @@
+import { describe, expect, it } from 'vitest';
+import { ApiError } from '../../src/kube/errors.ts';
+import type { KubeObject } from '../../src/kube/object.ts';
+import { kinds } from '../../src/machines/index.ts';
+import { mergePatch } from '../../src/sandbox/json.ts';
+import { admitCustomResource } from '../../src/sandbox/schema/custom-resource.ts';
+import {
+  type AcceptedResourceCase,
+  acceptedResourceCases,
+  acceptedUpdateCases,
+  controlPlaneSectionKinds,
+  getCrdForKind,
+  expectedValidationCause,
+  getKindDefinition,
+  unsupportedSpecFields,
+  rejectedResourceCases,
+  rejectedUpdateCases,
+  buildCustomResource,
+  getCelRulesForField,
+} from '../api-server/validation-cases.ts';
+import {
+  matchesSchemaPath,
+  listFieldPaths,
+  listFieldConstraints,
+  getCrdSchema,
+} from '../api-server/validation/schema-constraints.ts';
+import { findCelRule } from '../support/cel-rules.ts';
+
+/**
+ * Runs the validation cases against the sandbox. The tests in test/api-server run the same cases against a real API
+ * server.
+ */
+// detects-mutation: mariadb-replicas-without-galera
+// detects-mutation: ovn-replicas-without-raft
+it.each(rejectedResourceCases)('$kind › rejects $description', (row) => {
+  expect(validationErrorsOf(() => admit(row))).toContainEqual(expectedValidationCause(row));
+});
+
+it.each(rejectedUpdateCases)('$kind › rejects $description', ({ patch, ...row }) => {
+  const old = admit(row);
+  expect(validationErrorsOf(() => applyUpdate(old, patch))).toContainEqual(expectedValidationCause(row));
+});
+
+it.each(acceptedResourceCases)('$kind › accepts $description, and the operator parses it', (row) => {
+  const { spec } = admit(row);
+  expect(getKindDefinition(row).declaration.spec.parse(spec)).toEqual(spec);
+});
+
+it.each(acceptedUpdateCases)('$kind › accepts $description, and allows other fields to change', ({ patch, ...row }) => {
+  expect(applyUpdate(admit(row), patch)['spec']).toMatchObject(patch);
+});
+
+it.each([
+  { kind: 'Neutron', wrap: (fields: object) => fields },
+  { kind: 'OpenStackControlPlane', wrap: (neutron: object) => ({ ovnNetwork: {}, neutron }) },
+])('$kind › keeps an existing bridge whose name is now rejected', ({ kind, wrap }) => {
+  const bridge = wrap({ externalBridge: 'cni0' });
+  const old = mergePatch(admit({ kind, spec: wrap({}) }), { spec: bridge }) as KubeObject;
+  expect(applyUpdate(old, wrap({ replicas: 2 }))['spec']).toMatchObject(bridge);
+});
+
+describe.each(kinds.map((kind) => kind.type))('$kind', ({ kind }) => {
+  const rows = [...rejectedResourceCases, ...rejectedUpdateCases].filter((row) => row.kind === kind);
+  const schemaNodes = listFieldConstraints(getCrdForKind(kind));
+
+  it('has a rejected case for every constraint of every field', () => {
+    const isCovered = (path: string, violation: string): boolean =>
+      rows.some(
+        (row) =>
+          typeof row.expectedError === 'string' &&
+          row.expectedError.includes(violation) &&
+          matchesSchemaPath(row.field, path),
+      );
+    const missing = schemaNodes.flatMap(({ path, errorMessages }) =>
+      errorMessages.filter((violation) => !isCovered(path, violation)).map((violation) => `${path}: ${violation}`),
+    );
+    expect(missing).toEqual([]);
+  });
+
+  it('has a rejected case for every CEL rule', () => {
+    const tested = rows.flatMap(({ field, expectedError }) =>
+      typeof expectedError === 'string'
+        ? []
+        : [{ field, rule: findCelRule(getCelRulesForField(kind, field), expectedError.rule) }],
+    );
+    const isTested = (path: string, expression: string): boolean =>
+      tested.some(({ field, rule }) => rule.expression === expression && matchesSchemaPath(field, path));
+    const missing = schemaNodes.flatMap(({ path, rules }) =>
+      rules.filter(({ expression }) => !isTested(path, expression)).map(({ expression }) => `${path}: ${expression}`),
+    );
+    expect(missing).toEqual([]);
+  });
+
+  it('has an accepted case for every field, except those that accept no value in this version', () => {
+    const specifiedPaths = acceptedResourceCases
+      .filter((row) => row.kind === kind)
+      .flatMap((row) => listFieldPaths(row.spec ?? {}, 'spec'));
+    const fields = schemaNodes.filter(({ path, isValueField }) => isValueField && path.startsWith('spec.'));
+    const missing = fields
+      .filter(({ path }) => !specifiedPaths.some((specifiedPath) => matchesSchemaPath(specifiedPath, path)))
+      .map(({ path }) => path);
+    const exempt = unsupportedSpecFields.filter((entry) => entry.kind === kind).map(({ path }) => path);
+    expect(missing.toSorted()).toEqual(exempt.toSorted());
+  });
+});
+
+it.each(Object.entries(controlPlaneSectionKinds))(
+  'OpenStackControlPlane › validates spec.%s with every rule of %s',
+  (name, kind) => {
+    const section = getCrdSchema(getCrdForKind('OpenStackControlPlane')).properties?.['spec']?.properties?.[name];
+    const sectionRules = (section?.['x-kubernetes-validations'] ?? []).map(({ rule }) => rule);
+    const rules = getCrdSchema(getCrdForKind(kind)).properties?.['spec']?.['x-kubernetes-validations'] ?? [];
+    const fieldsIn = (rule: string): string[] => [...rule.matchAll(/[sS]elf\.(\w+)/g)].map(([, field = '']) => field);
+    const dropped = rules.filter(({ rule }) => !sectionRules.includes(rule));
+    // Skip rules that refer only to fields that the control plane sets itself. Also skip clustering rules, because the
+    // control plane has its own.
+    const isApplicable = (rule: string): boolean =>
+      !/(galera|cluster)Enabled|enableRaft/.test(rule) &&
+      fieldsIn(rule).some((field) => field in (section?.properties ?? {}));
+    expect(dropped.filter(({ rule }) => isApplicable(rule))).toEqual([]);
+  },
+);
+
+function admit(row: Omit<AcceptedResourceCase, 'description'>): KubeObject {
+  const { type } = getKindDefinition(row);
+  return admitCustomResource(getCrdForKind(row.kind), type, buildCustomResource(row), undefined, {
+    fieldValidation: 'Strict',
+  }).object;
+}
+
+function applyUpdate(old: KubeObject, spec: object): KubeObject {
+  const { type } = getKindDefinition(old);
+  return admitCustomResource(getCrdForKind(old.kind), type, mergePatch(old, { spec }) as KubeObject, old).object;
+}
+
+/**
+ * Returns the validation errors that `run` throws, by field. Unknown fields are parsed from the error message, because
+ * the error has no causes for them.
+ */
+function validationErrorsOf(run: () => unknown): readonly { field: string; message: string }[] {
+  try {
+    run();
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    if (error.reason === 'Invalid') return error.causes.map(({ field, message }) => ({ field, message }));
+    return [...error.message.matchAll(/unknown field "(.+?)"/g)].map(([message, field = '']) => ({ field, message }));
+  }
+  return expect.unreachable('the resource was accepted');
+}

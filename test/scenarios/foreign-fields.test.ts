@@ -1,0 +1,4 @@
+import { registerForeignFieldScenarios } from './foreign-field-scenarios.ts';
+import { createSandboxHarness } from './sandbox-harness.ts';
+
+registerForeignFieldScenarios('foreign fields on the sandbox', createSandboxHarness, { isReal: false });

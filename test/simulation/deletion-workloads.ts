@@ -1,0 +1,120 @@
+import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
+import { jobRunDiffIds, recreationDiffIds } from './may-differ.ts';
+import type { DeletionPropagation, ScenarioContext, SimulationWorkload } from './workload.ts';
+import type { KindFixture } from './service-workloads.ts';
+
+/** Workloads that delete a resource with each propagation policy and deletion policy, and then recreate it. */
+
+const dataTypes: readonly ResourceType[] = [Builtin.Secret, Builtin.PersistentVolumeClaim];
+const runtimeTypes: readonly ResourceType[] = [Builtin.Deployment, Builtin.StatefulSet, Builtin.Service];
+
+/** Maps the `Kind/name` of each Secret and PVC without an owner reference to its UID and data. */
+function snapshotData(ctx: ScenarioContext): ReadonlyMap<string, string> {
+  const isData = ({ metadata }: KubeObject): boolean => (metadata.ownerReferences ?? []).length === 0;
+  const found = dataTypes.flatMap((type) => ctx.list(type)).filter(isData);
+  return new Map(
+    found.map((object) => [
+      `${object.kind}/${object.metadata.name}`,
+      `${object.metadata.uid} ${JSON.stringify(object['data'])}`,
+    ]),
+  );
+}
+
+function snapshotUids(ctx: ScenarioContext): ReadonlyMap<string, string> {
+  const found = [...runtimeTypes, Builtin.Pod].flatMap((type) => ctx.list(type));
+  return new Map(
+    found
+      .filter(({ metadata }) => metadata.ownerReferences?.[0]?.kind !== 'Job')
+      .map((object) => [`${object.kind}/${object.metadata.name}`, object.metadata.uid ?? '']),
+  );
+}
+
+function isUnchanged(before: ReadonlyMap<string, string>, after: ReadonlyMap<string, string>): boolean {
+  return [...before].every(([name, value]) => after.get(name) === value);
+}
+
+/** Returns the names and UIDs of all Jobs as one string, which changes if a Job is created or deleted. */
+const snapshotJobs = (ctx: ScenarioContext): string =>
+  ctx
+    .list(Builtin.Job)
+    .map(({ metadata: { name, uid } }) => `${name} ${uid}`)
+    .sort()
+    .join();
+
+/** Entries for `mayDiffer` for the objects that a foreground deletion removes, by kind. */
+const ownedObjects: Readonly<Record<string, readonly string[]>> = {
+  Memcached: recreationDiffIds('Deployment/memcached', 'Service/memcached'),
+  MariaDB: recreationDiffIds('StatefulSet/mariadb', 'Service/mariadb', 'Secret/mariadb-config'),
+  Keystone: [
+    ...recreationDiffIds('Deployment/keystone-api', 'Service/keystone-api', 'Secret/keystone-config'),
+    // This Job runs only if the garbage collector finishes before the operator reaches its clean-up step.
+    ...jobRunDiffIds('keystone-db-drop'),
+  ],
+};
+
+interface DeletionVariant {
+  readonly propagation: DeletionPropagation;
+  readonly deletionPolicy: 'Retain' | 'Delete';
+  /** If true, the operator is stopped until the garbage collector has finished. */
+  readonly isOperatorStopped?: boolean;
+}
+
+export function deleteAndRecreateWorkload(
+  fixture: KindFixture,
+  { propagation, deletionPolicy, isOperatorStopped = false }: DeletionVariant,
+): SimulationWorkload {
+  const { kind, kinds, name, resources, spec: baseSpec } = fixture;
+  const self = `${kind}/${name}`;
+  const isOrphan = propagation === 'Orphan';
+  return {
+    name: `${kind.toLowerCase()} deletion, ${propagation}, ${deletionPolicy}, then recreation${isOperatorStopped ? ', with the operator stopped' : ''}`,
+    kinds,
+    // The operator recreates the objects that the garbage collector deletes until it observes the deletion of their
+    // owner.
+    mayDiffer: { inRandomRuns: propagation === 'Foreground' ? (ownedObjects[kind] ?? []) : [] },
+    setup: async (ctx) => {
+      for (const resource of resources) {
+        const [resourceKind = '', resourceName = ''] = resource.split('/');
+        await ctx.apply(resourceKind, resourceName, resource === self ? { ...baseSpec, deletionPolicy } : {});
+      }
+      await ctx.waitForReady(...resources);
+    },
+    run: async (ctx) => {
+      const [data, uids, jobs] = [snapshotData(ctx), snapshotUids(ctx), snapshotJobs(ctx)];
+      if (isOperatorStopped) ctx.operator.stop();
+      await ctx.remove(ctx.typeOf(kind), name, propagation);
+      if (isOperatorStopped) {
+        await ctx.advanceTime(10_000);
+        ctx.operator.start();
+      }
+      await ctx.waitForDeletion(self);
+      await ctx.advanceTime(10_000);
+      if (isOrphan || deletionPolicy === 'Retain')
+        ctx.check(`all data of ${self} still exists after its deletion`, isUnchanged(data, snapshotData(ctx)));
+      if (isOrphan)
+        ctx.check(`no workload of ${self} was stopped by its deletion`, isUnchanged(uids, snapshotUids(ctx)));
+      await ctx.apply(kind, name, { ...baseSpec, deletionPolicy });
+      await ctx.waitForReady(self);
+      if (isOrphan || deletionPolicy === 'Retain')
+        ctx.check(`all data of ${self} was re-adopted`, isUnchanged(data, snapshotData(ctx)));
+      if (!isOrphan) return;
+      ctx.check(`each workload of ${self} was re-adopted`, isUnchanged(uids, snapshotUids(ctx)));
+      ctx.check(`no Job of ${self} ran again`, snapshotJobs(ctx) === jobs);
+    },
+  };
+}
+
+const variants: readonly DeletionVariant[] = [
+  { propagation: 'Background', deletionPolicy: 'Retain' },
+  { propagation: 'Background', deletionPolicy: 'Delete' },
+  { propagation: 'Foreground', deletionPolicy: 'Retain' },
+  { propagation: 'Foreground', deletionPolicy: 'Delete' },
+  { propagation: 'Orphan', deletionPolicy: 'Retain' },
+  { propagation: 'Orphan', deletionPolicy: 'Delete' },
+  { propagation: 'Orphan', deletionPolicy: 'Retain', isOperatorStopped: true },
+  { propagation: 'Orphan', deletionPolicy: 'Delete', isOperatorStopped: true },
+];
+
+export function buildDeletionWorkloads(fixtures: readonly KindFixture[]): readonly SimulationWorkload[] {
+  return fixtures.flatMap((fixture) => variants.map((variant) => deleteAndRecreateWorkload(fixture, variant)));
+}

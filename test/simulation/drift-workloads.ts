@@ -1,0 +1,98 @@
+import { Builtin, type ResourceType } from '../../src/kube/object.ts';
+import { Annotation, Label } from '../../src/machines/engine/annotations.ts';
+import { existenceDiffIds, revertCounterDiffIds } from './may-differ.ts';
+import { getPath, isConditionTrue } from './invariant-context.ts';
+import type { UserAction, ScenarioContext, SimulationWorkload } from './workload.ts';
+
+/** Users delete and edit managed objects at random times, starting during the first bring-up. */
+
+const kinds = ['MariaDB', 'Memcached', 'Keystone'];
+const namespace = 'cloud';
+const deployments = ['keystone-api', 'memcached'];
+const jobs = ['db-create', 'db-sync', 'bootstrap'];
+const generatedSecrets = [
+  'mariadb-root-password',
+  'keystone-db-password',
+  'keystone-admin-password',
+  'keystone-fernet-keys',
+  'keystone-credential-keys',
+];
+
+const deletedObjects: readonly (readonly [ResourceType, string])[] = [
+  ...deployments.flatMap((name) => [[Builtin.Deployment, name] as const, [Builtin.Service, name] as const]),
+  [Builtin.StatefulSet, 'mariadb'],
+  [Builtin.Secret, 'keystone-config'],
+];
+
+function edit(type: ResourceType, name: string, patch: object): UserAction {
+  return async (ctx) => void (await ctx.userClient.mergePatch(type, { namespace, name }, patch));
+}
+
+/** Deletes the Jobs whose success is in the checkpoint. The operator must not run them again. */
+async function deleteRecordedJobs(ctx: ScenarioContext): Promise<void> {
+  const checkpoint = ctx.find(Builtin.Secret, 'keystone-db-password')?.metadata.annotations?.[Annotation.record];
+  for (const id of jobs) {
+    const isRecorded = getPath(JSON.parse(checkpoint ?? '{}'), 'jobs', id) !== undefined;
+    if (isRecorded && isConditionTrue(ctx.find(Builtin.Job, `keystone-${id}`), 'Complete'))
+      await ctx.remove(Builtin.Job, `keystone-${id}`);
+  }
+}
+
+async function deleteEveryStatus(ctx: ScenarioContext): Promise<void> {
+  for (const kind of kinds) {
+    const type = ctx.typeOf(kind);
+    for (const resource of ctx.list(type))
+      await ctx.userClient.replace(type, { ...resource, status: {} }, { subresource: 'status' });
+  }
+}
+
+const userActions: readonly UserAction[] = [
+  ...deletedObjects.map(
+    ([type, name]): UserAction =>
+      (ctx) =>
+        ctx.remove(type, name),
+  ),
+  ...deployments.flatMap((name) => [
+    edit(Builtin.Deployment, name, { spec: { replicas: 7 } }),
+    edit(Builtin.Deployment, name, { metadata: { ownerReferences: [] } }),
+    edit(Builtin.Service, name, { metadata: { labels: { [Label.managedBy]: null } } }),
+  ]),
+  edit(Builtin.Secret, 'mariadb-config', { data: { 'my.cnf': 'eA==' } }),
+  ...generatedSecrets.map((name) => edit(Builtin.Secret, name, { metadata: { labels: null } })),
+  deleteRecordedJobs,
+  deleteEveryStatus,
+  (ctx) => ctx.patch('Keystone', 'keystone', { metadata: { finalizers: null } }),
+];
+
+function bringUpInOrder(order: readonly string[]): SimulationWorkload {
+  return {
+    name: `bring-up with drift, in the order ${order.join(', ')}`,
+    kinds,
+    userActions,
+    hasDrift: true,
+    ignoreGenerations: true,
+    mayDiffer: {
+      inRandomRuns: [
+        // The operator recreates the objects that the user deleted.
+        ...deletedObjects.map(([type, name]) => `created ${type.kind}/${namespace}/${name}`),
+        // It does not recreate finished Jobs.
+        ...jobs.flatMap((id) => [...existenceDiffIds(`Job/keystone-${id}`), `deleted a Pod of Job/keystone-${id}`]),
+        ...revertCounterDiffIds(
+          ...deployments.flatMap((name) => [`Deployment/${name}`, `Service/${name}`]),
+          'Secret/mariadb-config',
+        ),
+      ],
+    },
+    run: async (ctx) => {
+      for (const kind of order) await ctx.apply(kind, kind.toLowerCase());
+      // The last edit happens within 80 seconds.
+      await ctx.advanceTime(90_000);
+      await ctx.waitForReady(...kinds.map((kind) => `${kind}/${kind.toLowerCase()}`));
+    },
+  };
+}
+
+export const driftWorkloads: readonly SimulationWorkload[] = kinds.flatMap((first) => {
+  const rest = kinds.filter((kind) => kind !== first);
+  return [bringUpInOrder([first, ...rest]), bringUpInOrder([first, ...rest.toReversed()])];
+});

@@ -1,0 +1,250 @@
+import { Builtin, type KubeObject } from '../../src/kube/object.ts';
+import type { PodBehavior } from '../../src/sandbox/nodes/behavior.ts';
+import { revertedJobDiffIds } from './may-differ.ts';
+import { getPath, isConditionTrue } from './invariant-context.ts';
+import type { UserAction, ScenarioContext, SimulationWorkload } from './workload.ts';
+
+/**
+ * Workloads that revert a change at each stage of its Job and rollout, or at random times. At the end, the database,
+ * the Pods and the checkpoint must match the original spec.
+ */
+
+const newerImage = 'quay.io/openstack.kolla/keystone:2026.1-newer';
+const kinds = ['MariaDB', 'Memcached', 'Keystone'];
+const resources = ['MariaDB/mariadb', 'Memcached/memcached', 'Keystone/keystone'];
+const credentialsSecretName = 'credentials';
+
+/** A reversible change. `job` is the ID of the Job that the change triggers before the rollout. */
+interface Change {
+  readonly name: string;
+  readonly job: string | undefined;
+  readonly apply: UserAction;
+  readonly revert: UserAction;
+}
+
+const patchSpec =
+  (patch: object): UserAction =>
+  (ctx) =>
+    ctx.patch('Keystone', 'keystone', { spec: patch });
+
+const setPassword =
+  (text: string): UserAction =>
+  async (ctx) => {
+    const data = { password: Buffer.from(text).toString('base64') };
+    await ctx.userClient.mergePatch(Builtin.Secret, { namespace: 'cloud', name: credentialsSecretName }, { data });
+  };
+
+const oldPassword = 'the-password-before';
+const newPassword = 'the-password-after';
+
+const imageChange: Change = {
+  name: 'image',
+  job: 'db-sync',
+  apply: patchSpec({ image: newerImage }),
+  revert: patchSpec({ image: null }),
+};
+const passwordChange: Change = {
+  name: 'password',
+  job: 'db-create',
+  apply: setPassword(newPassword),
+  revert: setPassword(oldPassword),
+};
+const debug = [{ file: 'keystone.conf', section: 'DEFAULT', key: 'debug', value: 'true' }];
+const configChange: Change = {
+  name: 'configuration',
+  job: undefined,
+  apply: patchSpec({ extraConfig: debug }),
+  revert: patchSpec({ extraConfig: [] }),
+};
+const replicasChange: Change = {
+  name: 'replicas',
+  job: undefined,
+  apply: patchSpec({ replicas: 3 }),
+  revert: patchSpec({ replicas: 2 }),
+};
+
+/** Deploys Keystone with a user-provided database password. */
+async function bringUp(ctx: ScenarioContext): Promise<void> {
+  const metadata = { name: credentialsSecretName, namespace: 'cloud' };
+  const data = { password: Buffer.from(oldPassword).toString('base64') };
+  await ctx.userClient.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata, type: 'Opaque', data });
+  await ctx.apply('MariaDB', 'mariadb');
+  await ctx.apply('Memcached', 'memcached');
+  await ctx.apply('Keystone', 'keystone', {
+    database: { secretName: credentialsSecretName },
+    replicas: 2,
+    extraConfig: [],
+  });
+  await ctx.waitForReady(...resources);
+}
+
+/** The stage at which a change is reverted, and the Job behavior that makes this stage last long enough to observe. */
+interface RevertPoint {
+  readonly name: string;
+  readonly behavior?: PodBehavior;
+  readonly isReached: (progress: ChangeProgress) => boolean;
+}
+
+/** The observed progress of a change. */
+interface ChangeProgress {
+  /** True if the Job from before the change has been deleted. */
+  readonly isOldJobDeleted: boolean;
+  /** The Job that the change triggered. */
+  readonly job: KubeObject | undefined;
+  readonly pod: KubeObject | undefined;
+  readonly deployment: KubeObject | undefined;
+  /** True if the spec of the Deployment differs from its spec before the change. */
+  readonly isRolling: boolean;
+}
+
+const phaseOf = ({ pod }: ChangeProgress): unknown => getPath(pod, 'status', 'phase');
+const updatedReplicasOf = ({ deployment }: ChangeProgress): number =>
+  Number(getPath(deployment, 'status', 'updatedReplicas') ?? 0);
+
+const jobRevertPoints: readonly RevertPoint[] = [
+  { name: 'before its Job exists', isReached: ({ isOldJobDeleted }) => isOldJobDeleted },
+  {
+    name: 'while its image cannot be pulled',
+    behavior: { imageMissing: true },
+    isReached: (progress) =>
+      phaseOf(progress) === 'Pending' && getPath(progress.pod, 'status', 'containerStatuses') !== undefined,
+  },
+  {
+    name: 'while its Job runs',
+    behavior: { runMs: 60_000 },
+    isReached: (progress) => phaseOf(progress) === 'Running',
+  },
+  { name: 'after its Pod succeeds', isReached: (progress) => phaseOf(progress) === 'Succeeded' },
+  { name: 'after its Job completes', isReached: ({ job }) => isConditionTrue(job, 'Complete') },
+];
+
+const rolloutRevertPoints: readonly RevertPoint[] = [
+  { name: 'when the rollout starts', isReached: ({ isRolling }) => isRolling },
+  {
+    name: 'halfway through the rollout',
+    isReached: (progress) => progress.isRolling && updatedReplicasOf(progress) >= 1,
+  },
+];
+
+const [, duringImagePull, duringJobRun] = jobRevertPoints as readonly [RevertPoint, RevertPoint, RevertPoint];
+
+/** An additional failure that happens around the revert. */
+interface Disruption {
+  readonly name: string;
+  readonly around: (ctx: ScenarioContext, change: Change, revert: () => Promise<void>) => Promise<void>;
+}
+
+const noDisruption: Disruption = { name: '', around: (_, __, revert) => revert() };
+
+const disruptions: readonly Disruption[] = [
+  {
+    name: ', with the operator stopped',
+    around: async (ctx, _, revert) => {
+      ctx.operator.stop();
+      await ctx.advanceTime(5_000);
+      await revert();
+      await ctx.advanceTime(5_000);
+      ctx.operator.start();
+    },
+  },
+  {
+    name: ', with the Job deleted manually',
+    around: async (ctx, { job }, revert) => {
+      await revert();
+      await ctx.remove(Builtin.Job, `keystone-${job}`);
+    },
+  },
+  {
+    name: ', with the status lost',
+    around: async (ctx, _, revert) => {
+      ctx.operator.stop();
+      const type = ctx.typeOf('Keystone');
+      const found = ctx.find(type, 'keystone');
+      if (found !== undefined) await ctx.userClient.replace(type, { ...found, status: {} }, { subresource: 'status' });
+      await revert();
+      ctx.operator.start();
+    },
+  },
+];
+
+function revertWorkload(change: Change, point: RevertPoint, disruption = noDisruption): SimulationWorkload {
+  return {
+    name: `keystone ${change.name} reverted ${point.name}${disruption.name}`,
+    kinds,
+    // Whether the Job reruns with the old inputs depends on how far the change got before the operator observed the
+    // revert.
+    mayDiffer: { always: change.job === undefined ? [] : revertedJobDiffIds(`keystone-${change.job}`) },
+    ignoreGenerations: true,
+    setup: bringUp,
+    run: async (ctx) => {
+      const old = observeProgress(ctx, change, undefined);
+      const restorePods =
+        point.behavior === undefined ? () => {} : ctx.setPodBehavior(change.job ?? '', point.behavior);
+      await change.apply(ctx);
+      await ctx.waitFor(`the change reaches the revert point ${point.name}`, () =>
+        point.isReached(observeProgress(ctx, change, old)),
+      );
+      await disruption.around(ctx, change, () => change.revert(ctx));
+      await waitForConvergence(ctx);
+      restorePods();
+      await waitForConvergence(ctx);
+    },
+  };
+}
+
+/** Waits for a fixed time. A Secret change does not increase the generation, so the Ready condition can be stale. */
+async function waitForConvergence(ctx: ScenarioContext): Promise<void> {
+  await ctx.advanceTime(90_000);
+}
+
+function observeProgress(
+  ctx: ScenarioContext,
+  { job: id }: Change,
+  initial: ChangeProgress | undefined,
+): ChangeProgress {
+  const found = ctx.find(Builtin.Job, `keystone-${id}`);
+  const deployment = ctx.find(Builtin.Deployment, 'keystone-api');
+  const old = initial?.job?.metadata.uid;
+  const job = found?.metadata.uid === old ? undefined : found;
+  const belongsToJob = ({ metadata: { ownerReferences = [] } }: KubeObject): boolean =>
+    ownerReferences[0]?.uid === job?.metadata.uid;
+  return {
+    isOldJobDeleted: old !== undefined && found?.metadata.uid !== old,
+    job,
+    pod: job && ctx.list(Builtin.Pod).find(belongsToJob),
+    deployment,
+    isRolling: initial !== undefined && deployment?.metadata.generation !== initial.deployment?.metadata.generation,
+  };
+}
+
+/** Applies and reverts changes at random times, and reverts all of them at the end. */
+const randomRevertWorkload: SimulationWorkload = {
+  name: 'keystone changes reverted at random times',
+  kinds,
+  // Each change of the image or the password that the operator observes runs a Job.
+  mayDiffer: { inRandomRuns: ['keystone-db-sync', 'keystone-db-create'].flatMap(revertedJobDiffIds) },
+  ignoreGenerations: true,
+  userActions: [imageChange, passwordChange, configChange, replicasChange].flatMap(({ apply, revert }) => [
+    apply,
+    revert,
+  ]),
+  setup: bringUp,
+  run: async (ctx) => {
+    await ctx.advanceTime(120_000);
+    for (const { revert } of [imageChange, passwordChange, configChange, replicasChange]) await revert(ctx);
+    await ctx.waitForReady('Keystone/keystone');
+    await ctx.advanceTime(120_000);
+  },
+};
+
+export const revertedChangeWorkloads: readonly SimulationWorkload[] = [
+  ...[imageChange, passwordChange].flatMap((change) =>
+    [...jobRevertPoints, ...rolloutRevertPoints].map((point) => revertWorkload(change, point)),
+  ),
+  ...[configChange, replicasChange].map((change) => revertWorkload(change, rolloutRevertPoints[0]!)),
+  ...[duringImagePull, duringJobRun].flatMap((point) =>
+    disruptions.map((disruption) => revertWorkload(imageChange, point, disruption)),
+  ),
+  revertWorkload(passwordChange, duringJobRun, disruptions[0]),
+  randomRevertWorkload,
+];

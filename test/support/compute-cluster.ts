@@ -1,0 +1,90 @@
+import { expect } from 'vitest';
+import { Builtin, type KubeObject } from '../../src/kube/object.ts';
+import { Annotation, Label } from '../../src/machines/engine/annotations.ts';
+import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
+import { recordAt } from '../../src/sandbox/json.ts';
+import { conditionOf, isReady, namespace, createReadyCluster } from './test-cluster.ts';
+
+export const computeNodeNames = ['n1', 'n2', 'n3', 'n4'];
+export const networkNodeLabel = 'openstack.k8s.io/network';
+const labels = { [networkNodeLabel]: `${namespace}.c-ovn`, 'openstack.k8s.io/compute': `${namespace}.c-nova` };
+export const computeNodeTaint = { key: 'compute', effect: 'NoSchedule' } as const;
+/** Pins a service to one node. Its DaemonSets use the tolerations and ignore the nodeSelector. */
+export const pinToNode = (node: string) => ({
+  nodeSelector: { 'kubernetes.io/hostname': node },
+  tolerations: [{ key: computeNodeTaint.key, operator: 'Exists' }],
+});
+const settings = { ...defaultOperatorConfig, allowPrivileged: true };
+
+export type ComputeCluster = Awaited<ReturnType<typeof startComputeCluster>>;
+
+/**
+ * Starts the Ready control plane `c` with four compute nodes on the simulated cluster. Everything but the DaemonSets runs
+ * on a fifth node, so losing a compute node affects only DaemonSet Pods.
+ */
+export async function startComputeCluster(spec: object = {}) {
+  const scheduling = pinToNode('control');
+  const sections = { ovnNetwork: scheduling, neutron: scheduling, nova: scheduling };
+  const cluster = await createReadyCluster([['OpenStackControlPlane', 'c', { ...sections, ...spec }]], {
+    nodes: [{ name: 'control' }, ...computeNodeNames.map((name) => ({ name, labels, taints: [computeNodeTaint] }))],
+    namespaceLabels: { 'pod-security.kubernetes.io/enforce': 'privileged' },
+    settings,
+  });
+  const { admin, clock, world } = cluster;
+  const operator = await cluster.start({ settings });
+  const controlPlane = () => cluster.cr('OpenStackControlPlane', 'c');
+  const waitFor = async (predicate: () => boolean): Promise<void> => {
+    const succeeded = await clock.advanceUntil(predicate, 1_800_000);
+    expect(succeeded, conditionOf(controlPlane(), 'Ready')?.message).toBe(true);
+  };
+  const patch = (kind: string, name: string, body: object) =>
+    admin.mergePatch(cluster.typeOf(kind), { namespace, name }, body);
+  const podsOf = (daemonSet: string): KubeObject[] =>
+    world.api.store
+      .list(Builtin.Pod, namespace)
+      .filter(({ metadata }) => metadata.ownerReferences?.[0]?.name === daemonSet);
+  return {
+    ...cluster,
+    controlPlane,
+    waitFor,
+    patch,
+    podsOf,
+    change: (changes: object) => patch('OpenStackControlPlane', 'c', { spec: changes }),
+    rotate: (kind: string, name: string, target: string) =>
+      patch(kind, name, { metadata: { annotations: { [Annotation.rotate]: `${target}=${clock.now()}` } } }),
+    /** Returns the nodes that run a ready Pod of the DaemonSet's current template. */
+    updatedNodes: (daemonSet: string): string[] => {
+      const generation = templateGeneration(cluster.get(Builtin.DaemonSet, daemonSet));
+      return podsOf(daemonSet)
+        .filter((pod) => isReady(pod) && String(pod.metadata.labels?.['pod-template-generation']) === generation)
+        .map(nodeOf)
+        .sort();
+    },
+    /** Makes a node unreachable. Returns a function that restores it. */
+    loseNode: (name: string) => {
+      world.faults.inject(`node-lost:${name}`);
+      return () => void world.faults.clear(`node-lost:${name}`);
+    },
+    /** Keeps the compute Pods on these nodes from being ready. Returns a function that ends the fault. */
+    breakCompute: (...nodes: string[]) =>
+      world.overridePodBehavior(
+        (pod) => pod.metadata.labels?.[Label.component] === 'compute-node' && nodes.includes(nodeOf(pod)),
+        {
+          neverReady: true,
+        },
+      ),
+    stop: () => {
+      operator.kill();
+      world.stop();
+    },
+  };
+}
+
+export function nodeOf(pod: KubeObject): string {
+  return String(recordAt(pod, 'spec')['nodeName']);
+}
+
+/** Returns the counter that the API server increments with each change of a DaemonSet's Pod template. */
+export function templateGeneration(daemonSet: KubeObject | undefined): string | undefined {
+  return daemonSet?.metadata.annotations?.['deprecated.daemonset.template.generation'];
+}

@@ -1,0 +1,20 @@
+import { supportedReleases, type OpenStackRelease } from '../../src/machines/openstack/releases.ts';
+
+/**
+ * A fictional release with a contract migration for Keystone. Keystone 2026.2 can use its schema until that migration
+ * runs.
+ */
+export const fakeReleaseName = '2099.1';
+
+/** Adds the fake release to the operator's known releases. Returns a function that removes it. */
+export function registerFakeRelease(): () => void {
+  const known = supportedReleases as Record<string, OpenStackRelease>;
+  known[fakeReleaseName] = {
+    slurp: true,
+    oldestComputeRelease: '2026.1',
+    minPythonVersion: '3.11',
+    contractMigrations: ['Keystone'],
+    compatibleWith: { '2026.2': ['Keystone'] },
+  };
+  return () => delete known[fakeReleaseName];
+}

@@ -1,0 +1,31 @@
+import { Builtin, type ResourceType } from '../../src/kube/object.ts';
+import type { TestCluster } from './test-cluster.ts';
+
+/** Installs a CRD that accepts any spec and status, for an API that the sandbox lacks, such as Gateway API. */
+export async function installStubCrd(
+  cluster: TestCluster,
+  { group, kind, plural, version }: ResourceType,
+): Promise<void> {
+  const anyObjectSchema = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
+  await cluster.admin.create(Builtin.CustomResourceDefinition, {
+    apiVersion: 'apiextensions.k8s.io/v1',
+    kind: 'CustomResourceDefinition',
+    metadata: { name: `${plural}.${group}`, annotations: { 'api-approved.kubernetes.io': 'unapproved, for a test' } },
+    spec: {
+      group,
+      scope: 'Namespaced',
+      names: { kind, plural, singular: kind.toLowerCase(), listKind: `${kind}List` },
+      versions: [
+        {
+          name: version,
+          served: true,
+          storage: true,
+          subresources: { status: {} },
+          schema: {
+            openAPIV3Schema: { type: 'object', properties: { spec: anyObjectSchema, status: anyObjectSchema } },
+          },
+        },
+      ],
+    },
+  });
+}

@@ -1,0 +1,146 @@
+import { apiVersionOf, Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
+import { Annotation, pruneProtectionAnnotations } from '../../src/machines/engine/annotations.ts';
+import type { KeyedDigestFn } from '../../src/machines/engine/digest.ts';
+import { emptyCheckpoint, type Checkpoint } from '../../src/machines/engine/checkpoint.ts';
+import { ownershipSignature } from '../../src/machines/engine/signature.ts';
+import { API_GROUP, API_VERSION } from '../../src/machines/engine/custom-resource.ts';
+import type { FailedJobAttempts, RenderContext, OperatorConfig } from '../../src/machines/engine/render-context.ts';
+import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
+import { createDigestFunction } from '../../src/runtime/digest.ts';
+
+export const digest = createDigestFunction(new Uint8Array(32).fill(1));
+export const digestWithOtherKey = createDigestFunction(new Uint8Array(32).fill(2));
+/** The fixed current time of the test render contexts, in milliseconds since the epoch. */
+export const now = Date.UTC(2026, 0, 1);
+
+interface RenderContextOverrides<Spec> {
+  readonly kind: string;
+  readonly name: string;
+  readonly spec: Spec;
+  readonly objects: readonly KubeObject[];
+  readonly checkpoint: Partial<Checkpoint>;
+  /** The copy of the checkpoint that is stored in the status. */
+  readonly stored: Partial<Checkpoint>;
+  readonly attempts: FailedJobAttempts;
+  readonly annotations: Record<string, string>;
+  readonly dependencies: Readonly<Record<string, KubeObject | undefined>>;
+  readonly settings: Partial<OperatorConfig>;
+  readonly now: number;
+  readonly namespaceTerminating: boolean;
+  readonly digest: KeyedDigestFn;
+  /** The digest for ownership signatures. Defaults to `digest`. */
+  readonly sign: KeyedDigestFn;
+  /** The reasons why Pods could not be created, by the UID of their workload. */
+  readonly podDiagnoses: Readonly<Record<string, string>>;
+  /** Objects that the operator is not permitted to read, for example `StorageClass/fast`. */
+  readonly unreadable: readonly string[];
+}
+
+/**
+ * Creates a render context for unit tests. By default it belongs to the Keystone `a` in the namespace `ns`, and only
+ * `objects` exist in the cluster.
+ */
+export function createRenderContext<Spec = object>(
+  overrides: Partial<RenderContextOverrides<Spec>> = {},
+): RenderContext<Spec> {
+  const { kind = 'Keystone', name = 'a', annotations = {}, dependencies = {} } = overrides;
+  const objects = (overrides.objects ?? []).map((object) => withDefaultOwnership(object, `${kind}/${name}`));
+  const checkpoint = { ...emptyCheckpoint, ...overrides.checkpoint };
+  return {
+    kind,
+    name,
+    namespace: 'ns',
+    cr: {
+      apiVersion: `${API_GROUP}/${API_VERSION}`,
+      kind,
+      metadata: { name, namespace: 'ns', uid: 'uid-of-a', generation: 1, annotations },
+      spec: overrides.spec ?? ({} as Spec),
+    },
+    settings: { ...defaultOperatorConfig, ...overrides.settings },
+    now: overrides.now ?? now,
+    lookup: {
+      get: (type, ref) => objects.find((object) => object.kind === type.kind && object.metadata.name === ref.name),
+      isExistenceUnknown: (type, ref) => overrides.unreadable?.includes(`${type.kind}/${ref.name}`) === true,
+      isServed: () => true,
+      nodesRunning: () => [],
+      diagnosis: (uid) => overrides.podDiagnoses?.[uid],
+      podsOfDependents: () => [],
+      listLabeled: (type) => objects.filter((object) => object.kind === type.kind),
+      namespacePods: () => objects.filter((object) => object.kind === 'Pod'),
+      pods: (_, labels) =>
+        objects.filter(
+          (object) =>
+            object.kind === 'Pod' &&
+            Object.entries(labels).every(([label, value]) => object.metadata.labels?.[label] === value),
+        ),
+    },
+    checkpoint,
+    statusCheckpoint: overrides.stored === undefined ? undefined : { ...emptyCheckpoint, ...overrides.stored },
+    deployedImages: () => Object.values(overrides.stored?.completed ?? {}),
+    attempts: overrides.attempts ?? {},
+    pendingRequest: (annotation) => {
+      const value = annotations[Annotation[annotation]];
+      return value === undefined || checkpoint.handledRequests[annotation] === value ? undefined : value;
+    },
+    ingressRules: { dependentKinds: [] },
+    hasDependency: () => true,
+    getCustomResource: () => undefined,
+    dependency: (dependency) => ({ kind: 'MariaDB', name: 'mariadb', object: dependencies[dependency] }),
+    namespaceTerminating: overrides.namespaceTerminating ?? false,
+    digest: overrides.digest ?? digest,
+    sign: overrides.sign ?? overrides.digest ?? digest,
+  };
+}
+
+/** Marks a Secret without annotations as owned by `owner`. Returns other objects unchanged. */
+function withDefaultOwnership(object: KubeObject, owner: string): KubeObject {
+  if (object.kind !== 'Secret' || object.metadata.annotations !== undefined) return object;
+  const annotations = ownershipAnnotationsFor(Builtin.Secret, object.metadata.name, owner);
+  return { ...object, metadata: { ...object.metadata, annotations } };
+}
+
+/**
+ * Returns the annotations of an object in the namespace `ns` that the operator created for `owner`. The ownership
+ * signature covers `objectName`.
+ */
+export function ownershipAnnotationsFor(
+  type: ResourceType,
+  objectName: string,
+  owner = 'Keystone/a',
+): Record<string, string> {
+  const [kind = '', name = ''] = owner.split('/');
+  const signature = ownershipSignature({ sign: digest, namespace: 'ns', kind, name }, type.kind, objectName);
+  return { ...pruneProtectionAnnotations, [Annotation.owner]: owner, [Annotation.proof]: signature };
+}
+
+/** Builds an object in the namespace `ns` as the API server would return it. */
+export function buildLiveObject(type: ResourceType, name: string, rest: Record<string, unknown> = {}): KubeObject {
+  const { metadata, ...fields } = rest;
+  return {
+    apiVersion: apiVersionOf(type),
+    kind: type.kind,
+    metadata: { name, namespace: 'ns', uid: `uid-of-${name}`, ...(metadata as object) },
+    ...fields,
+  };
+}
+
+/** Builds a Pod of one component of the Keystone `a`. */
+export function buildComponentPod(component: string, status: object, metadata: object = {}): KubeObject {
+  const labels = {
+    'app.kubernetes.io/name': 'keystone',
+    'app.kubernetes.io/instance': 'a',
+    'app.kubernetes.io/component': component,
+  };
+  return buildLiveObject(Builtin.Pod, `a-${component}-x`, { metadata: { labels, ...metadata }, status });
+}
+
+/** Builds a Ready MariaDB with additional status fields. */
+export function readyMariaDbWithStatus(status: object, spec: object = {}): KubeObject {
+  return {
+    apiVersion: `${API_GROUP}/${API_VERSION}`,
+    kind: 'MariaDB',
+    metadata: { name: 'mariadb', namespace: 'ns', generation: 1 },
+    spec,
+    status: { conditions: [{ type: 'Ready', status: 'True', observedGeneration: 1 }], ...status },
+  };
+}

@@ -1,0 +1,98 @@
+import { readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { V1Container, V1PodSpec } from '@kubernetes/client-node';
+import { parse } from 'yaml';
+import { Builtin, type KubeObject } from '../../src/kube/object.ts';
+import { kinds } from '../../src/machines/index.ts';
+import { isReady, namespace, createTestCluster } from './test-cluster.ts';
+
+interface Sample {
+  readonly kind: string;
+  readonly metadata: { readonly name: string };
+  readonly spec: object;
+}
+
+/** The workloads, Pod specs and Secrets that the operator creates for the samples. */
+export interface RenderedSamples {
+  readonly workloads: readonly KubeObject[];
+  /** The Pod specs, each paired with the `Kind/name` of its workload. */
+  readonly pods: readonly (readonly [string, V1PodSpec])[];
+  /** The decoded Secret data, by Secret name and then by key. */
+  readonly secrets: ReadonlyMap<string, Readonly<Record<string, string>>>;
+}
+
+/**
+ * Applies the samples of all standalone kinds to a simulated cluster, and returns the resulting workloads and Secrets.
+ */
+export async function renderSamples(): Promise<RenderedSamples> {
+  const cluster = await createTestCluster();
+  const operator = await cluster.start();
+  const files = (await readdir('samples')).filter((file) => !/^(controlplane-.*|kustomization)\.yaml$/.test(file));
+  const resources = await Promise.all(
+    files.map(async (file) => parse(await readFile(join('samples', file), 'utf8')) as Sample),
+  );
+  const standaloneKinds = kinds.map(({ type }) => type.kind).filter((kind) => kind !== 'OpenStackControlPlane');
+  const missing = standaloneKinds.filter((kind) => !resources.some((resource) => resource.kind === kind));
+  if (missing.length > 0) throw new Error(`samples/ has no sample for ${missing.join(', ')}`);
+  // Bring up RabbitMQ first. A Job that completed before the broker enabled TLS would be checked against files that it
+  // never read.
+  const broker = resources.filter(({ kind }) => kind === 'RabbitMQ');
+  for (const { kind, metadata, spec } of broker) await cluster.apply(kind, metadata.name, spec);
+  await cluster.clock.advanceUntil(() =>
+    broker.every(({ kind, metadata }) => isReady(cluster.cr(kind, metadata.name))),
+  );
+  for (const { kind, metadata, spec } of resources) await cluster.apply(kind, metadata.name, spec);
+  const areReady = () => resources.every(({ kind, metadata }) => isReady(cluster.cr(kind, metadata.name)));
+  if (!(await cluster.clock.advanceUntil(areReady, 1_200_000))) {
+    const waiting = resources.filter(({ kind, metadata }) => !isReady(cluster.cr(kind, metadata.name)));
+    const statuses = waiting.map(({ kind, metadata }) => [kind, cluster.cr(kind, metadata.name)?.['status']]);
+    throw new Error(`never Ready: ${JSON.stringify(statuses, undefined, 1)}`);
+  }
+  // Delete the OVN northbound data, so that Neutron runs its OVN sync Job. A new deployment never creates that Job.
+  await cluster.admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: 'data-ovn-nb-db-0' });
+  await cluster.admin.delete(Builtin.Pod, { namespace, name: 'ovn-nb-db-0' });
+  const isResynced = () => cluster.get(Builtin.Job, 'neutron-ovn-sync') !== undefined && areReady();
+  if (!(await cluster.clock.advanceUntil(isResynced, 600_000))) throw new Error('the OVN sync did not complete');
+  const workloads = await Promise.all(
+    [Builtin.Deployment, Builtin.StatefulSet, Builtin.Job].map(async (type) => (await cluster.admin.list(type)).items),
+  );
+  const secrets = (await cluster.admin.list(Builtin.Secret)).items.map(({ metadata, ...rest }) => {
+    const data = Object.entries((rest['data'] ?? {}) as Record<string, string>);
+    return [metadata.name, Object.fromEntries(data.map(([key, value]) => [key, atob(value)]))] as const;
+  });
+  operator.kill();
+  cluster.world.stop();
+  const pods = workloads.flat().map((workload) => {
+    const { template } = workload['spec'] as { template: { spec: V1PodSpec } };
+    return [`${workload.kind}/${workload.metadata.name}`, template.spec] as const;
+  });
+  return { workloads: workloads.flat(), pods, secrets: new Map(secrets) };
+}
+
+/**
+ * Returns the content of every file that a container mounts from Secrets, by path. A Secret that is mounted as a
+ * directory also has an empty entry for the directory.
+ */
+export function mountedSecretFiles(
+  container: V1Container,
+  { volumes = [] }: V1PodSpec,
+  { secrets }: RenderedSamples,
+): Map<string, string> {
+  const files = (container.volumeMounts ?? []).flatMap(({ name, mountPath, subPath }): [string, string][] => {
+    const secret = volumes.find((volume) => volume.name === name)?.secret?.secretName;
+    const data = secrets.get(secret ?? '') ?? {};
+    if (secret === undefined) return [];
+    if (subPath !== undefined) return [[mountPath, data[subPath] ?? '']];
+    return [
+      [mountPath, ''],
+      ...Object.entries(data).map(([key, text]): [string, string] => [`${mountPath}/${key}`, text]),
+    ];
+  });
+  return new Map(files);
+}
+
+/** Returns the WSGI applications in the generated uWSGI configs, as `module:application`. */
+export function listWsgiApplications({ secrets }: RenderedSamples): string[] {
+  const texts = [...secrets.values()].flatMap((data) => Object.values(data));
+  return texts.flatMap((text) => [...text.matchAll(/^module = (\S+)$/gm)].map(([, application = '']) => application));
+}

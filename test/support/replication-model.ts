@@ -1,0 +1,137 @@
+import { Builtin, type KubeObject } from '../../src/kube/object.ts';
+import { namespace, type TestCluster } from './test-cluster.ts';
+
+interface Volume {
+  /** The sequence number of the last write on the volume. */
+  lastWrite: number;
+  /** The newest version that has started on the volume, as major * 100 + minor. */
+  version: number;
+}
+
+/**
+ * A model of the data on the volumes of a cluster in the sandbox, whose Pods run no servers.
+ *
+ * A Pod is ready only while it is synced. A running member syncs from any synced member. If there is none, the cluster
+ * bootstraps from the newest volume once all members in the members Secret run. Synced members write once per second.
+ * An image whose tag ends in `-missing` cannot be pulled.
+ */
+export class ReplicationModel {
+  /** Bootstraps that ignored a newer volume, and servers that started on the data of a newer version. */
+  readonly violations: string[] = [];
+  readonly #cluster: TestCluster;
+  readonly #statefulSet: string;
+  /** The volumes, keyed by the UID of their PVC. */
+  readonly #volumes = new Map<string | undefined, Volume>();
+  readonly #stopped: string[] = [];
+  #synced: readonly KubeObject[] = [];
+  #lastWrite = 0;
+  readonly #blocked: string[] = [];
+  #ruleRemovers: (() => void)[] = [];
+
+  constructor(cluster: TestCluster, statefulSet: string) {
+    this.#cluster = cluster;
+    this.#statefulSet = statefulSet;
+    this.#updateReadiness();
+  }
+
+  /** Stops the server in the Pod `name` until the returned function is called. */
+  stop(name: string): () => void {
+    this.#stopped.push(name);
+    return () => void this.#stopped.splice(this.#stopped.indexOf(name), 1);
+  }
+
+  /** Prevents the Pod `name` from starting until the returned function is called. */
+  block(name: string): () => void {
+    this.#blocked.push(name);
+    return () => {
+      this.#blocked.splice(this.#blocked.indexOf(name), 1);
+      this.#updateReadiness();
+    };
+  }
+
+  /** Advances the virtual clock and the model. */
+  async run(seconds: number): Promise<void> {
+    for (let second = 0; second < seconds; second++) {
+      await this.#cluster.clock.advance(1000);
+      this.#step();
+    }
+  }
+
+  #step(): void {
+    const started = this.#cluster.world.api.store
+      .list(Builtin.Pod, namespace)
+      .filter((pod) => this.#isMember(pod) && isRunning(pod));
+    for (const pod of started) this.#checkVersion(pod);
+    const data = this.#cluster.get(Builtin.Secret, `${this.#statefulSet}-members`)?.['data'] as
+      { count: string } | undefined;
+    const count = Number(atob(data?.count ?? ''));
+    const running = started.filter(
+      ({ metadata: { name } }) => Number(name.at(-1)) < count && !this.#stopped.includes(name),
+    );
+
+    const hasDonor = running.some((pod) => this.#isSynced(pod));
+    const bootstraps = !hasDonor && count > 0 && running.length === count;
+    if (bootstraps) this.#checkBootstrap(running);
+    const synced = hasDonor || bootstraps ? running : [];
+    if (synced.length > 0) this.#lastWrite++;
+    for (const pod of synced) this.#volumeOf(pod).lastWrite = this.#lastWrite;
+
+    const hasChanged = synced.length !== this.#synced.length || !synced.every((pod) => this.#isSynced(pod));
+    this.#synced = synced;
+    if (hasChanged) this.#updateReadiness();
+  }
+
+  #checkBootstrap(members: readonly KubeObject[]): void {
+    if (this.#lastWrite === 0 || members.some((pod) => this.#volumeOf(pod).lastWrite === this.#lastWrite)) return;
+    const newest = this.#cluster.world.api.store
+      .list(Builtin.PersistentVolumeClaim, namespace)
+      .find(
+        ({ metadata }) => this.#volumes.get(metadata.uid)?.lastWrite === this.#lastWrite && !metadata.deletionTimestamp,
+      );
+    if (newest !== undefined)
+      this.violations.push(`${members.length} members bootstrap without ${newest.metadata.name}`);
+  }
+
+  #checkVersion(pod: KubeObject): void {
+    const [{ image }] = (pod['spec'] as { containers: [{ image: string }] }).containers;
+    const [, major, minor] = /:(\d+)\.(\d+)/.exec(image) ?? [];
+    const [volume, version] = [this.#volumeOf(pod), Number(major) * 100 + Number(minor)];
+    if (version < volume.version) this.violations.push(`${pod.metadata.name} starts ${image} on newer data`);
+    volume.version = version;
+  }
+
+  #volumeOf({ metadata: { name } }: KubeObject): Volume {
+    const uid = this.#cluster.get(Builtin.PersistentVolumeClaim, `data-${name}`)?.metadata.uid;
+    if (!this.#volumes.has(uid)) this.#volumes.set(uid, { lastWrite: 0, version: 0 });
+    return this.#volumes.get(uid)!;
+  }
+
+  /** The sandbox evaluates behavior rules only when one is added or removed. */
+  #updateReadiness(): void {
+    const { world } = this.#cluster;
+    const cannotStart = (pod: KubeObject): boolean =>
+      !isRunning(pod) &&
+      (this.#blocked.includes(pod.metadata.name) || JSON.stringify(pod['spec']).includes('-missing"'));
+    const previous = this.#ruleRemovers;
+    this.#ruleRemovers = [
+      world.overridePodBehavior((pod) => this.#isMember(pod) && !this.#isSynced(pod), { neverReady: true }),
+      world.overridePodBehavior(cannotStart, { imageMissing: true }),
+    ];
+    for (const remove of previous) remove();
+  }
+
+  #isMember({ metadata: { name } }: KubeObject): boolean {
+    return name.slice(0, -2) === this.#statefulSet;
+  }
+
+  #isSynced({ metadata: { uid } }: KubeObject): boolean {
+    return this.#synced.some(({ metadata }) => metadata.uid === uid);
+  }
+}
+
+function isRunning({ metadata, status }: KubeObject): boolean {
+  const { containerStatuses = [] } = (status ?? {}) as { containerStatuses?: { state?: { running?: object } }[] };
+  return (
+    metadata.deletionTimestamp === undefined && containerStatuses.some(({ state }) => state?.running !== undefined)
+  );
+}

@@ -1,0 +1,214 @@
+import { pino } from 'pino';
+import { loadX509 } from '../../src/effects/certificate.ts';
+import type { KubeClient } from '../../src/kube/client.ts';
+import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
+import type { Random } from '../../src/kube/clock.ts';
+import { VirtualClock } from '../../src/kube/virtual-clock.ts';
+import { buildCrd } from '../../src/codegen/crd.ts';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+import { API_GROUP, API_VERSION } from '../../src/machines/engine/custom-resource.ts';
+import type { OperatorConfig } from '../../src/machines/engine/render-context.ts';
+import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
+import { kinds as allKinds } from '../../src/machines/index.ts';
+import { createOperator, type Operator, type OperatorOptions } from '../../src/runtime/operator.ts';
+import { storageKeyFor } from '../../src/sandbox/api/identity.ts';
+import { seededRandom } from '../../src/sandbox/test-fixtures.ts';
+import {
+  startSimulatedCluster,
+  type SimulatedCluster,
+  type SimulatedClusterOptions,
+} from '../../src/sandbox/cluster.ts';
+
+await loadX509();
+
+export const silentLogger = pino({ level: 'silent' });
+
+/** A simulated cluster on virtual time with the CRDs installed. Tests can start, kill and restart operators in it. */
+export interface TestCluster {
+  readonly world: SimulatedCluster;
+  readonly clock: VirtualClock;
+  readonly random: Random;
+  /** A client with admin permissions and no watch lag. */
+  readonly admin: KubeClient;
+  start(options?: Partial<OperatorOptions>): Promise<Operator>;
+  apply(kind: string, name: string, spec?: object, metadata?: object): Promise<KubeObject>;
+  get(type: ResourceType, name: string): KubeObject | undefined;
+  cr(kind: string, name: string): KubeObject | undefined;
+  typeOf(kind: string): ResourceType;
+}
+
+/** The namespace in which tests create their resources. */
+export const namespace = 'default';
+
+/** Creates a simulated cluster with the CRDs installed. No operator is running in it: call `start`. */
+export async function createTestCluster(
+  options: Partial<SimulatedClusterOptions> & { seed?: number; kinds?: readonly KindDefinition[] } = {},
+): Promise<TestCluster> {
+  const clock = new VirtualClock();
+  const random = seededRandom(options.seed ?? 1);
+  const kinds = options.kinds ?? allKinds;
+  const world = startSimulatedCluster({ clock, random, ...options });
+  const cluster = wrapSandbox(world, clock, random, kinds);
+  const { admin } = cluster;
+  await admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'operator' } });
+  for (const kind of kinds) await admin.create(Builtin.CustomResourceDefinition, cachedCrdFor(kind));
+  return cluster;
+}
+
+const crds = new WeakMap<KindDefinition, KubeObject>();
+
+function cachedCrdFor(kind: KindDefinition): KubeObject {
+  const crd = crds.get(kind) ?? buildCrd(kind);
+  crds.set(kind, crd);
+  return crd;
+}
+
+/** A custom resource to apply. */
+export type ResourceManifest = readonly [kind: string, name: string, spec?: object | undefined];
+
+/** Keystone and its dependencies, with default specs. */
+export const keystoneStack: readonly ResourceManifest[] = [
+  ['MariaDB', 'mariadb'],
+  ['Memcached', 'memcached'],
+  ['Keystone', 'keystone'],
+];
+
+/** Must be JSON, because the options are part of the cache key. */
+interface ReadyClusterOptions extends Pick<SimulatedClusterOptions, 'nodes' | 'delays' | 'historyLength'> {
+  /** The configuration of the operator that brings the resources up. */
+  readonly settings?: OperatorConfig;
+  /** The namespace of the resources. `TestCluster.apply`, `get` and `cr` always use `default`. */
+  readonly namespace?: string;
+  /** Labels of that namespace. */
+  readonly namespaceLabels?: Readonly<Record<string, string>>;
+}
+
+const snapshots = new Map<string, ReturnType<typeof bringUp>>();
+
+/**
+ * Returns a new cluster in which the resources have just become Ready. No operator is running in it: call `start`.
+ *
+ * The resources are brought up once per process and arguments. Every call, including the first, restores a snapshot of
+ * that cluster, so the result does not depend on the order of the tests. The snapshot has no watch history. Rejects if
+ * the resources are not Ready after one hour of virtual time.
+ */
+export async function createReadyCluster(
+  resources: readonly ResourceManifest[],
+  options: ReadyClusterOptions = {},
+): Promise<TestCluster> {
+  const key = JSON.stringify([resources.map(([kind, name, spec = {}]) => [kind, name, spec]), options]);
+  const pending = snapshots.get(key) ?? bringUp(resources, options);
+  snapshots.set(key, pending);
+  const { snapshot, now } = await pending;
+  const clock = new VirtualClock(now);
+  // With the seed of the bring-up, a password that is wrongly generated again could equal the original.
+  const random = seededRandom(2);
+  const world = startSimulatedCluster({ clock, random, ...options });
+  world.restore(snapshot);
+  return wrapSandbox(world, clock, random, allKinds);
+}
+
+async function bringUp(resources: readonly ResourceManifest[], options: ReadyClusterOptions) {
+  const { settings = defaultOperatorConfig, namespace: target = namespace } = options;
+  const cluster = await createTestCluster(options);
+  const { admin, clock, world } = cluster;
+  if (target !== namespace)
+    await admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: target } });
+  if (options.namespaceLabels !== undefined)
+    await admin.mergePatch(Builtin.Namespace, { name: target }, { metadata: { labels: options.namespaceLabels } });
+  const operator = await cluster.start({ settings });
+  for (const [kind, name, spec] of resources) await cluster.apply(kind, name, spec, { namespace: target });
+  const areReady = await clock.advanceUntil(() =>
+    resources.every(([kind, name]) => isReady(world.api.find(cluster.typeOf(kind), { namespace: target, name }))),
+  );
+  operator.kill();
+  world.stop();
+  if (!areReady) throw new Error(`the resources did not become Ready: ${JSON.stringify(resources)}`);
+  return { snapshot: world.snapshot(), now: clock.now() };
+}
+
+function wrapSandbox(
+  world: SimulatedCluster,
+  clock: VirtualClock,
+  random: Random,
+  kinds: readonly KindDefinition[],
+): TestCluster {
+  const admin = world.client({ manager: 'kubectl' });
+  const typeOf = (name: string): ResourceType => {
+    const kind = kinds.find((candidate) => candidate.declaration.kind === name);
+    if (kind === undefined) throw new Error(`unknown kind ${name}`);
+    return kind.type;
+  };
+  return {
+    world,
+    clock,
+    random,
+    admin,
+    start: async (overrides = {}) => {
+      const operator = await createOperator({
+        client: world.client(),
+        clock,
+        random,
+        kinds,
+        settings: defaultOperatorConfig,
+        identity: 'test',
+        ownNamespace: 'operator',
+        log: silentLogger,
+        ...overrides,
+      });
+      void operator.runAsLeader();
+      return operator;
+    },
+    apply: (kind, name, spec = {}, metadata = {}) =>
+      admin.apply(typeOf(kind), {
+        apiVersion: `${API_GROUP}/${API_VERSION}`,
+        kind,
+        metadata: { namespace, name, ...metadata },
+        spec,
+      }),
+    get: (type, name) => readFromStore(world, type, name),
+    cr: (kind, name) => readFromStore(world, typeOf(kind), name),
+    typeOf,
+  };
+}
+
+function readFromStore(world: SimulatedCluster, type: ResourceType, name: string): KubeObject | undefined {
+  return world.api.store.get(type, storageKeyFor(type, type.namespaced ? { namespace, name } : { name }));
+}
+
+export function isReady(cr: KubeObject | undefined): boolean {
+  return conditionOf(cr, 'Ready')?.status === 'True';
+}
+
+export function conditionOf(object: KubeObject | undefined, type: string) {
+  const conditions = ((object?.['status'] as Record<string, unknown> | undefined)?.['conditions'] ?? []) as {
+    type: string;
+    status: string;
+    reason: string;
+    message: string;
+  }[];
+  return conditions.find((condition) => condition.type === type);
+}
+
+/** Patches a CRD to accept any spec. This simulates a CRD that is newer than the operator. */
+export async function disableSpecValidation(admin: KubeClient, { plural, group }: ResourceType): Promise<void> {
+  const name = `${plural}.${group}`;
+  const definition = await admin.get(Builtin.CustomResourceDefinition, { name });
+  const { versions } = structuredClone(definition['spec']) as CrdSpec;
+  const anyObjectSchema = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
+  for (const { schema } of versions) schema.openAPIV3Schema.properties['spec'] = anyObjectSchema;
+  await admin.mergePatch(Builtin.CustomResourceDefinition, { name }, { spec: { versions } });
+}
+
+interface CrdSpec {
+  readonly versions: readonly {
+    readonly schema: { readonly openAPIV3Schema: { properties: Record<string, object> } };
+  }[];
+}
+
+/** Returns a client that uses the methods in `overrides` and delegates all others to `client`. */
+export function withClientOverrides(client: KubeClient, overrides: Partial<KubeClient>): KubeClient {
+  return new Proxy(client, {
+    get: (target, name) => Reflect.get(overrides, name) ?? Reflect.get(target, name).bind(target),
+  });
+}

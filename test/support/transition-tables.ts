@@ -1,0 +1,396 @@
+import { pauseAndDeletionRows, type TransitionTableRow } from './transition-row.ts';
+
+/**
+ * Returns one row for each lost step, with a single backward transition. `expectedStates` maps the step to the
+ * resulting state.
+ */
+function lostStepRows(
+  storedState: string,
+  doneUpTo: string,
+  expectedStates: Readonly<Record<string, string>>,
+): TransitionTableRow[] {
+  return Object.entries(expectedStates).map(([step, to]) => ({
+    storedState,
+    doneUpTo,
+    override: [step, 'lost'],
+    expectedState: to,
+    transitionCount: 1,
+  }));
+}
+
+/**
+ * Returns the rows for strictly sequential steps. The machine waits before the first incomplete step, even if later
+ * steps are done. If a step is lost, the machine returns to the state before it.
+ */
+function sequentialStepRows(...steps: readonly [string, ...string[]]): TransitionTableRow[] {
+  const states = ['Pending', ...steps];
+  const stateBefore = (step: string): string => states[states.indexOf(step) - 1] ?? '';
+  const last = steps.at(-1) ?? '';
+  const regressionRows = (storedState: string, doneUpTo: string): TransitionTableRow[] =>
+    lostStepRows(
+      storedState,
+      doneUpTo,
+      Object.fromEntries(steps.slice(0, steps.indexOf(doneUpTo) + 1).map((step) => [step, stateBefore(step)])),
+    );
+  return [
+    { storedState: 'Pending', doneUpTo: '', expectedState: 'Pending' },
+    { storedState: 'Pending', doneUpTo: last, expectedState: 'Ready' },
+    ...steps.flatMap((step): TransitionTableRow[] => [
+      {
+        storedState: stateBefore(step),
+        doneUpTo: stateBefore(step),
+        override: [step, 'working'],
+        expectedState: stateBefore(step),
+      },
+      {
+        storedState: stateBefore(step),
+        doneUpTo: stateBefore(step),
+        override: [step, 'failed'],
+        expectedState: stateBefore(step),
+      },
+      { storedState: stateBefore(step), doneUpTo: step, expectedState: step === last ? 'Ready' : step },
+      ...regressionRows(step, step),
+    ]),
+    { storedState: last, doneUpTo: last, expectedState: 'Ready' },
+    { storedState: 'Ready', doneUpTo: last, expectedState: 'Ready' },
+    ...regressionRows('Ready', last),
+    ...pauseAndDeletionRows([...states, 'Ready'], last),
+  ];
+}
+
+/** Rows for a kind that has only a workload. */
+const workloadOnlyRows: readonly TransitionTableRow[] = [
+  { storedState: 'Pending', doneUpTo: '', expectedState: 'Pending' },
+  { storedState: 'Pending', doneUpTo: '', override: ['Deployed', 'working'], expectedState: 'Pending' },
+  { storedState: 'Pending', doneUpTo: '', override: ['Deployed', 'failed'], expectedState: 'Pending' },
+  { storedState: 'Pending', doneUpTo: 'Deployed', expectedState: 'Ready' },
+  { storedState: 'Deployed', doneUpTo: 'Deployed', expectedState: 'Ready' },
+  { storedState: 'Deployed', doneUpTo: '', expectedState: 'Pending', transitionCount: 1 },
+  { storedState: 'Ready', doneUpTo: 'Deployed', expectedState: 'Ready' },
+  { storedState: 'Ready', doneUpTo: '', override: ['Deployed', 'lost'], expectedState: 'Pending', transitionCount: 1 },
+  ...pauseAndDeletionRows(['Pending', 'Deployed', 'Ready'], 'Deployed'),
+];
+
+/** Rows for a kind that has Secrets and a workload. */
+const serverRows: readonly TransitionTableRow[] = [
+  { storedState: 'Pending', doneUpTo: '', expectedState: 'Pending' },
+  { storedState: 'Pending', doneUpTo: '', override: ['SecretsReady', 'failed'], expectedState: 'Pending' },
+  { storedState: 'Pending', doneUpTo: 'SecretsReady', expectedState: 'SecretsReady' },
+  { storedState: 'Pending', doneUpTo: 'Deployed', expectedState: 'Ready' },
+  { storedState: 'SecretsReady', doneUpTo: 'SecretsReady', expectedState: 'SecretsReady' },
+  {
+    storedState: 'SecretsReady',
+    doneUpTo: 'SecretsReady',
+    override: ['Deployed', 'blocked'],
+    expectedState: 'SecretsReady',
+  },
+  { storedState: 'SecretsReady', doneUpTo: '', expectedState: 'Pending' },
+  { storedState: 'SecretsReady', doneUpTo: 'Deployed', expectedState: 'Ready' },
+  { storedState: 'Deployed', doneUpTo: 'Deployed', expectedState: 'Ready' },
+  {
+    storedState: 'Deployed',
+    doneUpTo: 'Deployed',
+    override: ['SecretsReady', 'lost'],
+    expectedState: 'Pending',
+    transitionCount: 1,
+  },
+  { storedState: 'Deployed', doneUpTo: 'SecretsReady', expectedState: 'SecretsReady', transitionCount: 1 },
+  { storedState: 'Ready', doneUpTo: 'Deployed', expectedState: 'Ready' },
+  {
+    storedState: 'Ready',
+    doneUpTo: 'Deployed',
+    override: ['SecretsReady', 'lost'],
+    expectedState: 'Pending',
+    transitionCount: 1,
+  },
+  {
+    storedState: 'Ready',
+    doneUpTo: 'Deployed',
+    override: ['Deployed', 'failed'],
+    expectedState: 'SecretsReady',
+    transitionCount: 1,
+  },
+  ...pauseAndDeletionRows(['Pending', 'SecretsReady', 'Deployed', 'Ready'], 'Deployed'),
+];
+
+/** Rows for a service with a database and a catalog entry. */
+const serviceRows: readonly TransitionTableRow[] = [
+  { storedState: 'Pending', doneUpTo: '', expectedState: 'Pending' },
+  { storedState: 'Pending', doneUpTo: '', override: ['SecretsReady', 'blocked'], expectedState: 'Pending' },
+  { storedState: 'Pending', doneUpTo: 'SecretsReady', expectedState: 'SecretsReady' },
+  { storedState: 'Pending', doneUpTo: 'DBSynced', expectedState: 'DBSynced' },
+  { storedState: 'Pending', doneUpTo: 'Bootstrapped', expectedState: 'Ready' },
+  { storedState: 'SecretsReady', doneUpTo: 'SecretsReady', expectedState: 'SecretsReady' },
+  {
+    storedState: 'SecretsReady',
+    doneUpTo: 'SecretsReady',
+    override: ['DBCreated', 'blocked'],
+    expectedState: 'SecretsReady',
+  },
+  { storedState: 'SecretsReady', doneUpTo: 'DBCreated', expectedState: 'DBCreated' },
+  { storedState: 'SecretsReady', doneUpTo: '', override: ['SecretsReady', 'lost'], expectedState: 'Pending' },
+  { storedState: 'DBCreated', doneUpTo: 'DBCreated', override: ['DBSynced', 'working'], expectedState: 'DBCreated' },
+  { storedState: 'DBCreated', doneUpTo: 'DBCreated', override: ['DBSynced', 'failed'], expectedState: 'DBCreated' },
+  { storedState: 'DBCreated', doneUpTo: 'DBSynced', expectedState: 'DBSynced' },
+  { storedState: 'DBCreated', doneUpTo: 'DBCreated', override: ['SecretsReady', 'lost'], expectedState: 'Pending' },
+  { storedState: 'DBCreated', doneUpTo: 'SecretsReady', expectedState: 'SecretsReady' },
+  { storedState: 'DBSynced', doneUpTo: 'DBSynced', expectedState: 'DBSynced' },
+  { storedState: 'DBSynced', doneUpTo: 'Deployed', expectedState: 'Deployed' },
+  { storedState: 'DBSynced', doneUpTo: 'DBSynced', override: ['SecretsReady', 'lost'], expectedState: 'Pending' },
+  { storedState: 'DBSynced', doneUpTo: 'DBSynced', override: ['DBCreated', 'lost'], expectedState: 'SecretsReady' },
+  { storedState: 'DBSynced', doneUpTo: 'DBCreated', override: ['DBSynced', 'lost'], expectedState: 'DBCreated' },
+  { storedState: 'Deployed', doneUpTo: 'Deployed', expectedState: 'Deployed' },
+  { storedState: 'Deployed', doneUpTo: 'Deployed', override: ['Bootstrapped', 'working'], expectedState: 'Deployed' },
+  { storedState: 'Deployed', doneUpTo: 'Bootstrapped', expectedState: 'Ready' },
+  {
+    storedState: 'Deployed',
+    doneUpTo: 'Deployed',
+    override: ['SecretsReady', 'lost'],
+    expectedState: 'Pending',
+    transitionCount: 1,
+  },
+  {
+    storedState: 'Deployed',
+    doneUpTo: 'Deployed',
+    override: ['DBCreated', 'failed'],
+    expectedState: 'SecretsReady',
+    transitionCount: 1,
+  },
+  {
+    storedState: 'Deployed',
+    doneUpTo: 'Deployed',
+    override: ['DBSynced', 'lost'],
+    expectedState: 'DBCreated',
+    transitionCount: 1,
+  },
+  {
+    storedState: 'Deployed',
+    doneUpTo: 'Deployed',
+    override: ['Deployed', 'todo'],
+    expectedState: 'DBSynced',
+    transitionCount: 1,
+  },
+  { storedState: 'Bootstrapped', doneUpTo: 'Bootstrapped', expectedState: 'Ready' },
+  {
+    storedState: 'Bootstrapped',
+    doneUpTo: 'Bootstrapped',
+    override: ['SecretsReady', 'lost'],
+    expectedState: 'Pending',
+    transitionCount: 1,
+  },
+  {
+    storedState: 'Bootstrapped',
+    doneUpTo: 'Bootstrapped',
+    override: ['DBCreated', 'lost'],
+    expectedState: 'SecretsReady',
+    transitionCount: 1,
+  },
+  {
+    storedState: 'Bootstrapped',
+    doneUpTo: 'Bootstrapped',
+    override: ['DBSynced', 'lost'],
+    expectedState: 'DBCreated',
+    transitionCount: 1,
+  },
+  {
+    storedState: 'Bootstrapped',
+    doneUpTo: 'Bootstrapped',
+    override: ['Deployed', 'lost'],
+    expectedState: 'DBSynced',
+    transitionCount: 1,
+  },
+  { storedState: 'Bootstrapped', doneUpTo: 'Deployed', expectedState: 'Deployed', transitionCount: 1 },
+  { storedState: 'Ready', doneUpTo: 'Bootstrapped', expectedState: 'Ready' },
+  {
+    storedState: 'Ready',
+    doneUpTo: 'Bootstrapped',
+    override: ['SecretsReady', 'lost'],
+    expectedState: 'Pending',
+    transitionCount: 1,
+  },
+  {
+    storedState: 'Ready',
+    doneUpTo: 'Bootstrapped',
+    override: ['DBCreated', 'lost'],
+    expectedState: 'SecretsReady',
+    transitionCount: 1,
+  },
+  {
+    storedState: 'Ready',
+    doneUpTo: 'Bootstrapped',
+    override: ['DBSynced', 'lost'],
+    expectedState: 'DBCreated',
+    transitionCount: 1,
+  },
+  {
+    storedState: 'Ready',
+    doneUpTo: 'Bootstrapped',
+    override: ['Deployed', 'todo'],
+    expectedState: 'DBSynced',
+    transitionCount: 1,
+  },
+  {
+    storedState: 'Ready',
+    doneUpTo: 'Bootstrapped',
+    override: ['Bootstrapped', 'lost'],
+    expectedState: 'Deployed',
+    transitionCount: 1,
+  },
+  ...pauseAndDeletionRows(
+    ['Pending', 'SecretsReady', 'DBCreated', 'DBSynced', 'Deployed', 'Bootstrapped', 'Ready'],
+    'Bootstrapped',
+  ),
+];
+
+/** Rows for the three phases of a control plane and its public endpoints. */
+const controlPlaneRows = sequentialStepRows(
+  'InfrastructureReady',
+  'IdentityReady',
+  'CoreServicesReady',
+  'PublicEndpointsReady',
+);
+
+/** Rows for Nova, which has a cell step and a final step for the compute nodes. */
+const novaRows: readonly TransitionTableRow[] = [
+  { storedState: 'Pending', doneUpTo: '', expectedState: 'Pending' },
+  { storedState: 'Pending', doneUpTo: '', override: ['SecretsReady', 'blocked'], expectedState: 'Pending' },
+  { storedState: 'Pending', doneUpTo: '', override: ['Bootstrapped', 'done'], expectedState: 'Pending' },
+  { storedState: 'Pending', doneUpTo: 'SecretsReady', expectedState: 'SecretsReady' },
+  { storedState: 'Pending', doneUpTo: 'ComputesReady', expectedState: 'Ready' },
+  {
+    storedState: 'SecretsReady',
+    doneUpTo: 'SecretsReady',
+    override: ['DBCreated', 'working'],
+    expectedState: 'SecretsReady',
+  },
+  { storedState: 'SecretsReady', doneUpTo: 'DBCreated', expectedState: 'DBCreated' },
+  ...lostStepRows('SecretsReady', 'SecretsReady', { SecretsReady: 'Pending' }),
+  { storedState: 'DBCreated', doneUpTo: 'DBCreated', override: ['DBSynced', 'failed'], expectedState: 'DBCreated' },
+  { storedState: 'DBCreated', doneUpTo: 'DBSynced', expectedState: 'DBSynced' },
+  ...lostStepRows('DBCreated', 'DBCreated', { SecretsReady: 'Pending', DBCreated: 'SecretsReady' }),
+  { storedState: 'DBSynced', doneUpTo: 'DBSynced', override: ['CellReady', 'working'], expectedState: 'DBSynced' },
+  { storedState: 'DBSynced', doneUpTo: 'CellReady', expectedState: 'CellReady' },
+  ...lostStepRows('DBSynced', 'DBSynced', {
+    SecretsReady: 'Pending',
+    DBCreated: 'SecretsReady',
+    DBSynced: 'DBCreated',
+  }),
+  { storedState: 'CellReady', doneUpTo: 'CellReady', override: ['Deployed', 'working'], expectedState: 'CellReady' },
+  // The catalog entry exists early, but the machine still waits for the workloads.
+  { storedState: 'CellReady', doneUpTo: 'CellReady', override: ['Bootstrapped', 'done'], expectedState: 'CellReady' },
+  { storedState: 'CellReady', doneUpTo: 'Deployed', expectedState: 'Deployed' },
+  ...lostStepRows('CellReady', 'CellReady', {
+    SecretsReady: 'Pending',
+    DBCreated: 'SecretsReady',
+    DBSynced: 'DBCreated',
+    CellReady: 'DBSynced',
+  }),
+  { storedState: 'Deployed', doneUpTo: 'Deployed', override: ['Bootstrapped', 'working'], expectedState: 'Deployed' },
+  { storedState: 'Deployed', doneUpTo: 'Bootstrapped', expectedState: 'Bootstrapped' },
+  ...lostStepRows('Deployed', 'Deployed', {
+    SecretsReady: 'Pending',
+    DBCreated: 'SecretsReady',
+    DBSynced: 'DBCreated',
+    CellReady: 'DBSynced',
+    Deployed: 'CellReady',
+  }),
+  {
+    storedState: 'Bootstrapped',
+    doneUpTo: 'Bootstrapped',
+    override: ['ComputesReady', 'working'],
+    expectedState: 'Bootstrapped',
+  },
+  { storedState: 'Bootstrapped', doneUpTo: 'ComputesReady', expectedState: 'Ready' },
+  ...lostStepRows('Bootstrapped', 'Bootstrapped', {
+    SecretsReady: 'Pending',
+    DBCreated: 'SecretsReady',
+    DBSynced: 'DBCreated',
+    CellReady: 'DBSynced',
+    Deployed: 'CellReady',
+    Bootstrapped: 'Deployed',
+  }),
+  { storedState: 'ComputesReady', doneUpTo: 'ComputesReady', expectedState: 'Ready' },
+  ...lostStepRows('ComputesReady', 'ComputesReady', {
+    SecretsReady: 'Pending',
+    DBCreated: 'SecretsReady',
+    DBSynced: 'DBCreated',
+    CellReady: 'DBSynced',
+    Deployed: 'CellReady',
+    Bootstrapped: 'Deployed',
+    ComputesReady: 'Bootstrapped',
+  }),
+  { storedState: 'Ready', doneUpTo: 'ComputesReady', expectedState: 'Ready' },
+  ...lostStepRows('Ready', 'ComputesReady', {
+    SecretsReady: 'Pending',
+    DBCreated: 'SecretsReady',
+    DBSynced: 'DBCreated',
+    CellReady: 'DBSynced',
+    Deployed: 'CellReady',
+    Bootstrapped: 'Deployed',
+    ComputesReady: 'Bootstrapped',
+  }),
+  ...pauseAndDeletionRows(
+    [
+      'Pending',
+      'SecretsReady',
+      'DBCreated',
+      'DBSynced',
+      'CellReady',
+      'Deployed',
+      'Bootstrapped',
+      'ComputesReady',
+      'Ready',
+    ],
+    'ComputesReady',
+  ),
+];
+
+/**
+ * Adds the rows for `Degraded`. That state has the same outgoing transitions as `Ready`, and returns to `Ready` when
+ * all steps are healthy.
+ */
+function withDegraded(rows: readonly TransitionTableRow[], last: string): readonly TransitionTableRow[] {
+  const regressions = rows.filter(
+    ({ storedState, doneUpTo, override }) => storedState === 'Ready' && (doneUpTo !== last || override !== undefined),
+  );
+  const lifecycleChanges = rows.filter(
+    ({ storedState, lifecycle }) => storedState === 'Ready' && lifecycle !== undefined,
+  );
+  return [
+    ...rows,
+    { storedState: 'Ready', doneUpTo: last, isUnhealthy: true, expectedState: 'Degraded', transitionCount: 1 },
+    { storedState: 'Degraded', doneUpTo: last, isUnhealthy: true, expectedState: 'Degraded' },
+    { storedState: 'Degraded', doneUpTo: last, expectedState: 'Ready', transitionCount: 1 },
+    ...[...new Set([...regressions, ...lifecycleChanges])].map((row): TransitionTableRow => ({
+      ...row,
+      storedState: 'Degraded',
+    })),
+  ];
+}
+
+/**
+ * The expected behavior of each machine, keyed by its step names. The rows are hand-written, so that they are
+ * independent of the implementation. Kinds with the same steps share a table.
+ */
+const baseTables: Readonly<Record<string, readonly TransitionTableRow[]>> = {
+  Deployed: workloadOnlyRows,
+  'Deployed NodesReady': sequentialStepRows('Deployed', 'NodesReady'),
+  'SecretsReady Deployed': serverRows,
+  'SecretsReady DBCreated DBSynced Deployed Bootstrapped': serviceRows,
+  'SecretsReady DBCreated DBSynced OVNSynced Deployed Bootstrapped NodesReady': sequentialStepRows(
+    'SecretsReady',
+    'DBCreated',
+    'DBSynced',
+    'OVNSynced',
+    'Deployed',
+    'Bootstrapped',
+    'NodesReady',
+  ),
+  'SecretsReady DBCreated DBSynced CellReady Deployed Bootstrapped ComputesReady': novaRows,
+  'InfrastructureReady IdentityReady CoreServicesReady PublicEndpointsReady': controlPlaneRows,
+};
+
+/** The expected transitions of each machine, including those of `Degraded`, keyed by `splitFieldPath`. */
+export const transitionTables: Readonly<Record<string, readonly TransitionTableRow[]>> = Object.fromEntries(
+  Object.entries(baseTables).map(([steps, rows]) => [steps, withDegraded(rows, steps.split(' ').at(-1) ?? '')]),
+);
