@@ -69,7 +69,15 @@ const integration: ProjectOptions[] = [
     // These files wait for real back-off timers and leases, store 120 MB of Secrets, restore etcd, or check only
     // Kubernetes itself (`contract`).
     ...testFiles('api-server', {
-      nightlyOnly: ['bounds', 'contract', 'let-in', 'lost-node', 'mutation', 'rewind', 'told'],
+      nightlyOnly: [
+        'contract',
+        'etcd-restore',
+        'lost-node',
+        'memory-limit',
+        'mutating-policy',
+        'outage-reporting',
+        'pod-admission',
+      ],
     }),
     globalSetup: ['test/api-server/setup.ts'],
     setupFiles: ['test/api-server/cluster.ts'],

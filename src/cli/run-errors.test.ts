@@ -93,10 +93,10 @@ describe('kubectl openstack', () => {
   });
 
   it('reports a missing permission and an unreachable API server', async () => {
-    const failingCli = (error: Error): CliEnvironment => ({
+    const failingCli = (failure: Error): CliEnvironment => ({
       ...cliUnderTest,
       connect: () =>
-        Promise.resolve({ client: { ...cliTestCluster.admin, list: () => Promise.reject(error) }, namespace: 'x' }),
+        Promise.resolve({ client: { ...cliTestCluster.admin, list: () => Promise.reject(failure) }, namespace: 'x' }),
     });
     expect(await runCli(['status'], failingCli(new ApiError('Forbidden', 'keystones is forbidden')))).toBe(3);
     expect(capturedStderr).toMatch(mentions('keystones is forbidden', 'status --help'));

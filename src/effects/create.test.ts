@@ -102,7 +102,7 @@ describe('createObject', () => {
   it('renders passwords from Secrets into files and annotates the content digest', async () => {
     const ctx = createTestEffectContext();
     await ctx.admin.create(Builtin.Secret, buildSecret('s', { password: Buffer.from("p'@").toString('base64') }));
-    const reference = { secret: 's', key: 'password', as: 'url' } as const;
+    const reference = { secret: 's', key: 'password', encoding: 'url' } as const;
     const files = { 'a.conf': ['url = db://u:', reference, '@h\n'] };
     await createObject(createAction(Builtin.Secret, ownedObject(Builtin.Secret, 'c'), { files }), ctx);
     const data = ctx.api.get(Builtin.Secret, defaultNamespaceRef('c'))['data'] as Record<string, string>;
@@ -119,7 +119,7 @@ describe('createObject', () => {
   ])('writes nothing if $missing is missing', async ({ data, expectedTerms }) => {
     const ctx = createTestEffectContext();
     if (data !== undefined) await ctx.admin.create(Builtin.Secret, buildSecret('s', data));
-    const files = { f: [{ secret: 's', key: 'password', as: 'ini' } as const] };
+    const files = { f: [{ secret: 's', key: 'password', encoding: 'ini' } as const] };
     await expect(
       createObject(createAction(Builtin.Secret, ownedObject(Builtin.Secret, 'c'), { files }), ctx),
     ).rejects.toThrow(mentions(...expectedTerms));

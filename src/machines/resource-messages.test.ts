@@ -58,7 +58,7 @@ describe('Secret', () => {
   snapshotMessages({
     'changed value': () => {
       const record = { digests: { 'pw/password': digest('v0') } };
-      const edited = { ...secret('a-pw'), rewritten: '2026-01-01T00:00:00Z' };
+      const edited = { ...secret('a-pw'), externallyModifiedAt: '2026-01-01T00:00:00Z' };
       return observe(generatedSecret({ id: 'pw', keys }), { objects: [edited], checkpoint: record }).events?.[0]
         ?.message;
     },

@@ -159,7 +159,7 @@ export function registerDeletionScenarios(
       );
     });
 
-    describe.each(selection === '$method' ? clusterWideCases : [])('resources that are deleted $how', (row) => {
+    describe.each(selection === 'all' ? clusterWideCases : [])('resources that are deleted $method', (row) => {
       let stacks: readonly Stack[];
       const stackFor = (policy: Policy): Stack => stacks.find((stack) => stack.policy === policy)!;
       it('completes with one Ready stack for each policy', async () => {

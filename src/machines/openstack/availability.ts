@@ -153,7 +153,7 @@ export function haSpecOverrides(
     pendingIndex < 0 ||
     (areServicesPinned &&
       existing.slice(0, pendingIndex).every(({ live, isApplied }) => isApplied && !isResourceNotReady(live)));
-  return haRolloutOrder[kind]?.[canSwitchToHa ? 'spec' : 'before'](configured) ?? {};
+  return haRolloutOrder[kind]?.[canSwitchToHa ? 'haOverrides' : 'pendingOverrides'](configured) ?? {};
 }
 
 function specOf(object: KubeObject | undefined): Readonly<Record<string, unknown>> {

@@ -166,7 +166,11 @@ describe('the data ID', () => {
   it('blocks Jobs and names the accept-data annotation if it differs from the recorded one', () => {
     const scope = createScope({ ...withMariadbStatus({ dataID: 'd2' }), checkpoint: { dataID: 'd1' } });
     const { blocked } = verifyDatabaseDataID(scope) as { blocked: { message: string } };
-    expect(blocked).toMatchObject({ stalled: true, reason: 'DataReplaced', by: { kind: 'MariaDB', name: 'mariadb' } });
+    expect(blocked).toMatchObject({
+      stalled: true,
+      reason: 'DataReplaced',
+      involvedObject: { kind: 'MariaDB', name: 'mariadb' },
+    });
     expect(blocked.message).toEqual(mentioning('accept-data', 'd2=restored', 'd2=empty'));
     expect(databaseCreateJob<Spec>().observe(scope)).toMatchObject({
       health: 'blocked',

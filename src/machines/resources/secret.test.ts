@@ -88,7 +88,7 @@ describe('a generated Secret', () => {
       expectedEvents: [],
     },
   ])('emits $expectedEvents.length warnings for $description', ({ live: digests, expectedEvents }) => {
-    const edited = { ...liveSecret({}, digests), rewritten: toTimestamp(now) };
+    const edited = { ...liveSecret({}, digests), externallyModifiedAt: toTimestamp(now) };
     const observation = secret.observe(createScope({ objects: [edited], checkpoint: recorded }));
     expect(observation.events ?? []).toMatchObject(expectedEvents);
     expect(observation.health).toBe('ready');
@@ -291,7 +291,7 @@ describe('a user-provided Secret', () => {
       what: 'present with a trailing newline in its value',
       overrides: {
         ...own,
-        objects: [buildLiveObject(Builtin.Secret, 'mine', { digests: { password: 'x' }, unfit: ['password'] })],
+        objects: [buildLiveObject(Builtin.Secret, 'mine', { digests: { password: 'x' }, invalidKeys: ['password'] })],
       },
       is: 'blocked',
       reason: 'SecretInvalid',

@@ -78,7 +78,7 @@ async function enqueuedBy(
   const caches = {
     inNamespace: (requestedType: unknown) => (requestedType === type('Glance') ? [glance] : []),
     get: (_: unknown, { name }: ObjectRef) => cached.find(({ metadata }) => metadata.name === name),
-    beside: () => cached,
+    listByComponent: () => cached,
   } as unknown as Caches;
   const context = {} as ReconcileContext;
   const waitUntilCacheTrusted = async (): Promise<boolean> => true;

@@ -1,4 +1,4 @@
-import { isSemanticallyEqual as isSemanticallyEqual } from '../../kube/difference.ts';
+import { isSemanticallyEqual } from '../../kube/difference.ts';
 import type { KubeObject, ResourceType } from '../../kube/object.ts';
 import { parseQuantity } from '../../kube/quantity.ts';
 import { isJsonEqual, type JsonObject, recordAt, recordsAt } from '../json.ts';

@@ -7,7 +7,7 @@ import { dryRunAsRequestUser } from './in-cluster.ts';
 it('sends a dry run with the token of the request and closes the client if the request is rejected', async () => {
   const calls: unknown[] = [];
   const client = {
-    as: (token: string) => ({
+    withToken: (token: string) => ({
       mergePatch: (_type: unknown, _ref: unknown, _patch: unknown, { dryRun }: { dryRun: boolean }) => {
         calls.push(token, dryRun);
         return Promise.reject(new Error('refused'));

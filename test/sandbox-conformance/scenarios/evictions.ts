@@ -28,7 +28,7 @@ const unschedulable = { nodeSelector: { nothing: 'has-this' } };
 const ignoreBody: ResponseProjection = { name: 'that it is done', select: () => undefined };
 const statusOnly: ResponseProjection = {
   name: 'the status',
-  select: (object: { statusOnly: object }) => object.statusOnly,
+  select: (object: { status: object }) => object.status,
 };
 const disruptionTarget: ResponseProjection = {
   name: 'why it goes',

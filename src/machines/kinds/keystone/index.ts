@@ -52,7 +52,7 @@ import {
   databaseServiceRules,
   deletionPolicyField,
   networkPolicyField,
-  imageField as imageField,
+  imageField,
   objectNameField,
   schedulingFields,
   publicEndpointField,

@@ -233,15 +233,15 @@ export const mariadb = defineKind(
  * Returns `status.dataID` for the current volumes, even if an administrator has not accepted the data yet. Dependent
  * resources compare the value with the one in their checkpoint.
  */
-function dataIDStatus(scope: RenderContext<Spec>): { dataIDStatus?: string } {
+function dataIDStatus(scope: RenderContext<Spec>): { dataID?: string } {
   const identity = isGaleraEnabled(scope.cr.spec) ? getReplicatedDataID(scope, dataVolumeOptions) : undefined;
-  if (identity !== undefined) return { dataIDStatus: identity };
+  if (identity !== undefined) return { dataID: identity };
   const claim = scope.lookup.get(Builtin.PersistentVolumeClaim, {
     namespace: scope.namespace,
     name: firstClaimName(scope),
   });
   const id = claim?.metadata.uid ?? scope.checkpoint.dataID;
-  return id === undefined ? {} : { dataIDStatus: id };
+  return id === undefined ? {} : { dataID: id };
 }
 
 /** Runs a query, because `ping` also succeeds when access is denied. */

@@ -171,7 +171,7 @@ const schemaMigration: SchemaMigrationOptions<Spec> = {
  */
 const inUpgradeOrder = orderWorkloadUpgrades<Spec>([{ ids: ['server'] }, { ids: ['metadata-agent'] }], 'same');
 
-const metadataAgentResource = metadataAgentDaemonSet<Spec>({ files: renderConfigFiles, unless: checkOvnAddresses });
+const metadataAgentResource = metadataAgentDaemonSet<Spec>({ files: renderConfigFiles, blockedBy: checkOvnAddresses });
 
 /**
  * The Neutron kind. Neutron is the OpenStack Networking service, which implements networks, subnets, ports and routers

@@ -82,13 +82,13 @@ export function metadataAgentConfigFiles<Spec extends MetadataAgentSpec>(scope: 
  */
 export function metadataAgentDaemonSet<Spec extends MetadataAgentSpec>(options: {
   readonly files: (scope: RenderContext<Spec>) => FileTemplates;
-  readonly unless: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
+  readonly blockedBy: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
 }): ManagedResource<Spec> {
   return privilegedNodeAgent(
     daemonSetResource<Spec>({
       id: metadataAgentId,
       image: agentImage,
-      blockedBy: options.unless,
+      blockedBy: options.blockedBy,
       config: (scope) => configSourceDigest(scope, options.files, agentConfigKey, `${agentContainer(scope).name}.json`),
       pod: (scope) =>
         kollaPodSpec(scope, {

@@ -75,7 +75,7 @@ const southboundDb: OvnDatabaseServer = {
 const nodeResources = ovnNodeAgentResources<Spec>({
   baseImageName: northboundDb.image,
   southbound: (scope) => databaseAddresses(scope, southboundDb),
-  unless: (scope) => checkDatabaseAddresses(scope, southboundDb),
+  blockedBy: (scope) => checkDatabaseAddresses(scope, southboundDb),
 });
 
 /**

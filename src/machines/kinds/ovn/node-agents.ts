@@ -49,9 +49,9 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
   /** The name of the image that `spec.image` refers to. The other image names are derived from it. */
   readonly baseImageName: string;
   readonly southbound: (scope: RenderContext<Spec>) => string | undefined;
-  readonly unless: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
+  readonly blockedBy: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
 }): ManagedResource<Spec>[] {
-  const { baseImageName, southbound, unless } = options;
+  const { baseImageName, southbound, blockedBy } = options;
   const image = (scope: RenderContext<Spec>, name: string): string => relatedServiceImage(scope, baseImageName, name);
   const openVSwitchContainers = (scope: RenderContext<Spec>): KollaContainer[] => [
     ovsdbServerContainer(image(scope, 'openvswitch-db-server')),
@@ -105,7 +105,7 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
         id: 'controller',
         image: (scope) => image(scope, 'ovn-controller'),
         config: configSourceFor(controllerContainers),
-        blockedBy: unless,
+        blockedBy,
         pod: (scope) =>
           kollaPodSpec(scope, {
             nodeSelector: networkNodeSelector(scope),
