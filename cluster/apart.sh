@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# apart.sh NAME COMMAND...  - runs the command as on a machine of its own: network, mounts, processes, host name and control groups.
+# Usage: apart.sh NAME COMMAND...
+# Runs the command in separate network, mount, PID, UTS and cgroup namespaces, to simulate a separate host.
 . "$(dirname "$0")/env.sh"
-need_root
-name=${1:?a name}; shift
-for group in /sys/fs/cgroup/*/; do   # what is there now is / to those inside
+require_root
+name=${1:?usage: apart.sh NAME COMMAND...}; shift
+for group in /sys/fs/cgroup/*/; do   # the new cgroup becomes the root of the cgroup namespace
   mkdir -p "$group$name"
   for file in cpuset.cpus cpuset.mems; do [ ! -f "$group$file" ] || cat "$group$file" >"$group$name/$file"; done
   echo $$ >"$group$name/cgroup.procs"

@@ -1,4 +1,4 @@
-# Every request, without its body: tests count what a user asked of the API.
+# Logs the metadata of every request. Tests use the audit log to count the API requests of a user.
 apiVersion: audit.k8s.io/v1
 kind: Policy
 omitStages: [RequestReceived]

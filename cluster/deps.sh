@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# deps.sh [cluster|node|images|browser|python|values|release|capture]...  - installs the Debian packages that are missing for these parts (default: cluster).
+# Usage: deps.sh [cluster|node|images|browser|python|values|release|capture|go]...
+# Installs the missing Debian packages for the given targets. Defaults to cluster.
 . "$(dirname "$0")/env.sh"
 
-packages() {
+list_packages() {
   case $1 in
     browser) echo chromium fonts-dejavu-core;;
     cluster) echo openssl curl jq util-linux iproute2 ca-certificates;;
@@ -13,27 +14,27 @@ packages() {
     release) echo skopeo jq;;
     python) echo python3-venv util-linux;;
     values) echo mariadb-server-core mariadb-client-core util-linux;;
-    *) die "unknown part '$1'";;
+    *) die "unknown target '$1'";;
   esac
 }
 
 missing=()
 [ $# -gt 0 ] || set -- cluster
-for part in "$@"; do
-  for package in $(packages "$part"); do
+for target in "$@"; do
+  for package in $(list_packages "$target"); do
     dpkg-query -W -f='${db:Status-Status}\n' "$package" 2>/dev/null | grep -qx installed || missing+=("$package")
   done
 done
 [ ${#missing[@]} -gt 0 ] || exit 0
 
-[ "$(id -u)" = 0 ] || die "needs root to install: ${missing[*]}"
+[ "$(id -u)" = 0 ] || die "root is required to install: ${missing[*]}"
 echo "installing ${missing[*]}"
 export DEBIAN_FRONTEND=noninteractive
-for try in 1 2 3; do
+for attempt in 1 2 3; do
   if apt-get -qq -o Acquire::Retries=3 update \
     && apt-get -qq -y -o Acquire::Retries=3 -o DPkg::Lock::Timeout=120 install --no-install-recommends "${missing[@]}" >/dev/null; then
     exit 0
   fi
-  echo "apt-get failed (try $try of 3)" >&2; sleep $((try * 5))
+  echo "apt-get failed (attempt $attempt of 3)" >&2; sleep $((attempt * 5))
 done
 die "could not install: ${missing[*]}"

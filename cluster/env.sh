@@ -1,100 +1,102 @@
 # shellcheck shell=bash disable=SC2034,SC2154
-# Settings and small functions that every script here sources; it starts nothing by itself.
+# Shared settings and helper functions for the scripts in this directory. Sourcing this file starts no processes.
 set -euo pipefail
 here=${here:-$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)}
-oso_home=${XDG_CACHE_HOME:-$HOME/.cache}/openstack-operator   # everything that outlives a run; never the repository
+oso_home=${XDG_CACHE_HOME:-$HOME/.cache}/openstack-operator   # all persistent state, outside the repository
 bin=$oso_home/bin
-clusters=$oso_home/clusters                                   # one directory for each cluster
-node_cluster=node                                             # the cluster that has this machine as its node
+clusters=$oso_home/clusters                                   # one directory per cluster
+node_cluster=node                                             # the cluster that uses this host as its node
 
-# Real nodes: number 1 is this machine, with the control plane; those that join it (node-join.sh) are apart. Each has a bridge
-# of its own with a range of Pods, and on the bridge's address its kubelet and DNS; on that of the first is the API server, too.
+# Node 1 is this host, which also runs the control plane. Nodes added by node-join.sh run in isolated namespaces.
+# Each node has its own bridge and Pod CIDR. Its kubelet and DNS server listen on the bridge address. The API server
+# listens on the bridge address of node 1.
 bridge=oso0
 node_number=${NODE_NUMBER:-1}
 node_name=node$node_number
 node_ip=10.88.$((node_number - 1)).1
 pod_cidr=${node_ip%.*}.0/24
 pods_cidr=10.88.0.0/16
-lan=osolan                                                    # between nodes: 10.89.0.NUMBER
+lan=osolan                                                    # bridge that connects the nodes (10.89.0.NUMBER)
 service_cidr=10.96.0.0/16
-node_home=$oso_home/node                                      # the node's containers, volumes and settings
-node_daemons=$clusters/$node_cluster                          # their pids and logs
+node_home=$oso_home/node                                      # the node's containers, volumes and configuration
+node_daemons=$clusters/$node_cluster                          # PID files and logs of the node's daemons
 [ "$node_number" = 1 ] || { node_home+=-$node_number; node_daemons=$node_home/daemons; }
 containerd_run=/run/openstack-operator
 containerd_sock=$containerd_run/containerd.sock
 image_home=$oso_home/images
 export PATH=$bin:$PATH
 
-t0=${EPOCHREALTIME/,/.}
-elapsed() { awk -v a="${EPOCHREALTIME/,/.}" -v b="$t0" 'BEGIN{printf "%.1f", a-b}'; }
-say() { printf '+%6s s  %s\n' "$(elapsed)" "$*"; }
+start_time=${EPOCHREALTIME/,/.}
+elapsed() { awk -v a="${EPOCHREALTIME/,/.}" -v b="$start_time" 'BEGIN{printf "%.1f", a-b}'; }
+log_step() { printf '+%6s s  %s\n' "$(elapsed)" "$*"; }
 die() { echo "error: $*" >&2; exit 1; }
-need_root() { [ "$(id -u)" = 0 ] || die "$(basename "$0") needs root"; }
-tail_of() { [ ! -f "$1" ] || { echo "--- last lines of $1" >&2; tail -n "${2:-25}" "$1" >&2; }; }
+require_root() { [ "$(id -u)" = 0 ] || die "$(basename "$0") must be run as root"; }
+print_log_tail() { [ ! -f "$1" ] || { echo "--- last lines of $1" >&2; tail -n "${2:-25}" "$1" >&2; }; }
 
-# cluster_dir NAME: checks the name and prints the directory that holds all of that cluster's state.
+# cluster_dir NAME: validates the name and prints the state directory of the cluster.
 cluster_dir() {
-  [[ $1 =~ ^[a-z0-9][-a-z0-9]{0,30}$ ]] || die "a cluster's name is lower-case letters, digits and '-': '$1'"
+  [[ $1 =~ ^[a-z0-9][-a-z0-9]{0,30}$ ]] || die "the cluster name must consist of lowercase letters, digits and '-': '$1'"
   echo "$clusters/$1"
 }
 
-# module_dir TOOL MODULE: where the files of a Go module lie that this tool of go/ is built of.
+# module_dir TOOL MODULE: prints the source directory of a Go module that go/TOOL depends on.
 module_dir() (
   for go in "$oso_home"/go-*/bin; do [ ! -d "$go" ] || PATH=$go:$PATH; done
   cd "$here/go/$1" && go mod download -json "$2" | jq -r .Dir
 )
 
-# A pid file holds "pid start-time": a number that the kernel has given to another process since is not ours.
-started_at() { awk '{sub(/^.*\) /, ""); print $20}' "/proc/$1/stat" 2>/dev/null; }
-alive() { # pid-file
-  local pid at
-  [ -f "$1" ] && read -r pid at <"$1" && [ -n "$at" ] && [ "$(started_at "$pid")" = "$at" ] && ! is_zombie "$pid"
+# A PID file contains "PID START_TIME". The start time detects a PID that the kernel has reused for another process.
+process_start_time() { awk '{sub(/^.*\) /, ""); print $20}' "/proc/$1/stat" 2>/dev/null; }
+is_running() { # PID_FILE
+  local pid started
+  [ -f "$1" ] && read -r pid started <"$1" && [ -n "$started" ] && [ "$(process_start_time "$pid")" = "$started" ] && ! is_zombie "$pid"
 }
 is_zombie() { grep -q '^State:.Z' "/proc/$1/status" 2>/dev/null; }
 
-# spawn NAME CMD...: starts a daemon unless it runs; uses $dir/run and $dir/log.
+# spawn NAME COMMAND...: starts a daemon unless it is already running. Writes to $dir/run and $dir/log.
 spawn() {
   local name=$1 pid; shift
   mkdir -p "$dir/run" "$dir/log"
-  if alive "$dir/run/$name.pid"; then return; fi
+  if is_running "$dir/run/$name.pid"; then return; fi
   setsid nohup "$@" >"$dir/log/$name.log" 2>&1 </dev/null 9>&- &
   pid=$!
-  echo "$pid $(started_at "$pid")" >"$dir/run/$name.pid"
+  echo "$pid $(process_start_time "$pid")" >"$dir/run/$name.pid"
 }
 
-# wait_for SECONDS WHAT DAEMON CMD...: until CMD succeeds; shows the daemon's log when it dies or time runs out.
+# wait_for SECONDS DESCRIPTION DAEMON COMMAND...: retries the command until it succeeds.
+# If the daemon exits or the timeout expires, prints the daemon's log and exits with an error.
 wait_for() {
-  local seconds=$1 what=$2 daemon=$3 end; shift 3
-  end=$((SECONDS + seconds))
+  local seconds=$1 description=$2 daemon=$3 deadline; shift 3
+  deadline=$((SECONDS + seconds))
   until "$@" >/dev/null 2>&1; do
-    if [ -n "$daemon" ] && [ -f "$dir/run/$daemon.pid" ] && ! alive "$dir/run/$daemon.pid"; then
-      tail_of "$dir/log/$daemon.log"; die "$daemon ended while waiting for $what"
+    if [ -n "$daemon" ] && [ -f "$dir/run/$daemon.pid" ] && ! is_running "$dir/run/$daemon.pid"; then
+      print_log_tail "$dir/log/$daemon.log"; die "$daemon exited while waiting for: $description"
     fi
-    if [ "$SECONDS" -ge "$end" ]; then
-      [ -z "$daemon" ] || tail_of "$dir/log/$daemon.log"
-      die "no $what after $seconds s: $*"
+    if [ "$SECONDS" -ge "$deadline" ]; then
+      [ -z "$daemon" ] || print_log_tail "$dir/log/$daemon.log"
+      die "timed out after $seconds s waiting for: $description (command: $*)"
     fi
     sleep 0.05
   done
-  say "$what"
+  log_step "$description"
 }
 
-# end GRACE NAME...: asks all of them to end at once, kills what is left after GRACE seconds.
-end() {
-  local grace=$1 name file pid ended=() until; shift
+# stop_daemons GRACE_SECONDS NAME...: sends SIGTERM to all the daemons, then SIGKILL to any that outlast the grace period.
+stop_daemons() {
+  local grace=$1 name file pid signaled=() deadline; shift
   for name in "$@"; do
     file=$dir/run/$name.pid
-    if alive "$file"; then read -r pid _ <"$file"; kill "$pid" 2>/dev/null || true; ended+=("$name"); fi
+    if is_running "$file"; then read -r pid _ <"$file"; kill "$pid" 2>/dev/null || true; signaled+=("$name"); fi
   done
-  until=$((SECONDS + grace))
-  for name in "${ended[@]}"; do
+  deadline=$((SECONDS + grace))
+  for name in "${signaled[@]}"; do
     file=$dir/run/$name.pid
-    while alive "$file" && [ "$SECONDS" -lt "$until" ]; do sleep 0.05; done
-    if alive "$file"; then
+    while is_running "$file" && [ "$SECONDS" -lt "$deadline" ]; do sleep 0.05; done
+    if is_running "$file"; then
       read -r pid _ <"$file"; kill -9 "$pid" 2>/dev/null || true
-      while alive "$file"; do sleep 0.05; done
+      while is_running "$file"; do sleep 0.05; done
     fi
-    say "stopped $name"
+    log_step "stopped $name"
   done
   for name in "$@"; do rm -f "$dir/run/$name.pid"; done
 }

@@ -1,30 +1,33 @@
 #!/usr/bin/env bash
-# gateway.sh DOMAIN...  - lets users of the cluster `node` in from outside: Gateway API with Traefik as its controller, the Gateway `public` in the namespace `gateways`, and beside it the network `oso-outside`, which leads to that gateway and nowhere else.
-# Prints where the certificate of its authority lies. A command in that network: ip netns exec oso-outside COMMAND.
+# Usage: gateway.sh DOMAIN...
+# Sets up external access to the cluster `node`. Installs the Gateway API CRDs, starts Traefik as the controller, and
+# creates the Gateway `public` in the namespace `gateways`. Prints the path of the CA certificate.
+# Also creates the network namespace `oso-outside`, which can reach only the Gateway. To run a command in it:
+#   ip netns exec oso-outside COMMAND
 . "$(dirname "$0")/env.sh"
-need_root
+require_root
 dir=$(cluster_dir "$node_cluster")
-alive "$dir/run/kubelet.pid" || die "there is no node: node-start.sh"
+is_running "$dir/run/kubelet.pid" || die "the node is not running: run node-start.sh first"
 export KUBECONFIG=$dir/kubeconfigs/admin.kubeconfig
 {
   traefik=$("$here/tool.sh" traefik)
-  definitions=$(module_dir traefik sigs.k8s.io/gateway-api)/config/crd/standard
-  kubectl apply --server-side -f "$definitions"
+  crds=$(module_dir traefik sigs.k8s.io/gateway-api)/config/crd/standard
+  kubectl apply --server-side -f "$crds"
 
-  outside=oso-outside; address=10.90.0.1
-  if ! ip netns pids $outside 2>/dev/null; then
-    ip netns add $outside
-    ip link add $outside type veth peer name eth0 netns $outside
-    ip addr add $address/30 dev $outside; ip link set $outside up
-    ip -n $outside addr add 10.90.0.2/30 dev eth0; ip -n $outside link set eth0 up; ip -n $outside link set lo up
+  client_netns=oso-outside; address=10.90.0.1
+  if ! ip netns pids $client_netns 2>/dev/null; then
+    ip netns add $client_netns
+    ip link add $client_netns type veth peer name eth0 netns $client_netns
+    ip addr add $address/30 dev $client_netns; ip link set $client_netns up
+    ip -n $client_netns addr add 10.90.0.2/30 dev eth0; ip -n $client_netns link set eth0 up; ip -n $client_netns link set lo up
   fi
-  mkdir -p /etc/netns/$outside "$dir/gateway"
+  mkdir -p /etc/netns/$client_netns "$dir/gateway"
   names=$(for domain in "$@"; do for api in keystone glance placement neutron nova novnc; do echo "$api.$domain"; done; done)
-  printf '127.0.0.1 localhost\n%s %s\n' $address "${names//$'\n'/ }" >/etc/netns/$outside/hosts
-  : >/etc/netns/$outside/resolv.conf
+  printf '127.0.0.1 localhost\n%s %s\n' $address "${names//$'\n'/ }" >/etc/netns/$client_netns/hosts
+  : >/etc/netns/$client_netns/resolv.conf
 
   cd "$dir/gateway"
-  [ -f ca.crt ] || openssl req -x509 -newkey ed25519 -nodes -days 30 -subj '/CN=Authority of a test' -keyout ca.key -out ca.crt
+  [ -f ca.crt ] || openssl req -x509 -newkey ed25519 -nodes -days 30 -subj '/CN=Test CA' -keyout ca.key -out ca.crt
   openssl req -newkey rsa:2048 -nodes -subj '/CN=public' -keyout tls.key -out tls.csr
   openssl x509 -req -in tls.csr -CA ca.crt -CAkey ca.key -days 30 -out tls.crt -extfile <(printf 'subjectAltName=%s' "$(printf ',DNS:*.%s' "$@" | cut -c 2-)")
   kubectl create namespace gateways --dry-run=client -o yaml | kubectl apply -f -
@@ -47,10 +50,10 @@ spec:
       tls: { certificateRefs: [{ name: public }] }
       allowedRoutes: { namespaces: { from: All } }
 END
-  # By default it ends whoever sends for a minute, as images take.
+  # Disable Traefik's default read timeout of one minute, because image uploads can take longer.
   spawn gateway "$traefik" --providers.kubernetesgateway --entrypoints.https.address=$address:443 \
     --entrypoints.https.transport.respondingtimeouts.readtimeout=0 --global.checknewversion=false --log.level=INFO
-  taken() { kubectl get gateway public -n gateways -o jsonpath='{.status.conditions[?(@.type=="Programmed")].status}' | grep -qx True; }
-  wait_for 60 "Gateway public" gateway taken
+  is_programmed() { kubectl get gateway public -n gateways -o jsonpath='{.status.conditions[?(@.type=="Programmed")].status}' | grep -qx True; }
+  wait_for 60 "Gateway public" gateway is_programmed
 } >&2
 echo "$dir/gateway/ca.crt"

@@ -1,24 +1,26 @@
 #!/usr/bin/env bash
-# node-stop.sh [--wipe]  - ends the node's daemons and all its containers, then its control plane; --wipe removes data, volumes and the bridge too.
-# --leftovers: only clears what a run that crashed left behind (containers, mounts, network namespaces, firewall chains).
+# Usage: node-stop.sh [--wipe|--leftovers]
+# Stops the node's daemons and containers, then the control plane.
+#   --wipe       also deletes the data, the volumes and the bridge
+#   --leftovers  only cleans up after a crashed run (containers, mounts, network namespaces and firewall chains)
 . "$(dirname "$0")/env.sh"
-need_root
+require_root
 mode=${1:-}
 case $mode in '' | --wipe | --leftovers) ;; *) die "unknown option $mode";; esac
 dir=$(cluster_dir "$node_cluster")
 mkdir -p "$dir/run"
 if [ "$mode" != --leftovers ]; then "$here/node-join.sh" --off {2..9}; fi
 ip link delete "$lan" 2>/dev/null || true
-ip netns delete oso-outside 2>/dev/null || true   # of gateway.sh
+ip netns delete oso-outside 2>/dev/null || true   # created by gateway.sh
 rm -rf /etc/netns/oso-outside
-end 15 cert-manager gateway policies kubelet kube-proxy coredns
-# What policies.sh has shut stays shut for the addresses of Pods, which others have next.
+stop_daemons 15 cert-manager gateway policies kubelet kube-proxy coredns
+# Remove the firewall rules from policies.sh. Otherwise, they would block new Pods that reuse the same IP addresses.
 if iptables -S FORWARD 2>/dev/null | grep -q KUBE-ROUTER; then
   iptables-save -t filter | grep -vE 'KUBE-(ROUTER|POD-FW|NWPLCY)-' | iptables-restore -T filter
   for set in $(ipset list -n | grep -E '^(inet6:)?KUBE-(SRC|DST)-'); do ipset destroy "$set"; done
 fi
 
-# Containers: runc keeps the state of ours in a folder of our own; the shims name our socket.
+# Identify this node's containers by the dedicated runc state directory, and its shims by the containerd socket.
 runc_root=$containerd_run/runc/k8s.io
 if [ -d "$runc_root" ]; then
   for state in "$runc_root"/*/; do
@@ -27,24 +29,24 @@ if [ -d "$runc_root" ]; then
   done
 fi
 ctr() { timeout 20 /usr/bin/ctr -a "$containerd_sock" -n k8s.io "$@" 2>/dev/null; }
-if alive "$dir/run/containerd.pid"; then
+if is_running "$dir/run/containerd.pid"; then
   for task in $(ctr task ls -q); do ctr task rm -f "$task" >/dev/null || true; done
   # shellcheck disable=SC2046
   set -- $(ctr container ls -q); [ $# = 0 ] || ctr container rm "$@" || true
 fi
-end 15 containerd
-for proc in /proc/[0-9]*; do   # shims outlive containerd on purpose
-  mapfile -d '' -t words 2>/dev/null <"$proc/cmdline" || continue
-  if [[ "${words[0]:-}" == *containerd-shim-runc-v2 && " ${words[*]} " == *" $containerd_sock "* ]]; then kill -9 "${proc#/proc/}" 2>/dev/null || true; fi
+stop_daemons 15 containerd
+for proc in /proc/[0-9]*; do   # by design, shims keep running after containerd exits
+  mapfile -d '' -t argv 2>/dev/null <"$proc/cmdline" || continue
+  if [[ "${argv[0]:-}" == *containerd-shim-runc-v2 && " ${argv[*]} " == *" $containerd_sock "* ]]; then kill -9 "${proc#/proc/}" 2>/dev/null || true; fi
 done
 awk -v a="$node_home/" -v b="$containerd_run/" 'index($2, a) == 1 || index($2, b) == 1 {print $2}' /proc/mounts | sort -r | while read -r mount; do
   umount "$mount" 2>/dev/null || umount -l "$mount" 2>/dev/null || true
 done
-for address in "$containerd_run"/io.containerd.runtime.v2.task/k8s.io/*/address; do   # the shims' sockets are elsewhere
+for address in "$containerd_run"/io.containerd.runtime.v2.task/k8s.io/*/address; do   # the shim sockets are outside $containerd_run
   [ ! -f "$address" ] || rm -f "$(sed 's|^unix://||' "$address")"
 done
 rm -rf "$containerd_run" "$node_home/kubelet"
-if [ -d "$node_home/ipam" ]; then   # the Pods' network namespaces: of those that the bridge plugin made, the ones without processes
+if [ -d "$node_home/ipam" ]; then   # delete the CNI network namespaces that contain no processes
   for netns in /run/netns/cni-*; do
     [ -e "$netns" ] || continue
     if [ -z "$(ip netns pids "$(basename "$netns")" 2>/dev/null)" ]; then ip netns delete "$(basename "$netns")" || true; fi
@@ -52,15 +54,15 @@ if [ -d "$node_home/ipam" ]; then   # the Pods' network namespaces: of those tha
   rm -rf "$node_home/ipam"
 fi
 find /var/log/containers -type l -lname "$node_home/*" -delete 2>/dev/null || true
-patience=$((SECONDS + 2))
+deadline=$((SECONDS + 2))
 for group in /sys/fs/cgroup/{kubepods,node[2-9]} /sys/fs/cgroup/*/{kubepods,node[2-9]}; do
-  while [ -d "$group" ]; do   # a process that was killed just now still holds its group; an empty group does no harm
+  while [ -d "$group" ]; do   # a recently killed process can still hold its cgroup; a leftover empty cgroup is harmless
     find "$group" -depth -type d -exec rmdir {} \; 2>/dev/null || true
-    if [ -d "$group" ] && [ $SECONDS -lt $patience ]; then sleep 0.1; else break; fi
+    if [ -d "$group" ] && [ $SECONDS -lt $deadline ]; then sleep 0.1; else break; fi
   done
 done
 if [ -x "$bin/kube-proxy" ]; then timeout 30 "$bin/kube-proxy" --cleanup >/dev/null 2>&1 || true; fi
-for iptables in iptables ip6tables; do   # the kubelet's own chains
+for iptables in iptables ip6tables; do   # chains created by the kubelet
   "$iptables" -D INPUT -j KUBE-FIREWALL || true; "$iptables" -D OUTPUT -j KUBE-FIREWALL || true
   for table in filter mangle nat; do for chain in KUBE-FIREWALL KUBE-KUBELET-CANARY KUBE-IPTABLES-HINT; do
     if "$iptables" -t $table -F $chain; then "$iptables" -t $table -X $chain || true; fi
@@ -71,7 +73,7 @@ if [ "$mode" = --wipe ]; then
   "$here/stop.sh" --name "$node_cluster" --wipe
   rm -rf "$node_home" "$node_home"-[2-9]
   ip link delete "$bridge" 2>/dev/null || true
-  say "removed $node_home and the bridge $bridge"
+  log_step "removed $node_home and the bridge $bridge"
 else
   "$here/stop.sh" --name "$node_cluster"
 fi

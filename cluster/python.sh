@@ -1,19 +1,21 @@
 #!/usr/bin/env bash
-# python.sh [REQUIREMENTS]  - makes the Python environment with these packages, by default what OpenStack reads its settings with, and prints where its python is.
+# Usage: python.sh [REQUIREMENTS]
+# Creates a cached virtual environment from a requirements file and prints the path of its interpreter.
+# Defaults to the libraries that OpenStack uses to parse its configuration.
 . "$(dirname "$0")/env.sh"
-wanted=${1:-$here/../test/config-escaping/requirements.txt}
-home=$oso_home/python/$(sha256sum "$wanted" | cut -c 1-16)
+requirements=${1:-$here/../test/config-escaping/requirements.txt}
+venv=$oso_home/python/$(sha256sum "$requirements" | cut -c 1-16)
 uv=$("$here/uv.sh")
 
 exec 9>"$oso_home/python/lock"
 flock 9
-if [ ! -f "$home/complete" ]; then
-  say "making $home" >&2
-  rm -rf "$home"
-  "$uv" venv --quiet --no-project --python /usr/bin/python3 "$home" >&2
-  for try in 1 2 3; do
-    if "$uv" pip install --quiet --python "$home/bin/python" --no-deps --requirement "$wanted" >&2; then touch "$home/complete"; break; fi
-    [ "$try" = 3 ] && die "could not install $wanted"
+if [ ! -f "$venv/complete" ]; then
+  log_step "creating $venv" >&2
+  rm -rf "$venv"
+  "$uv" venv --quiet --no-project --python /usr/bin/python3 "$venv" >&2
+  for attempt in 1 2 3; do
+    if "$uv" pip install --quiet --python "$venv/bin/python" --no-deps --requirement "$requirements" >&2; then touch "$venv/complete"; break; fi
+    [ "$attempt" = 3 ] && die "could not install $requirements"
   done
 fi
-echo "$home/bin/python"
+echo "$venv/bin/python"

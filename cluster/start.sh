@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
-# start.sh [--name NAME] [--kwok N] [--for-node]  - a Kubernetes control plane on loopback with N simulated nodes (default 1), ready to use.
-# Everything of it lives in one directory; tests read its cluster.json. Again: starts what does not run, keeps the data.
-# --for-node is for node-start.sh: the API server listens on the node's bridge, where Pods reach it, and no node is simulated.
+# Usage: start.sh [--name NAME] [--kwok N] [--for-node]
+# Starts a Kubernetes control plane on the loopback interface with N simulated nodes (default 1), and waits until it is
+# ready. All state is in one directory, which contains the cluster.json that tests read. Running the script again starts
+# any stopped daemons and keeps the data.
+# node-start.sh uses --for-node: the API server listens on the node's bridge so that Pods can reach it, and no nodes are simulated.
 . "$(dirname "$0")/env.sh"
 name=dev kwok_nodes=1 address=127.0.0.1 for_node=false
 while [ $# -gt 0 ]; do
@@ -9,7 +11,7 @@ while [ $# -gt 0 ]; do
     --name) name=$2; shift;;
     --kwok) kwok_nodes=$2; shift;;
     --for-node) for_node=true address=$node_ip kwok_nodes=0;;
-    *) die "unknown option $1 (see the first lines of $0)";;
+    *) die "unknown option $1 (see the usage comment in $0)";;
   esac
   shift
 done
@@ -17,15 +19,15 @@ dir=$(cluster_dir "$name")
 "$here/deps.sh" cluster
 "$here/build.sh" cluster
 mkdir -p "$dir"/{pki,kubeconfigs,run,log}; chmod 700 "$dir"
-exec 9>"$clusters/.lock"; flock 9      # two starts at once must not choose the same ports
+exec 9>"$clusters/.lock"; flock 9      # prevents concurrent runs from choosing the same ports
 trap '[ $? = 0 ] || "$here/stop.sh" --name "$name" >&2' EXIT
 
-# --- ports: ten in a row that no other cluster has and nobody listens on; kept for this cluster's life ---
-listening() { ss -Hltn "sport >= :$1 and sport < :$(($1 + 10))" | grep -q .; }
-if ! alive "$dir/run/kube-apiserver.pid" && { [ ! -f "$dir/ports" ] || listening "$(cat "$dir/ports")"; }; then
+# --- Reserve ten consecutive ports that are free and not assigned to another cluster. Restarts reuse them. ---
+is_port_range_in_use() { ss -Hltn "sport >= :$1 and sport < :$(($1 + 10))" | grep -q .; }
+if ! is_running "$dir/run/kube-apiserver.pid" && { [ ! -f "$dir/ports" ] || is_port_range_in_use "$(cat "$dir/ports")"; }; then
   rm -f "$dir/ports"
   for ((base = 16440; base < 20000; base += 10)); do
-    grep -qsx "$base" "$clusters"/*/ports || listening "$base" || break
+    grep -qsx "$base" "$clusters"/*/ports || is_port_range_in_use "$base" || break
   done
   echo "$base" >"$dir/ports"
 fi
@@ -44,12 +46,12 @@ spawn etcd "$bin/etcd" --name "$name" --data-dir "$dir/etcd" --log-level warn --
   --listen-peer-urls "http://127.0.0.1:$peer_port" --initial-advertise-peer-urls "http://127.0.0.1:$peer_port" \
   --initial-cluster "$name=http://127.0.0.1:$peer_port"
 
-# --- keys and certificates, once ---
+# --- Generate missing keys and certificates. ---
 pki=$dir/pki
-new_key() { openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out "$1" 2>/dev/null; }
-serving() { # file subject names
+generate_key() { openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out "$1" 2>/dev/null; }
+ensure_serving_cert() { # FILE SUBJECT SUBJECT_ALT_NAMES
   [ -f "$pki/$1.crt" ] || {
-    new_key "$pki/$1.key"
+    generate_key "$pki/$1.key"
     openssl req -new -key "$pki/$1.key" -subj "$2" | openssl x509 -req -CA "$pki/ca.crt" -CAkey "$pki/ca.key" -set_serial "0x$(openssl rand -hex 8)" -days 3650 \
       -extfile <(echo "extendedKeyUsage=serverAuth,clientAuth"; echo "subjectAltName=$3") -out "$pki/$1.crt" 2>/dev/null
   }
@@ -58,18 +60,18 @@ if [ ! -f "$pki/ca.crt" ]; then
   openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3650 -subj "/CN=$name-ca" -keyout "$pki/ca.key" -out "$pki/ca.new" 2>/dev/null
   mv "$pki/ca.new" "$pki/ca.crt"
 fi
-[ -f "$pki/sa.pub" ] || { new_key "$pki/sa.key"; openssl pkey -in "$pki/sa.key" -pubout -out "$pki/sa.pub"; }
-serving apiserver /CN=kube-apiserver "DNS:localhost,DNS:kubernetes,DNS:kubernetes.default,DNS:kubernetes.default.svc,DNS:kubernetes.default.svc.cluster.local,IP:127.0.0.1,IP:$node_ip,IP:${service_cidr%.*}.1"
-user() { "$here/user-kubeconfig.sh" --name "$name" --server "$server" "$@" >/dev/null; }
-user admin system:masters
-user system:kube-controller-manager
-user system:kube-scheduler
-user kwok system:masters
-user kube-apiserver system:masters     # for the kubelet's logs and exec
+[ -f "$pki/sa.pub" ] || { generate_key "$pki/sa.key"; openssl pkey -in "$pki/sa.key" -pubout -out "$pki/sa.pub"; }
+ensure_serving_cert apiserver /CN=kube-apiserver "DNS:localhost,DNS:kubernetes,DNS:kubernetes.default,DNS:kubernetes.default.svc,DNS:kubernetes.default.svc.cluster.local,IP:127.0.0.1,IP:$node_ip,IP:${service_cidr%.*}.1"
+create_user() { "$here/user-kubeconfig.sh" --name "$name" --server "$server" "$@" >/dev/null; }
+create_user admin system:masters
+create_user system:kube-controller-manager
+create_user system:kube-scheduler
+create_user kwok system:masters
+create_user kube-apiserver system:masters     # client certificate for kubelet logs and exec requests
 
 wait_for 20 "etcd ready" etcd curl -fs --max-time 2 "$etcd/health"
-reconciler=lease; [ "$address" != 127.0.0.1 ] || reconciler=none     # a loopback address may not be published
-alive "$dir/run/kube-apiserver.pid" || rm -f "$dir"/audit*.log       # the audit log is that of one run
+reconciler=lease; [ "$address" != 127.0.0.1 ] || reconciler=none     # Endpoints must not contain a loopback address
+is_running "$dir/run/kube-apiserver.pid" || rm -f "$dir"/audit*.log       # start a new audit log for each run
 spawn kube-apiserver "$bin/kube-apiserver" --etcd-servers "$etcd" --bind-address "$address" --secure-port "$server_port" \
   --endpoint-reconciler-type "$reconciler" --tls-cert-file "$pki/apiserver.crt" --tls-private-key-file "$pki/apiserver.key" \
   --client-ca-file "$pki/ca.crt" --authorization-mode Node,RBAC --enable-admission-plugins NodeRestriction --allow-privileged=true \
@@ -78,8 +80,8 @@ spawn kube-apiserver "$bin/kube-apiserver" --etcd-servers "$etcd" --bind-address
   --kubelet-client-certificate "$pki/kube-apiserver.crt" --kubelet-client-key "$pki/kube-apiserver.key" \
   --kubelet-certificate-authority "$pki/ca.crt" --kubelet-preferred-address-types InternalIP \
   --audit-policy-file "$here/audit-policy.yaml" --audit-log-path "$dir/audit.log" --audit-log-maxsize 4096
-answers() { curl -fsk --max-time 2 "$1"; }
-wait_for 60 "kube-apiserver ready" kube-apiserver answers "$server/readyz"
+is_healthy() { curl -fsk --max-time 2 "$1"; }
+wait_for 60 "kube-apiserver ready" kube-apiserver is_healthy "$server/readyz"
 
 manager=$dir/kubeconfigs/system_kube-controller-manager.kubeconfig
 spawn kube-controller-manager "$bin/kube-controller-manager" --kubeconfig "$manager" --authentication-kubeconfig "$manager" --authorization-kubeconfig "$manager" \
@@ -99,23 +101,23 @@ if [ "$kwok_nodes" -gt 0 ]; then
     for ((i = 0; i < kwok_nodes; i++)); do echo ---; sed "s/NODE_NAME/kwok-$i/g" "$here/kwok/node.yaml"; done
   } | kubectl apply --server-side --force-conflicts -f - >/dev/null
 fi
-wait_for 60 "kube-controller-manager ready" kube-controller-manager answers "https://127.0.0.1:$manager_port/healthz"
-wait_for 60 "kube-scheduler ready" kube-scheduler answers "https://127.0.0.1:$scheduler_port/healthz"
+wait_for 60 "kube-controller-manager ready" kube-controller-manager is_healthy "https://127.0.0.1:$manager_port/healthz"
+wait_for 60 "kube-scheduler ready" kube-scheduler is_healthy "https://127.0.0.1:$scheduler_port/healthz"
 [ "$kwok_nodes" = 0 ] || wait_for 60 "$kwok_nodes simulated node(s) Ready" kwok kubectl wait --for=condition=Ready node -l type=kwok --timeout=20s
-wait_for 30 "namespace default usable" kube-controller-manager kubectl -n default get serviceaccount default
-if [ "$kwok_nodes" -gt 0 ]; then   # a new policy takes effect a little later: ask in a namespace nobody uses
+wait_for 30 "namespace default ready" kube-controller-manager kubectl -n default get serviceaccount default
+if [ "$kwok_nodes" -gt 0 ]; then   # a new admission policy takes effect after a delay, so probe it in an unused namespace
   kubectl annotate --overwrite namespace kube-public sim/probe=on >/dev/null
-  faults_work() { kubectl -n kube-public run probe --image=none --dry-run=server -o yaml | grep -q sim/probe; }
-  wait_for 30 "fault annotations work" kube-apiserver faults_work
+  is_fault_policy_active() { kubectl -n kube-public run probe --image=none --dry-run=server -o yaml | grep -q sim/probe; }
+  wait_for 30 "fault injection policy active" kube-apiserver is_fault_policy_active
 fi
 
-pid_of() { if alive "$dir/run/$1.pid"; then cut -d' ' -f1 "$dir/run/$1.pid"; else echo null; fi; }
+print_pid() { if is_running "$dir/run/$1.pid"; then cut -d' ' -f1 "$dir/run/$1.pid"; else echo null; fi; }
 jq -n --arg name "$name" --arg dir "$dir" --arg server "$server" --arg version "$("$bin/kube-apiserver" --version)" --arg bin "$bin" \
   --arg simulated "$kwok_nodes" --argjson realNode "$for_node" \
-  --argjson pids "$(for n in etcd kube-apiserver kube-controller-manager kube-scheduler kwok; do printf '{"%s": %s}\n' "$n" "$(pid_of $n)"; done | jq -s add)" \
+  --argjson pids "$(for n in etcd kube-apiserver kube-controller-manager kube-scheduler kwok; do printf '{"%s": %s}\n' "$n" "$(print_pid $n)"; done | jq -s add)" \
   '{name: $name, dir: $dir, server: $server, version: ($version | ltrimstr("Kubernetes ")), ca: "\($dir)/pki/ca.crt",
     kubeconfig: "\($dir)/kubeconfigs/admin.kubeconfig", kubeconfigs: "\($dir)/kubeconfigs", auditLog: "\($dir)/audit.log", logs: "\($dir)/log",
     bin: $bin, simulatedNodes: ($simulated | tonumber), realNode: $realNode, pids: $pids}' >"$dir/cluster.json.new"
 mv "$dir/cluster.json.new" "$dir/cluster.json"
-say "cluster $name usable    $dir/cluster.json"
+log_step "cluster $name ready    $dir/cluster.json"
 echo "export KUBECONFIG=$KUBECONFIG"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# user-kubeconfig.sh [--name CLUSTER] [--server URL] USER [GROUP]...  - signs a client certificate for a user and prints the path of its kubeconfig.
-# What the user may do is RBAC's matter. Safe to repeat: the certificate is made once, for the same groups.
+# Usage: user-kubeconfig.sh [--name CLUSTER] [--server URL] USER [GROUP]...
+# Issues a client certificate for the user and prints the path of its kubeconfig. Does not create RBAC bindings.
+# Reuses an existing certificate if the groups are unchanged.
 . "$(dirname "$0")/env.sh"
 name=dev server=
 while [[ ${1:-} == --* ]]; do
@@ -9,7 +10,7 @@ while [[ ${1:-} == --* ]]; do
 done
 [ $# -gt 0 ] || die "usage: user-kubeconfig.sh [--name CLUSTER] USER [GROUP]..."
 user=$1; shift
-[[ $user =~ ^[-a-zA-Z0-9:._@]+$ ]] || die "a user's name is letters, digits and -:._@ : '$user'"
+[[ $user =~ ^[-a-zA-Z0-9:._@]+$ ]] || die "the user name must consist of letters, digits and the characters '-:._@': '$user'"
 dir=$(cluster_dir "$name"); pki=$dir/pki file=${user//:/_} subject=
 server=${server:-$(jq -er .server "$dir/cluster.json")} || die "cluster $name was never started"
 for group in "$@"; do subject+="/O=$group"; done

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# uv.sh  - prints where uv is, which installs Python packages; has it from PyPI where it is missing.
+# Usage: uv.sh
+# Prints the path of the Python package installer uv. Installs it from PyPI if it is missing.
 . "$(dirname "$0")/env.sh"
 tools=$oso_home/python/uv-0.13.15
 mkdir -p "$oso_home/python"

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# volumes.sh [N]  - N blank volumes on the real node, or on node $NODE_NUMBER (default 24) and their default StorageClass "local"; again: blanks the released ones.
-# Local volumes honour fsGroup; the host-path provisioner's belong to root, and a non-root Pod cannot write to those.
+# Usage: volumes.sh [N]
+# Creates N empty local PersistentVolumes (default 24) on node $NODE_NUMBER (default 1), and the default StorageClass
+# "local". Running the script again wipes and recreates released volumes.
+# Local volumes support fsGroup. Volumes from the host-path provisioner are owned by root, so non-root Pods cannot write to them.
 . "$(dirname "$0")/env.sh"
-need_root
+require_root
 dir=$(cluster_dir "$node_cluster")
 export KUBECONFIG=$dir/kubeconfigs/admin.kubeconfig
 volumes=$node_home/volumes count=${1:-24} prefix=vol
@@ -24,4 +26,4 @@ released=$(tr ' ' '\n' <<<"$phases" | sed -n "s/^\($prefix-[0-9]*\)=\(Released\|
       nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [$node_name]}]}]}}}}"
   done
 } | kubectl apply --server-side --force-conflicts -f - >/dev/null
-say "$count local volumes"
+log_step "$count local volumes"

@@ -1,5 +1,6 @@
-# MariaDB, Memcached and Keystone by hand, as the operator's output is measured against: every Pod under Pod Security "restricted",
-# own command, Kolla's uid, read-only root file system, files of a Secret mounted one by one. keystone.sh fills in @…@ and applies it step by step.
+# Hand-written manifests for MariaDB, Memcached and Keystone, as a reference for the objects that the operator generates.
+# Every Pod meets the "restricted" Pod Security Standard and has an explicit command, Kolla's UID and a read-only root file
+# system. Secret files are mounted individually. keystone.sh replaces the @NAME@ placeholders and applies each step.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -27,7 +28,7 @@ stringData:
     [client]
     socket = /run/mysqld/mysqld.sock
   start.sh: |
-    # The data directory appears complete or not at all: a start that was interrupted is started again.
+    # Create the data directory atomically, so that an interrupted initialization is retried.
     set -eu
     if [ ! -d /var/lib/mysql/data ]; then
       rm -rf /var/lib/mysql/data.new
@@ -35,7 +36,7 @@ stringData:
       mv /var/lib/mysql/data.new /var/lib/mysql/data
     fi
     password=$(cat /run/secrets/mariadb/password)
-    # one statement a line, or the server runs on without them
+    # The init file must have one statement per line. Otherwise, the server starts without running the statements.
     cat >/run/mysqld/init.sql <<SQL
     CREATE USER IF NOT EXISTS 'root'@'%' IDENTIFIED BY '$password';
     ALTER USER 'root'@'%' IDENTIFIED BY '$password';

@@ -1,8 +1,10 @@
 # shellcheck shell=sh disable=SC2154
-# Sourced by what makes a layer: `enter BASE.tar` lays $work/layer over the unpacked base at $work/root, with /proc and a /dev of its own; `leave` takes that away.
-# The machine's own /dev is never below $work: whatever deletes there by mistake deletes nothing else. Also when it is ended, nothing stays mounted.
-enter() {
-  trap clear_up EXIT
+# Helpers for scripts that build an image layer.
+# `mount_overlay BASE.tar` unpacks the base and mounts an overlay at $work/root, with $work/layer as the upper directory.
+# It also mounts /proc and a private /dev. `unmount_overlay` removes these mounts, as does the exit trap.
+# The host's /dev is never mounted under $work, so an accidental recursive delete cannot remove host devices.
+mount_overlay() {
+  trap clean_up EXIT
   trap 'exit 1' HUP INT TERM
   mkdir "$work/base" "$work/layer" "$work/overlay" "$work/root"
   tar -C "$work/base" -xf "$1"
@@ -19,10 +21,10 @@ N
   ln -s /proc/self/fd "$work/root/dev/fd"
   cat /etc/resolv.conf >"$work/root/etc/resolv.conf"
 }
-leave() {
+unmount_overlay() {
   for mount in wheels proc dev; do ! mountpoint -q "$work/root/$mount" || umount "$work/root/$mount"; done
   ! mountpoint -q "$work/root" || umount "$work/root"
 }
-clear_up() {
-  leave && rm -rf --one-file-system "$work"
+clean_up() {
+  unmount_overlay && rm -rf --one-file-system "$work"
 }

@@ -1,28 +1,29 @@
 #!/bin/sh
-# guest.sh BASE.tar OUT.tar  - what nova-libvirt, nova-compute and the metadata agent have beyond the root file system that all images share: a layer to lie on it.
-# In /usr/share/guest is what a server boots: Debian's kernel, and an initrd that says on its console what it sees.
+# Usage: guest.sh BASE.tar OUT.tar
+# Builds the additional layer for the nova-libvirt, nova-compute and metadata agent images on the shared root file system.
+# /usr/share/guest contains the boot files of the test VM: Debian's kernel and an initrd that runs guest-init.
 set -eu
 here=$(dirname "$0") base=$1 out=$2
 work=$(mktemp -d -p "$(dirname "$out")")
-lines() { sed 's/#.*//; /^ *$/d' "$here/$1"; }
+read_list() { sed 's/#.*//; /^ *$/d' "$here/$1"; }
 . "$here/chroot.sh"
-enter "$base"
+mount_overlay "$base"
 install -m 755 "$here/guest-init" "$work/root/root/init"
-lines users.guest | while read -r name id home; do   # before Debian's packages make them by other numbers
+read_list users.guest | while read -r name id home; do   # create the users first, or Debian's packages would assign different UIDs
   echo "$name:x:$id:$id::$home:/usr/sbin/nologin" >>"$work/root/etc/passwd"
   echo "$name:x:$id:" >>"$work/root/etc/group"
 done
-chroot "$work/root" env DEBIAN_FRONTEND=noninteractive PACKAGES="$(lines packages.guest | paste -sd' ')" sh -eu <<'S'
+chroot "$work/root" env DEBIAN_FRONTEND=noninteractive PACKAGES="$(read_list packages.guest | paste -sd' ')" sh -eu <<'S'
 printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d; chmod 755 /usr/sbin/policy-rc.d
 apt-get -qq -o Acquire::Retries=3 update
-apt-get -qq -y -o DPkg::Use-Pty=0 install --reinstall debconf   # its Perl was left out below
+apt-get -qq -y -o DPkg::Use-Pty=0 install --reinstall debconf   # the base layer omits its Perl modules
 # shellcheck disable=SC2086
 apt-get -qq -y -o Acquire::Retries=3 -o APT::Install-Recommends=false -o DPkg::Use-Pty=0 \
   -o DPkg::Options::=--path-exclude=/usr/share/doc/* -o DPkg::Options::=--path-exclude=/usr/share/man/* -o DPkg::Options::=--path-exclude=/usr/share/locale/* install $PACKAGES
 rm /usr/sbin/policy-rc.d
 usermod -a -G qemu,kvm nova
 rm -f /etc/libvirt/qemu/networks/autostart/* /etc/libvirt/qemu/networks/*.xml
-# as Kolla's image starts it
+# Start libvirt in the same way as the Kolla image.
 cat >/usr/local/bin/kolla_nova_libvirt_start <<'U'
 #!/bin/bash
 set -o errexit -o nounset -o pipefail
@@ -31,7 +32,7 @@ exec /usr/sbin/libvirtd --listen
 U
 chmod 755 /usr/local/bin/kolla_nova_libvirt_start
 
-# --- the server: the kernel that Debian's metapackage names, and the modules of its network card ---
+# --- Test VM: the kernel from Debian's cloud metapackage, and the virtio network modules ---
 cd /tmp
 kernel=$(apt-cache depends linux-image-cloud-amd64 | sed -n 's/^ *Depends: //p')
 apt-get -q download "$kernel"; dpkg-deb -x "$kernel"_*.deb kernel
@@ -50,8 +51,8 @@ for file in /usr/sbin/libvirtd /usr/sbin/virtlogd /usr/bin/virsh /usr/bin/qemu-s
 done
 python3 -c 'import libvirt'
 S
-leave
+unmount_overlay
 rm -rf "$work/layer/dev" "$work/layer/proc" "$work/layer/etc/resolv.conf"
-# what is deleted: overlayfs knows it by a device 0:0, a layer by a name
+# Convert overlayfs whiteouts (character devices 0:0) to image layer whiteouts (.wh.NAME files).
 find "$work/layer" -type c | while read -r file; do rm "$file"; : >"$(dirname "$file")/.wh.$(basename "$file")"; done
 tar -C "$work/layer" --sort=name -cf "$out" .

@@ -1,15 +1,17 @@
 #!/usr/bin/env bash
-# images/load.sh  - imports the image archives of the cache into the node's containerd, each once; does nothing while the node is down.
+# Usage: images/load.sh
+# Imports the cached image archives into the node's containerd. Skips archives that are already imported, and does nothing
+# if the node is not running.
 here=$(cd "$(dirname "$0")/.." && pwd)
 . "$here/env.sh"
-alive "$node_daemons/run/containerd.pid" || { echo "the node does not run: images are loaded when it starts"; exit 0; }
+is_running "$node_daemons/run/containerd.pid" || { echo "the node is not running: the images will be loaded when it starts"; exit 0; }
 for archive in "$image_home"/{pause,kolla,guest,operator}-*.tar; do
   [ -f "$archive" ] || continue
-  mark=$node_home/containerd/.loaded-$(basename "$archive" .tar)
-  [ ! -f "$mark" ] || continue
+  marker=$node_home/containerd/.loaded-$(basename "$archive" .tar)
+  [ ! -f "$marker" ] || continue
   /usr/bin/ctr -a "$containerd_sock" -n k8s.io images import "$archive" >/dev/null || die "could not import $archive"
-  # It has taken the names of those before it: whoever goes back to one of them has to import it again.
-  find "$node_home/containerd" -maxdepth 1 -name "$(basename "${mark%-*}")-*" -delete
-  touch "$mark"
-  say "imported $(basename "$archive")"
+  # The import moved the tags from earlier versions of this archive. Delete their markers so that they can be imported again.
+  find "$node_home/containerd" -maxdepth 1 -name "$(basename "${marker%-*}")-*" -delete
+  touch "$marker"
+  log_step "imported $(basename "$archive")"
 done

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# images/mariadb.sh  - the image mariadb-server:10.11 from Debian bookworm, which is the version that Kolla publishes, into the node's containerd: what is upgraded from. Nothing while it is there.
+# Usage: images/mariadb.sh
+# Builds mariadb-server:10.11 from Debian bookworm, unless it is cached, and imports it into the node's containerd.
+# Kolla publishes this MariaDB version, and the upgrade tests start from it.
 here=$(cd "$(dirname "$0")/.." && pwd)
 . "$here/env.sh"
-need_root
+require_root
 name=quay.io/openstack.kolla/mariadb-server:10.11
 archive=$image_home/mariadb-10.11.tar
 if [ ! -f "$archive" ]; then

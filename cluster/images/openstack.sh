@@ -1,16 +1,17 @@
 #!/bin/sh
-# openstack.sh BASE.tar RELEASE OUT.tar  - the layer of one release: Kolla's virtual environment with OpenStack from PyPI as releases/RELEASE.txt pins it, and what /etc has of it.
-# Compilers are there while it is made, and not in the layer.
+# Usage: openstack.sh BASE.tar RELEASE OUT.tar
+# Builds the layer for one OpenStack release: Kolla's virtual environment with the PyPI packages pinned in
+# releases/RELEASE.txt, and their files in /etc. Compilers are installed for the build, but are not included in the layer.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd) base=$1 release=$2 out=$3
 work=$(mktemp -d -p "$(dirname "$out")")
 . "$here/chroot.sh"
-enter "$base"
+mount_overlay "$base"
 mkdir -p "$(dirname "$out")/wheels" "$work/root/wheels"
-mount --bind "$(dirname "$out")/wheels" "$work/root/wheels"   # what had to be compiled, and what was downloaded: the next release needs much of it again
+mount --bind "$(dirname "$out")/wheels" "$work/root/wheels"   # cache of downloaded and compiled wheels, shared between releases
 cat /etc/ssl/certs/ca-certificates.crt >"$work/root/etc/ssl/certs/ca-certificates.crt"
-# As in Kolla: the distribution has the bindings of Open vSwitch that fit its daemons, and nobody has KMIP.
-sed "/^ovs==\|^pykmip==/d" "$here/releases/$release.txt" >"$work/root/tmp/wanted"
+# As in Kolla, use the distribution's Open vSwitch bindings, which match its daemons, and omit PyKMIP.
+sed "/^ovs==\|^pykmip==/d" "$here/releases/$release.txt" >"$work/root/tmp/requirements.txt"
 cp "$("$here/../uv.sh")" "$work/root/tmp/uv"
 chroot "$work/root" env DEBIAN_FRONTEND=noninteractive sh -eu <<'S'
 printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d; chmod 755 /usr/sbin/policy-rc.d
@@ -20,11 +21,11 @@ venv=/var/lib/kolla/venv
 export UV_CACHE_DIR=/wheels UV_LINK_MODE=copy UV_HTTP_TIMEOUT=120
 /tmp/uv venv --quiet --no-project --system-site-packages --python /usr/bin/python3 "$venv"
 install() { /tmp/uv pip install --quiet --python "$venv/bin/python3" --no-deps --compile-bytecode "$@"; }
-install --requirement /tmp/wanted uwsgi==2.0.31
-# One from before was made without TLS.
+install --requirement /tmp/requirements.txt uwsgi==2.0.31
+# Rebuild uWSGI if the cached wheel was compiled without TLS support.
 "$venv/bin/uwsgi" --help | grep -q https-socket || { /tmp/uv cache clean --quiet uwsgi; install --reinstall uwsgi==2.0.31; }
 "$venv/bin/uwsgi" --help | grep -q https-socket
-# of each service's /etc what its package has, as Kolla does
+# Copy each package's default configuration to /etc, as Kolla does.
 for name in barbican glance keystone neutron nova placement; do
   mkdir -p "/etc/$name"
   [ ! -d "$venv/etc/$name" ] || cp -r "$venv/etc/$name/." "/etc/$name/"
@@ -32,5 +33,5 @@ for name in barbican glance keystone neutron nova placement; do
   chown -R "$name:$name" "/etc/$name"
 done
 S
-leave
+unmount_overlay
 tar -C "$work/layer" --sort=name -cf "$out" var/lib/kolla/venv etc/barbican etc/glance etc/keystone etc/neutron etc/nova etc/placement

@@ -1,5 +1,6 @@
 #!/bin/sh
-# operator-rootfs.sh make OUT.tar  - the root file system below the operator: unpacked Debian packages, no shell, no package manager.
+# Usage: operator-rootfs.sh make OUT.tar
+# Builds the base layer of the operator image from extracted Debian packages. It has no shell or package manager.
 set -eu
 step=$1 root=$2
 packages=base-files,libc6,libgcc-s1,libstdc++6,ca-certificates,tzdata
@@ -10,14 +11,14 @@ if [ "$step" = make ]; then
     --extract-hook="'$0' late \"\$1\"" trixie "$root"
 fi
 
-# What the packages' scripts would have done
+# Extraction skips the packages' maintainer scripts, so create their files here.
 mkdir -p "$root/etc/ssl/certs" "$root/home/nonroot" "$root/tmp"
 find "$root/usr/share/ca-certificates" -name '*.crt' | LC_ALL=C sort | xargs cat >"$root/etc/ssl/certs/ca-certificates.crt"
 printf 'root:x:0:0:root:/root:/sbin/nologin\nnonroot:x:65532:65532:nonroot:/home/nonroot:/sbin/nologin\n' >"$root/etc/passwd"
 printf 'root:x:0:\nnonroot:x:65532:\n' >"$root/etc/group"
 printf 'hosts: files dns\n' >"$root/etc/nsswitch.conf"
 chown 65532:65532 "$root/home/nonroot"; chmod 1777 "$root/tmp"
-# For who asks what is in it: one file for each package, where scanners look in images without a package manager
+# Write one metadata file per package to status.d, where vulnerability scanners expect it in distroless images.
 rm -rf "$root/var/lib/dpkg"; mkdir -p "$root/var/lib/dpkg/status.d"
 for package in "$root"/var/cache/apt/archives/*.deb; do
   dpkg-deb -f "$package" >"$root/var/lib/dpkg/status.d/$(dpkg-deb -f "$package" Package)"

@@ -1,10 +1,10 @@
-# Faults by annotation of the namespace, so that a test can break Pods whose template it cannot write:
+# Copies fault annotations from a namespace to its new Pods, so that tests can inject faults without editing Pod templates:
 #
 #   sim/ready-delay: 5s               every new Pod of the namespace
 #   db-sync.sim/fail: "true"          new Pods whose label app.kubernetes.io/component is db-sync
-#   keystone-db-sync.sim/fail: "true" … and whose label app.kubernetes.io/instance is keystone
+#   keystone-db-sync.sim/fail: "true" the same, if the label app.kubernetes.io/instance is also keystone
 #
-# The most particular wins; an annotation of the Pod's own template wins over all. kwok/stages.yaml says what each sim/* does.
+# The most specific annotation applies, unless the Pod template sets the same one. stages.yaml documents the sim/* annotations.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicy
 metadata: {name: sim-faults}
@@ -16,9 +16,9 @@ spec:
   variables:
   - name: labels
     expression: object.metadata.?labels.orValue({})
-  - name: own
+  - name: podAnnotations
     expression: object.metadata.?annotations.orValue({})
-  - name: asked
+  - name: namespaceAnnotations
     expression: namespaceObject.metadata.?annotations.orValue({})
   - name: component
     expression: variables.labels[?"app.kubernetes.io/component"].orValue("")
@@ -31,8 +31,8 @@ spec:
     jsonPatch:
       expression: >-
         (has(object.metadata.annotations) ? [] : [JSONPatch{op: "add", path: "/metadata/annotations", value: {}}]) +
-        variables.prefixes.map(p, variables.asked.filter(k, k.startsWith(p) && !(("sim/" + k.substring(p.size())) in variables.own))
-          .map(k, JSONPatch{op: "add", path: "/metadata/annotations/" + jsonpatch.escapeKey("sim/" + k.substring(p.size())), value: variables.asked[k]})).flatten()
+        variables.prefixes.map(p, variables.namespaceAnnotations.filter(k, k.startsWith(p) && !(("sim/" + k.substring(p.size())) in variables.podAnnotations))
+          .map(k, JSONPatch{op: "add", path: "/metadata/annotations/" + jsonpatch.escapeKey("sim/" + k.substring(p.size())), value: variables.namespaceAnnotations[k]})).flatten()
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicyBinding

@@ -1,19 +1,20 @@
-# The simulated kubelet. Its knobs are annotations of a Pod: in its template, put there by faults.yaml, or set on a running Pod.
+# KWOK stages that simulate the kubelet. Pod annotations control the behavior. Set them in the Pod template, on a running
+# Pod, or on the namespace (see faults.yaml).
 #
-#   sim/ready-delay: 3s      from bound to Running and Ready          (200ms)
-#   sim/never-ready: "true"  Running, never Ready; on a Ready Pod: it stops being Ready; removed: Ready
-#   sim/crash: "true"        the containers crash-loop; removed: Running and Ready
-#   sim/stop-delay: 5s       from deletion to gone                    (0)
-#   sim/run-time: 2s         Job Pods: from Running to the end        (500ms)
-#   sim/hang: "true"         Job Pods: never ends; removed: it ends
-#   sim/fail: "true"         Job Pods: ends as Failed, with the exit code
-#   sim/exit-code: "3"                                                (1)
-#   sim/log: "text"          the message of a terminated container, as FallbackToLogsOnError gives it: of Job Pods that fail and of crashes
-#   sim/message: "text"      the message of a Job Pod's container that succeeds, as it would write to its termination log
-#                            (of the component cell-setup: a UUID, as the program in it says one)
+#   sim/ready-delay: 3s      Time from scheduling until the Pod is Running and Ready. Defaults to 200ms.
+#   sim/never-ready: "true"  The Pod is Running but not Ready until the annotation is removed. Also affects Ready Pods.
+#   sim/crash: "true"        The containers crash-loop until the annotation is removed.
+#   sim/stop-delay: 5s       Time that the Pod takes to terminate. Defaults to 0.
+#   sim/run-time: 2s         Time that a Job Pod runs. Defaults to 500ms.
+#   sim/hang: "true"         A Job Pod keeps running until the annotation is removed.
+#   sim/fail: "true"         A Job Pod fails.
+#   sim/exit-code: "3"       Exit code of a failed or crashed container. Defaults to 1.
+#   sim/log: "text"          Termination message of a failed or crashed container, as set by FallbackToLogsOnError.
+#   sim/message: "text"      Termination message of a successful Job Pod. For the component cell-setup, it defaults to
+#                            a UUID, because the real Job reports one.
 #
-# An image with the tag ":missing" is never pulled: ImagePullBackOff.
-# A selector's key is jq; one that fails stalls every Pod, so each gives a value for any Pod.
+# An image with the tag ":missing" causes ImagePullBackOff.
+# Selector keys are jq expressions. An error in one blocks all Pods, so each expression must be valid for any Pod.
 apiVersion: kwok.x-k8s.io/v1alpha1
 kind: Stage
 metadata: {name: node-initialize}
@@ -44,7 +45,7 @@ spec:
     matchExpressions:
     - {key: .metadata.deletionTimestamp, operator: DoesNotExist}
     - {key: '(.spec.containers + .spec.initContainers) | .[] | select( .image | endswith(":missing") ) | .name', operator: DoesNotExist}
-    # Pending, or Running with a readiness that its annotations do not ask for
+    # Matches Pending Pods, and Running Pods whose readiness differs from what their annotations specify.
     - operator: In
       values: ["yes"]
       key: >-
@@ -137,7 +138,7 @@ spec:
 ---
 apiVersion: kwok.x-k8s.io/v1alpha1
 kind: Stage
-metadata: {name: job-pod-end}
+metadata: {name: job-pod-complete}
 spec:
   resourceRef: {apiGroup: v1, kind: Pod}
   selector:
@@ -154,19 +155,19 @@ spec:
     statusTemplate: |
       {{ $now := Now }}
       {{ $a := or .metadata.annotations dict }}
-      {{ $bad := eq ( or ( index $a "sim/fail" ) "" ) "true" }}
+      {{ $failed := eq ( or ( index $a "sim/fail" ) "" ) "true" }}
       {{ $code := "0" }}
       {{ $message := or ( index $a "sim/message" ) "" }}
       {{ if and ( eq $message "" ) ( eq ( or ( index ( or .metadata.labels dict ) "app.kubernetes.io/component" ) "" ) "cell-setup" ) }}{{ $message = .metadata.uid }}{{ end }}
-      {{ if $bad }}{{ $code = or ( index $a "sim/exit-code" ) "1" }}{{ $message = or ( index $a "sim/log" ) "" }}{{ end }}
+      {{ if $failed }}{{ $code = or ( index $a "sim/exit-code" ) "1" }}{{ $message = or ( index $a "sim/log" ) "" }}{{ end }}
       containerStatuses:
       {{ range .spec.containers }}
-      - {name: {{ .name | Quote }}, image: {{ .image | Quote }}, imageID: {{ .image | Quote }}, ready: false, started: false, restartCount: 0, state: {terminated: {exitCode: {{ $code }}, reason: {{ if $bad }}Error{{ else }}Completed{{ end }}, message: {{ $message | Quote }}, startedAt: {{ $now | Quote }}, finishedAt: {{ $now | Quote }}}}}
+      - {name: {{ .name | Quote }}, image: {{ .image | Quote }}, imageID: {{ .image | Quote }}, ready: false, started: false, restartCount: 0, state: {terminated: {exitCode: {{ $code }}, reason: {{ if $failed }}Error{{ else }}Completed{{ end }}, message: {{ $message | Quote }}, startedAt: {{ $now | Quote }}, finishedAt: {{ $now | Quote }}}}}
       {{ end }}
       conditions:
-      - {type: Ready, status: "False", reason: {{ if $bad }}PodFailed{{ else }}PodCompleted{{ end }}, lastTransitionTime: {{ $now | Quote }}}
-      - {type: ContainersReady, status: "False", reason: {{ if $bad }}PodFailed{{ else }}PodCompleted{{ end }}, lastTransitionTime: {{ $now | Quote }}}
-      phase: {{ if $bad }}Failed{{ else }}Succeeded{{ end }}
+      - {type: Ready, status: "False", reason: {{ if $failed }}PodFailed{{ else }}PodCompleted{{ end }}, lastTransitionTime: {{ $now | Quote }}}
+      - {type: ContainersReady, status: "False", reason: {{ if $failed }}PodFailed{{ else }}PodCompleted{{ end }}, lastTransitionTime: {{ $now | Quote }}}
+      phase: {{ if $failed }}Failed{{ else }}Succeeded{{ end }}
 ---
 apiVersion: kwok.x-k8s.io/v1alpha1
 kind: Stage

@@ -1,4 +1,5 @@
-# Simulated clusters bind claims by the controller manager's host-path provisioner. "fixed" refuses to grow.
+# Simulated clusters provision PVCs with the host-path provisioner of kube-controller-manager. The class "fixed" does not
+# allow volume expansion.
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata:

@@ -1,5 +1,5 @@
-// The controllers of cert-manager that fulfil a Certificate by an issuer of the types `ca` and `selfSigned`, for the cluster
-// of $KUBECONFIG. Its own main is not published as a module. There is no webhook.
+// Runs the cert-manager controllers that issue Certificates from `ca` and `selfSigned` issuers, against the cluster in
+// $KUBECONFIG. The upstream main package is not published as a module. The webhook is not included.
 package main
 
 import (
@@ -30,16 +30,16 @@ func main() {
 	options.CertificateRequestMinimumBackoffDuration = time.Minute
 	options.CertificateRequestMaximumBackoffDuration = time.Hour
 	factory := must(controller.NewContextFactory(ctx, options))
-	ended := make(chan error)
+	exited := make(chan error)
 	for _, construct := range controller.Known() {
-		one := must(construct(factory))
-		go func() { ended <- one.Run(1, ctx) }()
+		instance := must(construct(factory))
+		go func() { exited <- instance.Run(1, ctx) }()
 	}
 	shared := must(factory.Build())
 	shared.SharedInformerFactory.Start(ctx.Done())
 	shared.KubeSharedInformerFactory.Start(ctx.Done())
-	log.Print("controllers run")
-	log.Fatal(<-ended)
+	log.Print("controllers started")
+	log.Fatal(<-exited)
 }
 
 func must[T any](value T, err error) T {

@@ -1,5 +1,5 @@
-// What kstatus, by which Flux, kpt and others wait, makes of objects: one as JSON on each line of standard input, and of
-// standard output one {"status", "message"} for each.
+// Computes the kstatus of Kubernetes objects, which Flux, kpt and other tools use to wait for readiness.
+// Reads one JSON object per line from stdin and writes one {"status", "message"} object per line to stdout.
 package main
 
 import (
@@ -27,11 +27,11 @@ func main() {
 		if err := object.UnmarshalJSON(line); err != nil {
 			log.Fatal(err)
 		}
-		found, err := status.Compute(&object)
+		result, err := status.Compute(&object)
 		if err != nil {
 			log.Fatal(err)
 		}
-		if err := out.Encode(map[string]string{"status": string(found.Status), "message": found.Message}); err != nil {
+		if err := out.Encode(map[string]string{"status": string(result.Status), "message": result.Message}); err != nil {
 			log.Fatal(err)
 		}
 	}

@@ -1,8 +1,8 @@
-// Package ext is where Traefik lets others add fields to its configuration. Its own module leaves it out, and none is added.
+// Package ext is an empty stub of Traefik's configuration extension point, which the published Traefik module omits.
 package ext
 
-// HTTP has what is added to the whole of HTTP.
+// HTTP holds extension fields for the HTTP configuration.
 type HTTP struct{}
 
-// Router has what is added to a router.
+// Router holds extension fields for a router.
 type Router struct{}
