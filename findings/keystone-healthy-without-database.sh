@@ -1,13 +1,12 @@
 #!/bin/sh
-# Keystone 27.0.0 (2025.1) from PyPI, whose database goes away while it runs.
-# Both paths that people point a readiness probe at go on saying that all is well: GET /healthcheck and GET /v3 are 200.
-# A login at the same moment ends in an exception, for which a server answers 500. So a probe of either path keeps a
-# Keystone in its Service that can serve nobody.
-# Fails when that changes.
+# Keystone 27.0.0 (2025.1) from PyPI reports that it is healthy after its database becomes unavailable.
+# GET /healthcheck and GET /v3, the usual readiness probe paths, still return 200. Authentication requests raise an
+# exception, which a WSGI server returns as 500. A probe on either path keeps a broken Keystone Pod in its Service.
+# This script fails if the behavior changes.
 set -eu
-folder=$(mktemp -d)
-trap 'rm -rf "$folder"' EXIT
-cd "$folder"
+workdir=$(mktemp -d)
+trap 'rm -rf "$workdir"' EXIT
+cd "$workdir"
 python3 -m venv env
 env/bin/pip install --quiet --disable-pip-version-check keystone==27.0.0 'setuptools<81'
 mkdir -m 700 keys
@@ -16,14 +15,14 @@ for key in 0 1; do
 done
 cat >keystone.conf <<C
 [database]
-connection = sqlite:///$folder/keystone.db
+connection = sqlite:///$workdir/keystone.db
 [fernet_tokens]
 key_repository = keys
 [fernet_receipts]
 key_repository = keys
 C
 env/bin/keystone-manage --config-file keystone.conf db_sync >log 2>&1
-cat >ask.py <<'P'
+cat >check.py <<'P'
 import io
 import json
 import os
@@ -35,7 +34,7 @@ os.remove('keystone.db')
 os.mkdir('keystone.db')
 
 
-def answer(method, path, body=b''):
+def request_status(method, path, body=b''):
     lines = []
     environ = {
         'REQUEST_METHOD': method, 'PATH_INFO': path, 'SCRIPT_NAME': '', 'QUERY_STRING': '',
@@ -53,10 +52,10 @@ def answer(method, path, body=b''):
 
 user = {'name': 'admin', 'domain': {'id': 'default'}, 'password': 'unused'}
 login = json.dumps({'auth': {'identity': {'methods': ['password'], 'password': {'user': user}}}}).encode()
-answers = [answer('GET', '/healthcheck'), answer('GET', '/v3'), answer('POST', '/v3/auth/tokens', login)]
-with open('answers', 'w') as file:
-    print(*answers, file=file)
+results = [request_status('GET', '/healthcheck'), request_status('GET', '/v3'), request_status('POST', '/v3/auth/tokens', login)]
+with open('results', 'w') as file:
+    print(*results, file=file)
 P
-OS_KEYSTONE_CONFIG_DIR="$folder" env/bin/python ask.py >>log 2>&1 || { tail -n 20 log; exit 1; }
-echo "GET /healthcheck, GET /v3, POST /v3/auth/tokens: $(cat answers)"
-grep -Eq '^200 200 (500|DB[A-Za-z]+)$' answers
+OS_KEYSTONE_CONFIG_DIR="$workdir" env/bin/python check.py >>log 2>&1 || { tail -n 20 log; exit 1; }
+echo "GET /healthcheck, GET /v3, POST /v3/auth/tokens: $(cat results)"
+grep -Eq '^200 200 (500|DB[A-Za-z]+)$' results

@@ -1,13 +1,13 @@
 #!/bin/sh
-# uWSGI 2.0.31 from PyPI, with `https-socket`: the handshake of TLS is work of the worker that runs the application. While
-# that one answers a request, a client without TLS is connected at once and waits for its answer; one with TLS is not
-# connected, so the wait counts against the short time that clients and gateways allow for connecting.
-# Seen: "busy: TCP connected", "busy: no handshake", "free: handshake done".
-# Fails when that changes. Needs a C compiler, openssl, and the headers of Python and OpenSSL.
+# uWSGI 2.0.31 from PyPI, with `https-socket`: the application worker also performs the TLS handshake.
+# While the worker is busy, a plain HTTP client connects immediately and waits for the response. A TLS client waits in the
+# handshake, so the delay counts against the shorter connect timeout of clients and gateways.
+# Observed output: "busy: TCP connected", "busy: no handshake", "free: handshake done".
+# This script fails if the behavior changes. Requires a C compiler, openssl, and the Python and OpenSSL headers.
 set -eu
-folder=$(mktemp -d)
-trap 'kill "${server:-}" 2>/dev/null || true; rm -rf "$folder"' EXIT
-cd "$folder"
+workdir=$(mktemp -d)
+trap 'kill "${server:-}" 2>/dev/null || true; rm -rf "$workdir"' EXIT
+cd "$workdir"
 python3 -m venv env
 env/bin/pip install --quiet --disable-pip-version-check --no-cache-dir uwsgi==2.0.31
 openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=localhost -addext subjectAltName=DNS:localhost -keyout key -out crt 2>/dev/null
@@ -22,22 +22,22 @@ P
 port=$(python3 -c "import socket; s = socket.create_server(('127.0.0.1', 0)); print(s.getsockname()[1])")
 env/bin/uwsgi --https-socket "127.0.0.1:$port,crt,key" --module service --master --die-on-term >log 2>&1 & server=$!
 until grep -q 'spawned uWSGI worker' log; do kill -0 "$server"; sleep 0.1; done
-python3 - "$port" <<'P' | tee seen
+python3 - "$port" <<'P' | tee results
 import socket
 import ssl
 import sys
 
-trust = ssl.create_default_context(cafile='crt')
+tls_context = ssl.create_default_context(cafile='crt')
 
 
 def connect():
     plain = socket.create_connection(('127.0.0.1', int(sys.argv[1])))
-    return trust.wrap_socket(plain, server_hostname='localhost', do_handshake_on_connect=False)
+    return tls_context.wrap_socket(plain, server_hostname='localhost', do_handshake_on_connect=False)
 
 
 first = connect()
 first.sendall(b'GET / HTTP/1.0\r\n\r\n')
-with open('work', 'w'):  # the application is at work for as long as this is open
+with open('work', 'w'):  # the worker stays busy while this FIFO is open
     second = connect()
     print('busy: TCP connected')
     second.settimeout(3)
@@ -49,5 +49,5 @@ second.settimeout(60)
 second.do_handshake()
 print('free: handshake done')
 P
-grep -qx 'busy: no handshake' seen
-grep -qx 'free: handshake done' seen
+grep -qx 'busy: no handshake' results
+grep -qx 'free: handshake done' results
