@@ -1,4 +1,4 @@
-"""The options that a service reads, as its package and all that it needs tell them themselves."""
+"""Prints, as JSON, the oslo.config options that a service package and its dependencies declare."""
 import json
 import re
 import sys
@@ -6,33 +6,33 @@ from contextlib import suppress
 from importlib.metadata import PackageNotFoundError, entry_points, requires
 
 
-def name_of(requirement):
+def normalize_name(requirement):
     return re.sub(r"[-_.]+", "-", re.match(r"[\w.-]+", requirement)[0]).lower()
 
 
-def needed(package, found):
-    """With what it asks for on some condition: an image may have it."""
+def collect_dependencies(package, found):
+    """Returns the package and its transitive dependencies. Includes optional ones, because an image might install them."""
     if package not in found:
         found.add(package)
         with suppress(PackageNotFoundError):
             for requirement in requires(package) or []:
-                needed(name_of(requirement), found)
+                collect_dependencies(normalize_name(requirement), found)
     return found
 
 
-packages = needed(sys.argv[1], set())
+packages = collect_dependencies(sys.argv[1], set())
 
 
-def listed():
+def list_declared_options():
     for entry in sorted(entry_points(group="oslo.config.opts"), key=lambda entry: entry.name):
-        # Those of the clients are for their own tests.
-        if ".tests." in entry.name or entry.name == "manilaclient.config" or name_of(entry.dist.name) not in packages:
+        # Client libraries declare these options only for their own tests.
+        if ".tests." in entry.name or entry.name == "manilaclient.config" or normalize_name(entry.dist.name) not in packages:
             continue
         try:
             groups = entry.load()()
         except ModuleNotFoundError as missing:
-            # Of a plugin whose library the service does not ask for: nobody can set it up, either.
-            print(f"{entry.name} has no options: {missing}", file=sys.stderr)
+            # The service does not depend on this plugin's library, so the plugin cannot be configured.
+            print(f"skipping the options of {entry.name}: {missing}", file=sys.stderr)
             continue
         for group, options in groups:
             section = group if isinstance(group, str) else getattr(group, "name", None) or "DEFAULT"
@@ -40,8 +40,8 @@ def listed():
                 yield section, option
 
 
-def logins():
-    """How a service may log in depends on `auth_type`: no list has the options of all ways."""
+def list_auth_options():
+    """Yields the options of all keystoneauth plugins. They depend on `auth_type`, so no entry point lists them all."""
     from keystoneauth1 import loading
 
     for plugin in loading.get_available_plugin_loaders().values():
@@ -49,22 +49,22 @@ def logins():
             yield "keystone_authtoken", option._to_oslo_opt()
 
 
-def made_of(section, option):
-    """The places of the options that its default is made of: a bare name is looked for in its own section, then in DEFAULT."""
+def find_references(section, option):
+    """Returns the [section, name] pairs that the default value references. A bare name can be in the same section or DEFAULT."""
     default = option.default if isinstance(option.default, (list, tuple)) else [option.default]
     names = re.findall(r"(?<!\\)\$\{?([a-z_][a-z0-9_.]*)", " ".join(text for text in default if isinstance(text, str)))
-    return [place for name in names for place in ([name.split(".", 1)] if "." in name else [[of, name] for of in {section, "DEFAULT"}])]
+    return [location for name in names for location in ([name.split(".", 1)] if "." in name else [[group, name] for group in {section, "DEFAULT"}])]
 
 
 found = {}
-for section, option in [*listed(), *logins()]:
-    # A name of the past is read, too.
-    past = [(old.group or section, (old.name or option.name).replace("-", "_")) for old in option.deprecated_opts]
-    for place in [(section, option.dest), *past]:
-        was_secret, was_manifold, was_made_of = found.get(place, (False, False, []))
-        found[place] = (
+for section, option in [*list_declared_options(), *list_auth_options()]:
+    # oslo.config also reads deprecated names.
+    deprecated = [(old.group or section, (old.name or option.name).replace("-", "_")) for old in option.deprecated_opts]
+    for location in [(section, option.dest), *deprecated]:
+        was_secret, was_multi, known_references = found.get(location, (False, False, []))
+        found[location] = (
             was_secret or option.secret,
-            was_manifold or option.multi,
-            was_made_of + [of for of in made_of(section, option) if of not in was_made_of],
+            was_multi or option.multi,
+            known_references + [ref for ref in find_references(section, option) if ref not in known_references],
         )
-json.dump([[*place, *traits] for place, traits in sorted(found.items())], sys.stdout)
+json.dump([[*location, *attributes] for location, attributes in sorted(found.items())], sys.stdout)

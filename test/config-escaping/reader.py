@@ -1,4 +1,4 @@
-"""What OpenStack reads of a value: questions as JSON on standard input, answers as JSON on standard output."""
+"""Parses values with the libraries that OpenStack uses. Reads JSON queries from stdin and writes JSON results to stdout."""
 import json
 import os
 import sys
@@ -9,17 +9,17 @@ from sqlalchemy.engine import make_url
 from sqlalchemy.pool import NullPool
 
 
-def read(path, *options):
-    """Reads options, each `[section, key]`, of one file; of `[section, key, "all"]` every value."""
+def read_options(path, *options):
+    """Reads options from a file. `[section, key]` returns one value, and `[section, key, "all"]` returns all values."""
     conf = cfg.ConfigOpts()
-    for section, key, *every in options:
-        kind = cfg.MultiStrOpt if every else cfg.StrOpt
+    for section, key, *multi in options:
+        kind = cfg.MultiStrOpt if multi else cfg.StrOpt
         conf.register_opt(kind(key), group=None if section == "DEFAULT" else section)
     conf(args=[], default_config_files=[path])
     return [conf[key] if section == "DEFAULT" else conf[section][key] for section, key, *_ in options]
 
 
-def visit(url):
+def query_current_user(url):
     try:
         with create_engine(url, poolclass=NullPool).connect() as connection:
             return connection.execute(text("SELECT CURRENT_USER(), DATABASE()")).one()._asdict()
@@ -27,34 +27,34 @@ def visit(url):
         return str(getattr(error, "orig", error))
 
 
-def option(path, options):
+def try_read_options(path, options):
     try:
-        return read(path, *options)
+        return read_options(path, *options)
     except Exception as error:
         return str(error)
 
 
-def login(path):
-    """Logs in as a service does, and once more with a password that is another by one character."""
-    url = make_url(read(path, ["database", "connection"])[0])
-    return {"right": visit(url), "wrong": visit(url.set(password=f"{url.password}x"))}
+def check_login(path):
+    """Connects to the database as a service does, first with the configured password and then with a wrong password."""
+    url = make_url(read_options(path, ["database", "connection"])[0])
+    return {"right": query_current_user(url), "wrong": query_current_user(url.set(password=f"{url.password}x"))}
 
 
-def url(text):
-    from oslo_messaging import TransportURL  # Half a second that the others need not wait.
+def parse_url(text):
+    from oslo_messaging import TransportURL  # Imported lazily, because the import takes half a second.
 
-    def transport():
+    def parse_transport_url():
         parsed = TransportURL.parse(cfg.ConfigOpts(), text)
         host = parsed.hosts[0]
         return [host.username, host.password, host.hostname, host.port, parsed.virtual_host]
 
-    made = make_url(text)
+    database_url = make_url(text)
     return {
-        "sqlalchemy": [made.username, made.password, made.host, made.port, made.database],
-        "messaging": transport(),
+        "sqlalchemy": [database_url.username, database_url.password, database_url.host, database_url.port, database_url.database],
+        "messaging": parse_transport_url(),
     }
 
 
-questions = {"option": option, "login": login, "url": url, "json": json.loads, "environment": os.environ.get}
-ask = questions[sys.argv[1]]
-json.dump([ask(*each) for each in json.load(sys.stdin.buffer)], sys.stdout)
+handlers = {"option": try_read_options, "login": check_login, "url": parse_url, "json": json.loads, "environment": os.environ.get}
+handler = handlers[sys.argv[1]]
+json.dump([handler(*args) for args in json.load(sys.stdin.buffer)], sys.stdout)

@@ -1,6 +1,7 @@
-"""Calls each port of a cloud by the library that its clients use: as it should be called, and in four wrong ways.
+"""Connects to each TLS port of a control plane with the library that its clients use.
 
-`given` stands before this text: for each server its host, ports, authority and the key of that. Prints one row for each.
+Makes five attempts per server: valid CA, wrong CA, no TLS, expired CA and wrong host name. Prints one row per server.
+The caller prepends a definition of `given`, which has the host, ports, CA certificate and CA key of each server.
 """
 import datetime
 import json
@@ -18,65 +19,65 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ed25519
 
 
-def file(text):
-    with tempfile.NamedTemporaryFile("w", delete=False) as made:
-        made.write(text)
-    return made.name
+def write_temp_file(text):
+    with tempfile.NamedTemporaryFile("w", delete=False) as file:
+        file.write(text)
+    return file.name
 
 
-def again(server, key, days):
-    """The same authority, by this key, with its end in so many days."""
-    real, now = x509.load_pem_x509_certificate(server["authority"].encode()), datetime.datetime.now()
-    times = now - datetime.timedelta(2), now + datetime.timedelta(days)
-    made = x509.CertificateBuilder(real.issuer, real.subject, key.public_key(), 1, *times, list(real.extensions))
+def reissue_ca(server, key, days):
+    """Reissues the CA certificate with the given key and an expiry in `days` days. Returns the path of the file."""
+    original, now = x509.load_pem_x509_certificate(server["authority"].encode()), datetime.datetime.now()
+    validity = now - datetime.timedelta(2), now + datetime.timedelta(days)
+    builder = x509.CertificateBuilder(original.issuer, original.subject, key.public_key(), 1, *validity, list(original.extensions))
     digest = None if isinstance(key, ed25519.Ed25519PrivateKey) else hashes.SHA256()
-    return file(made.sign(key, digest).public_bytes(serialization.Encoding.PEM).decode())
+    return write_temp_file(builder.sign(key, digest).public_bytes(serialization.Encoding.PEM).decode())
 
 
-def http(_, host, port, trusted):
-    requests.get(f"{'https' if trusted else 'http'}://{host}:{port}/", verify=trusted, timeout=20)
+def http(_, host, port, ca_file):
+    requests.get(f"{'https' if ca_file else 'http'}://{host}:{port}/", verify=ca_file, timeout=20)
 
 
-def sql(server, host, port, trusted):
-    how = {"ssl": {"ca": trusted}} if trusted else {"ssl_disabled": True}
-    pymysql.connect(host=host, port=port, user=server["user"], password=server["password"], **how).close()
+def sql(server, host, port, ca_file):
+    options = {"ssl": {"ca": ca_file}} if ca_file else {"ssl_disabled": True}
+    pymysql.connect(host=host, port=port, user=server["user"], password=server["password"], **options).close()
 
 
-def broker(server, host, port, trusted):
-    how = trusted and {"ca_certs": trusted, "cert_reqs": ssl.CERT_REQUIRED}
-    with amqp.Connection(f"{host}:{port}", server["user"], server["password"], ssl=how or False):
+def broker(server, host, port, ca_file):
+    options = ca_file and {"ca_certs": ca_file, "cert_reqs": ssl.CERT_REQUIRED}
+    with amqp.Connection(f"{host}:{port}", server["user"], server["password"], ssl=options or False):
         pass
 
 
-def ovsdb(server, host, port, trusted):
+def ovsdb(server, host, port, ca_file):
     stream = ovs.stream.Stream
-    stream.ssl_set_private_key_file(file(server["leafKey"]))
-    stream.ssl_set_certificate_file(file(server["certificate"]))
-    stream.ssl_set_ca_cert_file(trusted)
-    error, opened = stream.open_block(stream.open(f"{'ssl' if trusted else 'tcp'}:{socket.gethostbyname(host)}:{port}"), 20000)
+    stream.ssl_set_private_key_file(write_temp_file(server["leafKey"]))
+    stream.ssl_set_certificate_file(write_temp_file(server["certificate"]))
+    stream.ssl_set_ca_cert_file(ca_file)
+    error, opened = stream.open_block(stream.open(f"{'ssl' if ca_file else 'tcp'}:{socket.gethostbyname(host)}:{port}"), 20000)
     if error or ovs.jsonrpc.Connection(opened).transact_block(ovs.jsonrpc.Message.create_request("list_dbs", []))[0]:
         raise OSError(error)
 
 
-def outcome(server, *how):
+def try_connect(server, *options):
     try:
-        globals()[server["by"]](server, *how)
+        globals()[server["by"]](server, *options)
         return "let"
     except (OSError, pymysql.OperationalError):
         return "refused"
 
 
-def row(server):
-    host, port, right = server["host"], server["port"], file(server["authority"])
-    own = serialization.load_pem_private_key(server["key"].encode(), None)
+def check_server(server):
+    host, port, ca_file = server["host"], server["port"], write_temp_file(server["authority"])
+    ca_key = serialization.load_pem_private_key(server["key"].encode(), None)
     return " ".join([
-        # By a copy, too: so that the expired one differs in nothing but its end.
-        outcome(server, host, port, again(server, own, 1)),
-        outcome(server, host, port, again(server, ed25519.Ed25519PrivateKey.generate(), 1)),
-        outcome(server, host, server.get("plain", port), None),
-        outcome(server, host, port, again(server, own, -1)),
-        outcome(server, socket.gethostbyname(host), port, right),
+        # The valid case also uses a reissued CA, so that the expired case differs only in the expiry date.
+        try_connect(server, host, port, reissue_ca(server, ca_key, 1)),
+        try_connect(server, host, port, reissue_ca(server, ed25519.Ed25519PrivateKey.generate(), 1)),
+        try_connect(server, host, server.get("plain", port), None),
+        try_connect(server, host, port, reissue_ca(server, ca_key, -1)),
+        try_connect(server, socket.gethostbyname(host), port, ca_file),
     ])
 
 
-print(json.dumps({name: row(server) for name, server in given.items()}))
+print(json.dumps({name: check_server(server) for name, server in given.items()}))

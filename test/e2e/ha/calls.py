@@ -1,5 +1,5 @@
-"""Calls a server by oslo.messaging for so many seconds, as the parts of Nova and Neutron call each other. Prints how many calls
-were answered and failed, and the longest that one took."""
+"""Makes oslo.messaging RPC calls, as Nova and Neutron components do, for the number of seconds in the first argument.
+Prints the number of successful and failed calls, and the longest call duration in seconds."""
 import json, os, sys, time, uuid
 import oslo_messaging
 from oslo_config import cfg
@@ -21,15 +21,15 @@ server = oslo_messaging.get_rpc_server(transport, target, [Endpoint()], executor
 server.start()
 client = oslo_messaging.get_rpc_client(transport, target, timeout=60)
 client.call({}, 'echo', value=0)
-answered, failed, longest, end = 0, [], 0, time.monotonic() + float(sys.argv[1])
-while time.monotonic() < end:
-    began = time.monotonic()
+succeeded, failed, longest, deadline = 0, [], 0, time.monotonic() + float(sys.argv[1])
+while time.monotonic() < deadline:
+    start = time.monotonic()
     try:
-        assert client.call({}, 'echo', value=answered) == answered
-        answered += 1
+        assert client.call({}, 'echo', value=succeeded) == succeeded
+        succeeded += 1
     except Exception as error:
         failed.append(str(error))
-    longest = max(longest, time.monotonic() - began)
+    longest = max(longest, time.monotonic() - start)
     time.sleep(0.05)
-print(json.dumps({'answered': answered, 'failed': len(failed), 'longest': round(longest, 1)}), flush=True)
+print(json.dumps({'answered': succeeded, 'failed': len(failed), 'longest': round(longest, 1)}), flush=True)
 os._exit(0)

@@ -1,4 +1,4 @@
-# A registry for tests; where it listens and keeps things is said by whoever starts it.
+# Container registry for tests. The caller overrides the listen address and the storage directory.
 version: 0.1
 log: { level: warn }
 storage:

@@ -1,8 +1,8 @@
-"""Asks each API of a cloud about twice a second, each in its own thread and with a new connection.
+"""Probes each OpenStack API about twice per second. Each probe has its own thread and opens a new connection per request.
 
-Writes one JSON line for each answer: when it was asked, how long it took, which service, whether it was right.
-It has a user of its own, whose password nobody else knows; no rotation of the cloud concerns it.
-The first argument says how many seconds it waits for an answer. With `writes` besides it makes networks and servers, too.
+Prints one JSON line per probe with the start time, duration, service and result.
+Uses a dedicated user with a random password, so credential rotation in the control plane does not affect it.
+The first argument is the response timeout in seconds. With the argument `writes`, it also creates networks and instances.
 """
 import hashlib
 import json
@@ -15,50 +15,50 @@ import time
 import requests
 
 IDENTITY = os.environ["OS_AUTH_URL"]
-# Seconds to a connection, and to an answer; by TLS already the first is made by a server that may be busy.
-PATIENCE = (int(sys.argv[1]) if "AUTHORITY" in os.environ else 3, int(sys.argv[1]))
+# Connect and read timeouts in seconds. With TLS, connecting includes the handshake, which a busy worker can delay.
+TIMEOUTS = (int(sys.argv[1]) if "AUTHORITY" in os.environ else 3, int(sys.argv[1]))
 NAME = "requests"
 PASSWORD = secrets.token_urlsafe(24)
 
-session = {"timeout": (10, 60)}  # besides, the token in use and its catalog
+session = {"timeout": (10, 60)}  # also stores the current token and the catalog URLs
 if "AUTHORITY" in os.environ:
     with open("/tmp/authority.crt", "w") as file:
         file.write(os.environ["AUTHORITY"])
     os.environ["REQUESTS_CA_BUNDLE"] = file.name
-said = threading.Lock()
+output_lock = threading.Lock()
 
 
-class Wrong(Exception):
-    """An answer that is not the right one."""
+class UnexpectedResponse(Exception):
+    """The API returned an unexpected status or body."""
 
 
-def call(method, url, expected, token=None, **more):
+def call(method, url, expected, token=None, **kwargs):
     headers = {"X-Auth-Token": token} if token else {}
-    headers.update(more.pop("headers", {}))
-    with requests.request(method, url, headers=headers, timeout=session["timeout"], **more) as answer:
-        if answer.status_code not in expected:
-            raise Wrong(f"HTTP {answer.status_code}")
-        return answer
+    headers.update(kwargs.pop("headers", {}))
+    with requests.request(method, url, headers=headers, timeout=session["timeout"], **kwargs) as response:
+        if response.status_code not in expected:
+            raise UnexpectedResponse(f"HTTP {response.status_code}")
+        return response
 
 
-def identity():
-    """Where the catalog has it, which may be another place than at first."""
+def get_identity_url():
+    """Returns the Keystone URL from the latest catalog, which can differ from the initial URL."""
     return session["urls"]["identity"] if "urls" in session else IDENTITY
 
 
-def log_in(user, password):
+def authenticate(user, password):
     domain = {"name": "Default"}
-    answer = call("POST", f"{identity()}/auth/tokens", [201], json={"auth": {
+    response = call("POST", f"{get_identity_url()}/auth/tokens", [201], json={"auth": {
         "identity": {"methods": ["password"], "password": {"user": {"name": user, "domain": domain, "password": password}}},
         "scope": {"project": {"name": "admin", "domain": domain}},
     }})
-    urls = {each["type"]: point["url"] for each in answer.json()["token"]["catalog"] for point in each["endpoints"] if point["interface"] == "internal"}
-    return answer.headers["X-Subject-Token"], urls
+    urls = {item["type"]: endpoint["url"] for item in response.json()["token"]["catalog"] for endpoint in item["endpoints"] if endpoint["interface"] == "internal"}
+    return response.headers["X-Subject-Token"], urls
 
 
-def make_user():
-    """The user of this program, an admin; one from an earlier start gets the new password."""
-    token, _ = log_in(os.environ["OS_USERNAME"], os.environ["OS_PASSWORD"])
+def ensure_user():
+    """Creates the admin user for the probes. If the user exists from an earlier run, resets its password."""
+    token, _ = authenticate(os.environ["OS_USERNAME"], os.environ["OS_PASSWORD"])
     found = call("GET", f"{IDENTITY}/users?name={NAME}", [200], token).json()["users"]
     if found:
         call("PATCH", f"{IDENTITY}/users/{found[0]['id']}", [200], token, json={"user": {"password": PASSWORD}})
@@ -70,115 +70,115 @@ def make_user():
 
 
 def login():
-    session["token"], session["urls"] = log_in(NAME, PASSWORD)
+    session["token"], session["urls"] = authenticate(NAME, PASSWORD)
     session.setdefault("first", session["token"])
 
 
-def validation():
-    """The first token of all, by a new one."""
-    call("GET", f"{identity()}/auth/tokens", [200], session["token"], headers={"X-Subject-Token": session["first"]})
+def validate_token():
+    """Validates the first token that was issued, authenticating with the current token."""
+    call("GET", f"{get_identity_url()}/auth/tokens", [200], session["token"], headers={"X-Subject-Token": session["first"]})
 
 
-def listing(service, path, key):
-    def ask():
+def create_list_probe(service, path, key):
+    def probe():
         if key not in call("GET", session["urls"][service] + path, [200], session["token"]).json():
-            raise Wrong(f"no {key}")
-    return ask
+            raise UnexpectedResponse(f"no {key}")
+    return probe
 
 
-def image_bytes():
-    """Those of an image, which have to be the same ones every time."""
+def verify_image():
+    """Downloads an image and verifies that its content has not changed."""
     if "image" not in session:
         images = call("GET", session["urls"]["image"] + "/v2/images?status=active", [200], session["token"]).json()["images"]
         if not images:
             return
         session["image"] = images[0]["id"]
-    answer = call("GET", f"{session['urls']['image']}/v2/images/{session['image']}/file", [200], session["token"])
-    digest = hashlib.sha256(answer.content).hexdigest()
+    response = call("GET", f"{session['urls']['image']}/v2/images/{session['image']}/file", [200], session["token"])
+    digest = hashlib.sha256(response.content).hexdigest()
     if session.setdefault("digest", digest) != digest:
-        raise Wrong("other bytes")
+        raise UnexpectedResponse("image content changed")
 
 
-made = []  # IDs of networks whose making was answered, and that are to be there
+created_networks = []  # IDs of the networks that Neutron confirmed and that must still exist
 
 
-def network():
-    """Makes one, of which the last three stay: whatever was answered has to be there ever after."""
+def create_network():
+    """Creates a network and verifies that no confirmed network was lost. Keeps only the last three."""
     url = session["urls"]["network"] + "/v2.0/networks"
-    made.append(call("POST", url, [201], session["token"], json={"network": {"name": NAME}}).json()["network"]["id"])
-    there = {each["id"] for each in call("GET", f"{url}?name={NAME}&fields=id", [200], session["token"]).json()["networks"]}
-    if not there.issuperset(made):
-        lost = [each for each in made if each not in there]
-        made[:] = [each for each in made if each in there]
-        raise Wrong(f"{len(lost)} networks that were made are gone")
-    del made[:-3]
-    for old in there.difference(made):
+    created_networks.append(call("POST", url, [201], session["token"], json={"network": {"name": NAME}}).json()["network"]["id"])
+    existing = {item["id"] for item in call("GET", f"{url}?name={NAME}&fields=id", [200], session["token"]).json()["networks"]}
+    if not existing.issuperset(created_networks):
+        lost = [item for item in created_networks if item not in existing]
+        created_networks[:] = [item for item in created_networks if item in existing]
+        raise UnexpectedResponse(f"{len(lost)} created networks are missing")
+    del created_networks[:-3]
+    for old in existing.difference(created_networks):
         call("DELETE", f"{url}/{old}", [204, 404], session["token"])
 
 
-def server():
-    """Makes one and waits until it runs, for which the parts of Nova have to call each other."""
+def create_server():
+    """Creates an instance and waits until it is ACTIVE, which requires RPC between the Nova components."""
     if "image" not in session:
         return
     url, token = session["urls"]["compute"] + "/servers", session["token"]
     for old in call("GET", f"{url}?name={NAME}", [200], token).json()["servers"]:
         call("DELETE", f"{url}/{old['id']}", [204, 404], token)
-    wanted = {"name": NAME, "imageRef": session["image"], "flavorRef": NAME, "networks": "none"}
+    body = {"name": NAME, "imageRef": session["image"], "flavorRef": NAME, "networks": "none"}
     version = {"X-OpenStack-Nova-API-Version": "2.37"}
-    mine = call("POST", url, [202], token, headers=version, json={"server": wanted}).json()["server"]["id"]
-    end = time.time() + 60
-    while (status := call("GET", f"{url}/{mine}", [200], token).json()["server"]["status"]) != "ACTIVE":
-        if status == "ERROR" or time.time() > end:
-            raise Wrong(f"a server is {status}")
+    server_id = call("POST", url, [202], token, headers=version, json={"server": body}).json()["server"]["id"]
+    deadline = time.time() + 60
+    while (status := call("GET", f"{url}/{server_id}", [200], token).json()["server"]["status"]) != "ACTIVE":
+        if status == "ERROR" or time.time() > deadline:
+            raise UnexpectedResponse(f"instance status is {status}")
         time.sleep(0.5)
 
 
-def again_and_again(service, every, ask):
+def run_probe(service, interval, probe):
     while True:
-        at = time.time()
-        line = {"at": at, "service": service, "ok": True}
+        start = time.time()
+        line = {"at": start, "service": service, "ok": True}
         try:
-            ask()
-        except Wrong as wrong:
-            line.update(ok=False, error=str(wrong))
+            probe()
+        except UnexpectedResponse as error:
+            line.update(ok=False, error=str(error))
         except requests.exceptions.SSLError as error:
             line.update(ok=False, error=str(error).rpartition("Caused by ")[2])
         except Exception as error:  # pylint: disable=broad-except
             line.update(ok=False, error=type(error).__name__, cause=str(error)[-160:])
-        line["took"] = time.time() - at
-        with said:
+        line["took"] = time.time() - start
+        with output_lock:
             print(json.dumps(line), flush=True)
-        # A slow cloud is asked less often; one that refuses again soon, to see when that ends.
-        time.sleep(max(every - line["took"] if line["ok"] else 0.5, line["took"]))
+        # Back off if the API is slow. After a failure, retry soon to measure when the outage ends.
+        time.sleep(max(interval - line["took"] if line["ok"] else 0.5, line["took"]))
 
 
-make_user()
+ensure_user()
 while True:
-    # A token of the second in which a password was changed goes with those before it.
+    # Keystone revokes tokens that were issued in the same second as a password change, so retry until one is valid.
     login()
     try:
-        validation()
+        validate_token()
         break
-    except Wrong:
+    except UnexpectedResponse:
         del session["first"]
         time.sleep(0.5)
-session["timeout"] = PATIENCE
-asked = [
+session["timeout"] = TIMEOUTS
+probes = [
     ("login", 5, login),
-    ("keystone", 0.5, validation),
-    ("glance", 0.5, listing("image", "/v2/images", "images")),
-    ("image bytes", 5, image_bytes),
-    ("placement", 0.5, listing("placement", "/resource_providers", "resource_providers")),
-    ("neutron", 0.5, listing("network", "/v2.0/networks", "networks")),
-    ("nova", 0.5, listing("compute", "/servers", "servers")),
+    ("keystone", 0.5, validate_token),
+    ("glance", 0.5, create_list_probe("image", "/v2/images", "images")),
+    ("image bytes", 5, verify_image),
+    ("placement", 0.5, create_list_probe("placement", "/resource_providers", "resource_providers")),
+    ("neutron", 0.5, create_list_probe("network", "/v2.0/networks", "networks")),
+    ("nova", 0.5, create_list_probe("compute", "/servers", "servers")),
 ]
 if "writes" in sys.argv:
     flavor = {"id": NAME, "name": NAME, "vcpus": 1, "ram": 64, "disk": 0}
     call("POST", session["urls"]["compute"] + "/flavors", [200, 409], session["token"], json={"flavor": flavor})
-    # Less often: writes cost, and the processors that it takes are those of the cloud.
-    asked = [(service, every * 4, ask) for service, every, ask in asked] + [("network", 6, network), ("server", 20, server)]
-threads = [threading.Thread(target=again_and_again, args=each, daemon=True) for each in asked]
+    # Probe less often, because writes are expensive and this script shares its CPUs with the control plane.
+    probes = [(service, interval * 4, probe) for service, interval, probe in probes] + [("network", 6, create_network), ("server", 20, create_server)]
+threads = [threading.Thread(target=run_probe, args=item, daemon=True) for item in probes]
 for thread in threads:
     thread.start()
 threads[0].join()
-sys.exit("it is meant to go on for ever")
+sys.exit("the probe thread exited unexpectedly")

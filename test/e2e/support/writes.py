@@ -7,14 +7,14 @@ import json, os, threading, time
 import pymysql
 
 progress = open('/tmp/acknowledged', 'ab', buffering=0)
-answered, errors, silences = [], [], []
+acknowledged, errors, pauses = [], [], []
 
 
 def connect():
     return pymysql.connect(host=os.environ['DATABASE'], user='root', password=os.environ['PASSWORD'], connect_timeout=5, read_timeout=30, write_timeout=30)
 
 
-def made(attempts=100):
+def connect_with_retries(attempts=100):
     for _ in range(attempts):
         try:
             return connect()
@@ -32,20 +32,20 @@ def write(worker):
             with connection.cursor() as cursor:
                 cursor.execute('INSERT INTO written.rows (worker, number) VALUES (%s, %s)', (worker, number))
             connection.commit()
-            answered.append((worker, number))
+            acknowledged.append((worker, number))
             progress.write(b'.')
             now = time.monotonic()
-            silences.append(now - last)
+            pauses.append(now - last)
             last = now
         except pymysql.MySQLError as error:
             errors.append(str(error))
             connection = None
             time.sleep(0.2)
         time.sleep(0.02)
-    silences.append(time.monotonic() - last)
+    pauses.append(time.monotonic() - last)
 
 
-with made() as connection, connection.cursor() as cursor:
+with connect_with_retries() as connection, connection.cursor() as cursor:
     cursor.execute('CREATE DATABASE IF NOT EXISTS written')
     cursor.execute('CREATE TABLE IF NOT EXISTS written.rows (id BIGINT PRIMARY KEY AUTO_INCREMENT, worker INT, number BIGINT)')
 workers = [threading.Thread(target=write, args=(worker,)) for worker in range(4)]
@@ -53,8 +53,8 @@ for worker in workers:
     worker.start()
 for worker in workers:
     worker.join()
-with made() as connection, connection.cursor() as cursor:
+with connect_with_retries() as connection, connection.cursor() as cursor:
     cursor.execute('SELECT worker, number FROM written.rows')
-    there = set(cursor.fetchall())
-lost = [each for each in answered if each not in there]
-print(json.dumps({'answered': len(answered), 'lost': len(lost), 'failed': len(errors), 'silence': round(max(silences), 1)}), flush=True)
+    stored = set(cursor.fetchall())
+lost = [row for row in acknowledged if row not in stored]
+print(json.dumps({'answered': len(acknowledged), 'lost': len(lost), 'failed': len(errors), 'silence': round(max(pauses), 1)}), flush=True)
