@@ -1,5 +1,5 @@
-# The operator's image: one bundle on Node 24, run by a user without rights; its root file system may be read-only.
-# What is published names it by digest: --build-arg NODE_IMAGE=node:24-trixie-slim@sha256:…
+# The operator image: a single bundle on Node.js 24. It runs as a non-root user and supports a read-only root file system.
+# For a published image, pin the base image by digest: --build-arg NODE_IMAGE=node:24-trixie-slim@sha256:…
 ARG NODE_IMAGE=node:24-trixie-slim
 FROM ${NODE_IMAGE} AS build
 WORKDIR /src
@@ -16,5 +16,5 @@ ENV NODE_ENV=production
 WORKDIR /app
 COPY --from=build /src/dist/ ./
 USER 65532:65532
-# The young generation would take 48 MiB for an instant of haste, and keep them.
+# Limit V8's young generation. By default, it grows to 48 MiB during a short load spike and does not release the memory.
 ENTRYPOINT ["node", "--max-semi-space-size=4", "/app/operator.js"]

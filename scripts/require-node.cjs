@@ -1,4 +1,4 @@
-// Plain old JavaScript on purpose: it has to run on the Node that is too old.
+// Uses ES5-style syntax so that it also runs on unsupported Node.js versions.
 var parts = process.versions.node.split('.').map(Number);
 if (parts[0] < 22 || (parts[0] === 22 && parts[1] < 19)) {
   console.error(

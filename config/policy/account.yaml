@@ -30,13 +30,13 @@ spec:
         operations: [CREATE, UPDATE, DELETE]
         resources: ['*']
   matchConditions:
-    - name: by-the-operator
+    - name: is-operator
       expression: >-
         request.userInfo.username.matches('^system:serviceaccount:[^:]+:[^:]*openstack-operator[^:]*$')
         && authorizer.group('openstack.k8s.io').resource('keystones').subresource('status').namespace(request.namespace)
         .check('update').allowed()
   variables:
-    - name: at
+    - name: target
       expression: request.resource.resource + ' ' + request.namespace + '/' + request.name
     - name: isResource
       expression: request.resource.group == 'openstack.k8s.io'
@@ -59,20 +59,20 @@ spec:
         variables.after.metadata.?ownerReferences.orValue([]).exists(owner,
         owner.?controller.orValue(false) && owner.apiVersion.startsWith('openstack.k8s.io/'))
     # Whether a user has allowed adoption of the object. The operator cannot add this annotation to an unmanaged object.
-    - name: wasHandedOver
+    - name: wasAdoptionAllowed
       expression: variables.before.metadata.?annotations['openstack.k8s.io/allow-adoption-by'].hasValue()
     # Whether the operator manages the object, based on its controller, adoption annotation, label or signature.
     - name: wasOurs
       expression: >-
-        variables.wasControlled || variables.wasHandedOver
+        variables.wasControlled || variables.wasAdoptionAllowed
         || variables.before.metadata.?labels['app.kubernetes.io/managed-by'].orValue('') == 'openstack-operator'
         || variables.before.metadata.?annotations['openstack.k8s.io/signature'].hasValue()
-    - name: isSameInside
+    - name: isContentUnchanged
       expression: >-
         request.operation == 'UPDATE' && object.?spec == oldObject.?spec && object.?data == oldObject.?data
     # Whether the ownership metadata is unchanged. Without this check, the operator could claim an object in one request
     # and modify it in the next, or have it garbage-collected by adding a nonexistent owner.
-    - name: isAsMuchOurs
+    - name: isOwnershipUnchanged
       expression: >-
         request.operation == 'UPDATE' && object.metadata.?labels == oldObject.metadata.?labels
         && object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences
@@ -80,32 +80,32 @@ spec:
         && object.metadata.?annotations['openstack.k8s.io/allow-adoption-by'] == oldObject.metadata.?annotations['openstack.k8s.io/allow-adoption-by']
   validations:
     - expression: "!request.namespace.startsWith('kube-')"
-      messageExpression: "variables.at + ': the operator must not modify objects in kube-* namespaces. Use a different namespace for the control plane'"
+      messageExpression: "variables.target + ': the operator must not modify objects in kube-* namespaces. Use a different namespace for the control plane'"
     - expression: >-
         variables.isResource || variables.isKey || request.operation == 'DELETE'
-        || (request.operation == 'UPDATE' && (variables.wasHandedOver || !variables.wasOurs))
+        || (request.operation == 'UPDATE' && (variables.wasAdoptionAllowed || !variables.wasOurs))
         || variables.after.metadata.?labels['app.kubernetes.io/managed-by'].orValue('') == 'openstack-operator'
-      messageExpression: "variables.at + ': objects that the operator creates or updates must have the label app.kubernetes.io/managed-by=openstack-operator'"
+      messageExpression: "variables.target + ': objects that the operator creates or updates must have the label app.kubernetes.io/managed-by=openstack-operator'"
     # The operator can adopt an object only after a user with write access has allowed the adoption.
     - expression: variables.isResource || variables.isKey || variables.wasOurs
       messageExpression: >-
-        variables.at + ': the operator must not modify objects that it did not create. To allow adoption,
+        variables.target + ': the operator must not modify objects that it did not create. To allow adoption,
         annotate the object with openstack.k8s.io/allow-adoption-by'
     - expression: >-
         !variables.isResource
         || (request.operation == 'CREATE' && variables.isControlled)
         || (request.operation == 'DELETE' && variables.wasControlled)
-        || (request.operation == 'UPDATE' && variables.wasOurs && (variables.isControlled || variables.isSameInside))
-        || (variables.isSameInside && variables.isAsMuchOurs)
+        || (request.operation == 'UPDATE' && variables.wasOurs && (variables.isControlled || variables.isContentUnchanged))
+        || (variables.isContentUnchanged && variables.isOwnershipUnchanged)
       messageExpression: >-
-        variables.at + ': the operator must not create, modify or delete a resource that does not belong to a control plane.
+        variables.target + ': the operator must not create, modify or delete a resource that does not belong to a control plane.
         To allow a control plane to adopt it, annotate it with openstack.k8s.io/allow-adoption-by'
     - expression: "request.resource.resource != 'secrets' || request.operation != 'CREATE' || object.?type.orValue('Opaque') == 'Opaque'"
-      messageExpression: "variables.at + ': Secrets that the operator creates must have the type Opaque, not ' + object.type"
+      messageExpression: "variables.target + ': Secrets that the operator creates must have the type Opaque, not ' + object.type"
     - expression: >-
-        request.resource.resource != 'services' || request.operation == 'DELETE' || variables.isSameInside
+        request.resource.resource != 'services' || request.operation == 'DELETE' || variables.isContentUnchanged
         || (object.spec.?type.orValue('ClusterIP') != 'ExternalName' && object.spec.?externalIPs.orValue([]).size() == 0)
-      messageExpression: "variables.at + ': Services that the operator manages must not have the type ExternalName or set externalIPs'"
+      messageExpression: "variables.target + ': Services that the operator manages must not have the type ExternalName or set externalIPs'"
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -126,16 +126,16 @@ spec:
         operations: [CREATE, UPDATE]
         resources: [jobs]
   matchConditions:
-    - name: by-the-operator
+    - name: is-operator
       expression: >-
         request.userInfo.username.matches('^system:serviceaccount:[^:]+:[^:]*openstack-operator[^:]*$')
         && authorizer.group('openstack.k8s.io').resource('keystones').subresource('status').namespace(request.namespace)
         .check('update').allowed()
     # Skips updates that do not change the Pod spec, so that changes by other users do not block the operator.
-    - name: other-pods
+    - name: pod-spec-changed
       expression: request.operation == 'CREATE' || object.spec.template.spec != oldObject.spec.template.spec
   variables:
-    - name: at
+    - name: target
       expression: request.resource.resource + ' ' + request.namespace + '/' + request.name
     - name: pod
       expression: object.spec.template.spec
@@ -155,12 +155,12 @@ spec:
     - expression: >-
         !request.userInfo.username.startsWith('system:serviceaccount:' + request.namespace + ':')
         || !authorizer.group('openstack.k8s.io').resource('keystones').subresource('status').check('update').allowed()
-      messageExpression: "variables.at + ': OpenStack workloads must not run in the operator namespace. Create the resource in a different namespace'"
+      messageExpression: "variables.target + ': OpenStack workloads must not run in the operator namespace. Create the resource in a different namespace'"
     - expression: >-
         variables.pod.?automountServiceAccountToken.orValue(true) == false
         && variables.pod.?serviceAccountName.orValue('default') in ['', 'default']
         && variables.volumes.all(volume, !volume.?projected.sources.orValue([]).exists(source, has(source.serviceAccountToken)))
-      messageExpression: "variables.at + ': OpenStack Pods must use the default ServiceAccount and must not mount a ServiceAccount token'"
+      messageExpression: "variables.target + ': OpenStack Pods must use the default ServiceAccount and must not mount a ServiceAccount token'"
     - expression: >-
         variables.isNodePart || (
         !variables.pod.?hostNetwork.orValue(false) && !variables.pod.?hostPID.orValue(false) && !variables.pod.?hostIPC.orValue(false)
@@ -171,7 +171,7 @@ spec:
         && container.?securityContext.capabilities.add.orValue([]).size() == 0
         && container.?ports.orValue([]).all(port, port.?hostPort.orValue(0) == 0)))
       messageExpression: >-
-        variables.at + ': a workload with host access or elevated privileges must be a DaemonSet in a namespace with the label
+        variables.target + ': a workload with host access or elevated privileges must be a DaemonSet in a namespace with the label
         pod-security.kubernetes.io/enforce=privileged. It must select nodes whose label openstack.k8s.io/network or
         openstack.k8s.io/compute has the value ' + request.namespace + '.NAME'
 ---

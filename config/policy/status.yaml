@@ -21,7 +21,7 @@ spec:
         operations: [UPDATE]
         resources: ['*/status']
   matchConditions:
-    - name: by-no-operator
+    - name: is-not-operator
       expression: >-
         !request.userInfo.username.matches('^system:serviceaccount:' + request.namespace + ':[^:]*openstack-operator[^:]*$')
         && !authorizer.group('openstack.k8s.io').resource('keystones').subresource('status').check('update').allowed()

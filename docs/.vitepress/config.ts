@@ -2,34 +2,34 @@ import { defineConfig } from 'vitepress';
 
 const page = (text: string, link: string) => ({ text, link });
 
-/** Where the sources can be read, up to the path of a file: links that lead out of these pages go there. Without it they are text. */
-const source = process.env.SOURCE_URL;
+/** Base URL for links to repository files outside docs/. If it is not set, those links are rendered as plain text. */
+const sourceUrl = process.env.SOURCE_URL;
 
 /** Resolves a link on the page `from` to a path from the repository root. */
 const resolve = (href: string, from: string): string => new URL(href, `file:///docs/${from}`).pathname;
 
-/** Pages are read in the repository, too, and link to what lies beside them there. */
-const leadsOut = (href: string | null, from: string): boolean =>
+/** Returns true if a relative link points to a repository file outside docs/. Such links work only in the repository. */
+const isSourceLink = (href: string | null, from: string): boolean =>
   href !== null && href.startsWith('../') && !href.endsWith('.svg') && !resolve(href, from).startsWith('/docs/');
 
 export default defineConfig({
   title: 'openstack-operator',
   description: 'A Kubernetes operator that deploys and manages OpenStack.',
   cleanUrls: true,
-  // A link that leads nowhere breaks the build.
+  // Fail the build on broken links.
   ignoreDeadLinks: false,
   markdown: {
     config: (md) => {
-      md.core.ruler.push('leads-out', ({ tokens, env }) => {
+      md.core.ruler.push('source-links', ({ tokens, env }) => {
         const from = (env as { relativePath?: string }).relativePath ?? '';
         for (const { children } of tokens) {
-          let isOut = false;
+          let inSourceLink = false;
           for (const token of children ?? []) {
-            if (token.type === 'link_open') isOut = leadsOut(token.attrGet('href'), from);
-            if (!isOut || !token.type.startsWith('link_')) continue;
+            if (token.type === 'link_open') inSourceLink = isSourceLink(token.attrGet('href'), from);
+            if (!inSourceLink || !token.type.startsWith('link_')) continue;
             const href = token.attrGet('href');
-            if (source === undefined) Object.assign(token, { tag: 'span', attrs: [] });
-            else if (href !== null) token.attrSet('href', `${source}${resolve(href, from)}`);
+            if (sourceUrl === undefined) Object.assign(token, { tag: 'span', attrs: [] });
+            else if (href !== null) token.attrSet('href', `${sourceUrl}${resolve(href, from)}`);
           }
         }
       });
