@@ -2,6 +2,7 @@ import { chmodSync, readFileSync } from 'node:fs';
 import { build } from 'esbuild';
 import { kinds } from '../src/machines/index.ts';
 import { findDiagramDirectory, loadDiagrams } from '../src/web/diagrams.ts';
+import { inlineAssets } from './inline-assets.ts';
 
 /** This code runs first, so that an outdated Node.js version produces a clear error before a missing API is used. */
 const nodeVersionCheck = readFileSync(new URL('require-node.cjs', import.meta.url), 'utf8');
@@ -27,6 +28,7 @@ export async function buildKubectlPlugin(file: string): Promise<void> {
       'import.meta.dirname': '""',
       DRAWINGS: JSON.stringify(Object.fromEntries(loadDiagrams(kinds, findDiagramDirectory()))),
     },
+    plugins: [inlineAssets],
     minifySyntax: true,
     legalComments: 'none',
   });

@@ -5,6 +5,7 @@
 import { cpSync, rmSync } from 'node:fs';
 import { build } from 'esbuild';
 import { buildKubectlPlugin } from './build-plugin.ts';
+import { inlineAssets } from './inline-assets.ts';
 
 rmSync('dist', { recursive: true, force: true });
 const { metafile } = await build({
@@ -19,6 +20,7 @@ const { metafile } = await build({
   // CommonJS packages that are bundled into an ES module still load Node.js built-in modules with `require`.
   banner: { js: "import { createRequire } from 'node:module';\nconst require = createRequire(import.meta.url);" },
   define: { 'process.env.NODE_ENV': '"production"' },
+  plugins: [inlineAssets],
   minifySyntax: true,
   sourcemap: 'linked',
   sourcesContent: false,

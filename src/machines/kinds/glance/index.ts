@@ -1,3 +1,4 @@
+import { asset } from '../../engine/asset.ts';
 import { z } from 'zod';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { defineKind } from '../../engine/kind.ts';
@@ -72,6 +73,8 @@ const image = (scope: RenderContext<Spec>): string => imageFor(scope, 'glance-ap
 
 const catalogEntry: CatalogEntry<Spec> = { type: 'image', name: 'glance', roles: ['service'], url: internalEndpoint };
 
+const glanceStatusScript = asset(import.meta.url, 'scripts/glance_status.py');
+
 /**
  * Returns the command that runs `glance-status`.
  *
@@ -80,11 +83,7 @@ const catalogEntry: CatalogEntry<Spec> = { type: 'image', name: 'glance', roles:
  */
 function glanceStatusCommand(release: string): readonly string[] {
   if (release !== '2026.2') return [kollaVenvBinary('glance-status')];
-  return [
-    kollaVenvBinary('python3'),
-    '-c',
-    'import sys, glance.common.config, glance.cmd.status as status; sys.exit(status.main())',
-  ];
+  return [kollaVenvBinary('python3'), '-c', glanceStatusScript];
 }
 
 const schemaMigration: SchemaMigrationOptions<Spec> = {

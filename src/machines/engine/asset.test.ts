@@ -1,0 +1,57 @@
+import { describe, expect, it } from 'vitest';
+import { stripPython, stripShell } from './asset.ts';
+
+describe('stripPython', () => {
+  it('returns the same program after comments, docstrings and blank lines are edited', () => {
+    const plain = 'import os\ndef f(\n    a,\n):\n    return a\n';
+    const commented = `#!/usr/bin/env python3
+"""Module "docstring".
+
+It's long.
+"""
+
+import os  # Don't (
+
+def f(
+    # First argument.
+
+    a,  # Any value.
+):
+    """Returns a."""
+    return a`;
+    expect(stripPython(commented)).toBe(plain);
+  });
+
+  it('replaces a docstring that is a whole block with pass', () => {
+    expect(stripPython('class A:\n    """Doc."""\nA()\n')).toBe('class A:\n    pass\nA()\n');
+  });
+
+  it.each([
+    `a = "# x" + '\\' # y'\n`,
+    'a = """\n# x\n\n"""\n',
+    'f(\n    """x"""\n)\n',
+    'a = \\\n    """x"""\n',
+    '"""x""".join(a)\n',
+  ])('keeps %j', (source) => expect(stripPython(source)).toBe(source));
+});
+
+describe('stripShell', () => {
+  it('returns the same program after comments and blank lines are edited', () => {
+    const commented = `#!/bin/sh\n# Don't "\n\na=$(\n  # (\n  b # c\n)\n\ncase $a in\n  x) y ;; # z\nesac`;
+    expect(stripShell(commented)).toBe('a=$(\n  b\n)\ncase $a in\n  x) y ;;\nesac\n');
+  });
+
+  it.each([
+    `echo '\n# x\n\n' "\n# y\n\n"\n`,
+    'echo $# ${#a} ${a#b} ${a:- #b} a#b \\ #c\n',
+    'echo "$(echo "a # b") (" "# c"\n',
+    "echo $'\\' # a'\n",
+    "cat <<'A' <<-B\n# it's\n\nA\n\t# y\n\tB\n",
+    'cat <<<A\n',
+    'a \\\n\nb\n',
+  ])('keeps %j', (source) => expect(stripShell(`${source}# Comment.\n`)).toBe(source));
+
+  it('rejects a here-document that is not terminated', () => {
+    expect(() => stripShell('cat <<EOF\nx\n')).toThrow('EOF is not terminated');
+  });
+});

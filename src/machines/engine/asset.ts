@@ -1,0 +1,76 @@
+/** Loads the Python and shell programs that run in Pods. */
+// oxlint-disable-next-line no-restricted-imports -- The files are source code, and the build inlines them.
+import { readFileSync } from 'node:fs';
+
+/**
+ * Returns a `.py` or `.sh` file without comments, docstrings and blank lines. Programs are part of Pod templates and
+ * Job fingerprints, so a comment that reached the cluster would restart Pods whenever it is edited.
+ *
+ * Call it at module level, exactly as `asset(import.meta.url, 'scripts/name.py')`. The build replaces each such call
+ * with its result (see `scripts/inline-assets.ts`).
+ *
+ * @throws If the file does not exist, or if a shell here-document is not terminated.
+ */
+export function asset(moduleUrl: string, path: `${string}.${'py' | 'sh'}`): string {
+  const source = readFileSync(new URL(path, moduleUrl), 'utf8');
+  return path.endsWith('.py') ? stripPython(source) : stripShell(source);
+}
+
+/** Matches a line end with its comment (group 1), a string literal, an escaped line end or any other character. */
+const pythonToken = /([ \t]*(?:#[^\n]*)?\n)|("""|'''|"|')(?:\\.|[^\\])*?\2|\\\n|./gs;
+
+/** Removes comments, docstrings and blank lines. F-strings must not reuse their own quotes, as before Python 3.12. */
+export function stripPython(source: string): string {
+  const statements: string[] = [];
+  let statement = '';
+  let depth = 0;
+  for (const [token, lineEnd] of `${source}\n`.matchAll(pythonToken)) {
+    if ('([{'.includes(token)) depth++;
+    if (')]}'.includes(token)) depth--;
+    if (lineEnd === undefined) statement += token;
+    else if (depth > 0) statement += statement.endsWith('\n') ? '' : '\n';
+    else if (statement !== '') {
+      statements.push(`${statement}\n`);
+      statement = '';
+    }
+  }
+  const withoutDocstring = (text: string, index: number): string => {
+    const indent = /^( *)"""(?:(?!""").)*"""\n$/s.exec(text)?.[1];
+    if (indent === undefined) return text;
+    const isWholeBlock = statements[index - 1]?.endsWith(':\n') && !statements[index + 1]?.startsWith(indent);
+    return isWholeBlock ? `${indent}pass\n` : '';
+  };
+  return statements.map(withoutDocstring).join('');
+}
+
+/** Matches a line end with its comment (group 1), a here-document operator (delimiter in group 2) or other code. */
+const shellCodeToken =
+  /((?:(?:(?<!\\\n)^|[ \t]+)#[^\n]*|[ \t]*)\n)|<<<|<<-? *['"\\]?([A-Z_]+)['"]?|\$'(?:\\.|[^\\'])*'|'[^']*'|\\.|\$[({]|./msy;
+const shellQuotedToken = /\\.|\$[({]|./sy;
+const shellClosers: Readonly<Record<string, string>> = { '"': '"', '(': ')', '$(': ')', '${': '}' };
+
+/** Removes comments and blank lines, except in quotes and here-documents. Delimiters must be in upper case. */
+export function stripShell(source: string): string {
+  const text = `${source}\n`;
+  const closers: string[] = [];
+  const delimiters: string[] = [];
+  let output = '';
+  for (let position = 0; position < text.length;) {
+    const pattern = (closers.at(-1) ?? ')') === ')' ? shellCodeToken : shellQuotedToken;
+    pattern.lastIndex = position;
+    const [token, lineEnd, delimiter] = pattern.exec(text)!;
+    position += token.length;
+    if (delimiter !== undefined) delimiters.push(delimiter);
+    if (token === closers.at(-1)) closers.pop();
+    else if (token in shellClosers && (token !== '(' || pattern === shellCodeToken)) closers.push(shellClosers[token]!);
+    if (lineEnd === undefined) output += token;
+    else if (!/(?:^|(?<!\\)\n)$/.test(output.slice(-2))) output += '\n';
+    for (const name of lineEnd === undefined ? [] : delimiters.splice(0)) {
+      const body = new RegExp(`^(?:.*\n)*?\t*${name}\n`).exec(text.slice(position))?.[0];
+      if (body === undefined) throw new Error(`here-document ${name} is not terminated`);
+      output += body;
+      position += body.length;
+    }
+  }
+  return output;
+}
