@@ -78,7 +78,7 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
       'Identifies the operator installation that manages the custom resource. That operator sets the annotation, and other installations ignore the custom resource. To transfer the custom resource to another installation, stop the current operator and change the value.',
   },
   owner: { on: managedObjects, description: 'Kind and name of the custom resource that the object belongs to.' },
-  proof: {
+  signature: {
     on: managedObjects,
     description:
       "Signature that proves that the operator created the object. It is computed with the operator's secret digest key, so other clients cannot forge it.",

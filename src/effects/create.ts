@@ -57,7 +57,7 @@ export async function createObject(
 function withOnlyOwnershipAnnotations({ metadata, ...object }: KubeObject): KubeObject {
   const annotations = Object.fromEntries(
     Object.entries(metadata.annotations ?? {}).filter(
-      ([name]) => name === Annotation.owner || name === Annotation.proof,
+      ([name]) => name === Annotation.owner || name === Annotation.signature,
     ),
   );
   return { ...object, metadata: { ...metadata, annotations } } as KubeObject;

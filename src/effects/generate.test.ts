@@ -4,7 +4,7 @@ import { Builtin } from '../kube/object.ts';
 import { buildSecret } from '../sandbox/test-fixtures.ts';
 import { createGeneratedSecret } from './generate.ts';
 
-const keys = { password: { make: 'password', length: 32 } } as const;
+const keys = { password: { generate: 'password', length: 32 } } as const;
 const generateAction = (again = false) =>
   ({
     verb: 'generate',

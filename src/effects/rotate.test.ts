@@ -5,7 +5,7 @@ import { Annotation } from '../machines/engine/annotations.ts';
 import { createGeneratedSecret } from './generate.ts';
 import { rotateSecret } from './rotate.ts';
 
-const keys = { '0': { make: 'fernet', keep: 3 } } as const;
+const keys = { '0': { generate: 'fernet', keep: 3 } } as const;
 const at = '2026-01-02T00:00:00.000Z';
 
 async function setUpKeys() {

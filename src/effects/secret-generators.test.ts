@@ -6,8 +6,8 @@ import { generateSecretData, buildSecretRotationPatch } from './secret-generator
 const createRandom = seededRandom();
 
 const decodeBase64 = (base64: string | null | undefined): string => Buffer.from(base64 ?? '', 'base64').toString();
-const password = (length: number) => ({ password: { make: 'password', length } as const });
-const fernet = (keep: number) => ({ '0': { make: 'fernet', keep } as const });
+const password = (length: number) => ({ password: { generate: 'password', length } as const });
+const fernet = (keep: number) => ({ '0': { generate: 'fernet', keep } as const });
 
 /** Applies a merge patch to the data of a Secret. */
 function applyDataPatch(data: Record<string, string>, change: Record<string, string | null>): Record<string, string> {
@@ -54,7 +54,7 @@ describe('generated passwords', () => {
 describe('generated keys', () => {
   it('have the requested number of bytes, in URL-safe base64 with padding', async () => {
     for (const bytes of [16, 31, 32, 64]) {
-      const [generated] = Object.values(await generateSecretData({ kek: { make: 'key', bytes } }, createRandom));
+      const [generated] = Object.values(await generateSecretData({ kek: { generate: 'key', bytes } }, createRandom));
       expect(decodeBase64(generated)).toMatch(/^[A-Za-z0-9_-]+={0,2}$/);
       expect(decodeBase64(generated).length % 4).toBe(0);
       expect(Buffer.from(decodeBase64(generated), 'base64url')).toHaveLength(bytes);
@@ -124,7 +124,7 @@ describe('Fernet keys', () => {
 });
 
 describe('buildSecretRotationPatch', () => {
-  it.each([password(32), { key: { make: 'key', bytes: 32 } as const }])(
+  it.each([password(32), { key: { generate: 'key', bytes: 32 } as const }])(
     'generates a new value for %j',
     async (keys) => {
       const data = await generateSecretData(keys, createRandom);

@@ -12,7 +12,11 @@ export type SourceSecretData = Readonly<Record<string, Readonly<Record<string, s
 /** Returns the Secrets that the generators copy from or sign with. */
 export function listSourceSecrets(keys: SecretGenerators): readonly SecretVersionRef[] {
   const sources = Object.values(keys).map((generator) =>
-    generator.make === 'copy' ? generator.privateKey : generator.make === 'certificate' ? generator.issuer : undefined,
+    generator.generate === 'copy'
+      ? generator.privateKey
+      : generator.generate === 'certificate'
+        ? generator.issuer
+        : undefined,
   );
   return [...new Set(sources)].filter((source) => source !== undefined);
 }
@@ -25,7 +29,7 @@ export async function generateSecretData(
 ): Promise<Record<string, string>> {
   const data: Record<string, string> = {};
   for (const [name, generator] of Object.entries(keys)) {
-    if (generator.make === 'fernet') {
+    if (generator.generate === 'fernet') {
       // This matches the result of `keystone-manage fernet_setup`: key 0 is staged and key 1 is primary.
       data['0'] = encodeBase64(generateKey(fernetKeyBytes, random));
       data['1'] = encodeBase64(generateKey(fernetKeyBytes, random));
@@ -48,7 +52,7 @@ export async function buildSecretRotationPatch(
 ): Promise<Record<string, string | null>> {
   const patch: Record<string, string | null> = {};
   for (const [name, generator] of Object.entries(keys)) {
-    if (generator.make === 'fernet') {
+    if (generator.generate === 'fernet') {
       const numbers = Object.keys(data)
         .filter((key) => /^[0-9]+$/.test(key))
         .map(Number);
@@ -67,17 +71,17 @@ export async function buildSecretRotationPatch(
  * Generates one value. `generated` holds the base64 values of the preceding keys, such as a certificate's private key.
  */
 function generateValue(
-  generator: Exclude<SecretGenerator, { make: 'fernet' }>,
+  generator: Exclude<SecretGenerator, { generate: 'fernet' }>,
   generated: Readonly<Record<string, string | null>>,
   random: Random,
   sourceData: SourceSecretData,
 ): string | Promise<string> {
-  switch (generator.make) {
+  switch (generator.generate) {
     case 'password':
       return generatePassword(generator.length, random);
     case 'key':
       return generateKey(generator.bytes, random);
-    case 'signing key':
+    case 'privateKey':
       return generatePrivateKeyPem(random, generator.type);
     case 'text':
       return generator.text;

@@ -143,9 +143,9 @@ export function diagnoseSteps(
       : kind.stepNames.map((name) => [name, machineInput.steps[name]]);
   return entries.flatMap(([name, stepStatus]) => {
     if (stepStatus === undefined) return [];
-    const { health, healthy, reason, message, involvedObject } = stepStatus;
+    const { progress, healthy, reason, message, involvedObject } = stepStatus;
     return [
-      { name, is: health, healthy, reason, message, ...(involvedObject === undefined ? {} : { by: involvedObject }) },
+      { name, is: progress, healthy, reason, message, ...(involvedObject === undefined ? {} : { by: involvedObject }) },
     ];
   });
 }

@@ -99,7 +99,7 @@ describe('the HTTP API', () => {
           {
             term: 'done(DBCreated)',
             holds: false,
-            read: { path: 'DBCreated.is', value: 'blocked', wanted: 'done', object: 'MariaDB/mariadb' },
+            read: { path: 'DBCreated.progress', value: 'blocked', wanted: 'done', object: 'MariaDB/mariadb' },
           },
         ],
       },

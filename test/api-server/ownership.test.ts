@@ -98,7 +98,7 @@ describe.concurrent('an object that a user with only the create permission added
       const current = await scene.getOrThrow(before.kind, before.metadata.name);
       expect(current.metadata.uid).toBe(before.metadata.uid);
       expect(current['data']).toEqual(before['data']);
-      expect(current.metadata.annotations?.[Annotation.proof]).not.toBe(forgedSignature);
+      expect(current.metadata.annotations?.[Annotation.signature]).not.toBe(forgedSignature);
     }
     expect(await getCustomResource(scene, 'MariaDB')).toMatchObject({ status: { dataID: volume.metadata.uid } });
     await Promise.all([creator, pvcCreator, editor].map((user) => user.close()));
@@ -176,8 +176,8 @@ function forgedMetadata(
   const checkpoint = { dataID: 'x', jobs: { 'db-create': {}, 'db-sync': {} } };
   const annotations = {
     [Annotation.owner]: `${kind}/${owner}`,
-    [Annotation.proof]: forgedSignature,
-    [Annotation.record]: JSON.stringify({ ...checkpoint, proof: forgedSignature }),
+    [Annotation.signature]: forgedSignature,
+    [Annotation.record]: JSON.stringify({ ...checkpoint, signature: forgedSignature }),
   };
   return { namespace, name, labels, annotations };
 }

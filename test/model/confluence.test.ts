@@ -67,7 +67,7 @@ function* allMachineInputs(kind: KindDefinition): Generator<MachineInput> {
 function withUnfinishedAs(input: MachineInput, progress: StepProgress): MachineInput {
   const replace = (steps: MachineInput['steps']) =>
     Object.fromEntries(
-      Object.entries(steps).map(([name, step]) => [name, step.health === 'done' ? step : createStepStatus(progress)]),
+      Object.entries(steps).map(([name, step]) => [name, step.progress === 'done' ? step : createStepStatus(progress)]),
     );
   return { ...input, steps: replace(input.steps), deletion: replace(input.deletion) as MachineInput['deletion'] };
 }

@@ -35,9 +35,7 @@ export function deletionStepBlocker(kind: KindDefinition, step: DeletionStep): S
       return resource && { progress: 'working', inject: (target) => injectResourcePodFault(target, resource, 'hang') };
     }
     case 'Removed':
-      return finalizerBlocker(
-        kind.managedResources.filter(({ verb, holds }) => holds === 'data' && verb !== 'require'),
-      );
+      return finalizerBlocker(kind.managedResources.filter(({ verb, retain }) => retain && verb !== 'require'));
   }
 }
 

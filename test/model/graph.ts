@@ -215,10 +215,7 @@ function stateKey({ lifecycle, steps, deletion, failure }: MachineInput): unknow
   return [
     lifecycle,
     failure !== undefined,
-    ...[...Object.values(steps), ...Object.values(deletion)].map(({ health: progress, message }) => [
-      progress,
-      message,
-    ]),
+    ...[...Object.values(steps), ...Object.values(deletion)].map(({ progress, message }) => [progress, message]),
   ];
 }
 
@@ -314,7 +311,7 @@ function lifecycleChanges(input: MachineInput): InputChange[] {
 }
 
 function progressOf(input: MachineInput, step: string): StepProgress {
-  return (input.steps[step] ?? input.deletion[step as DeletionStep]).health;
+  return (input.steps[step] ?? input.deletion[step as DeletionStep]).progress;
 }
 
 const revertedMarker = 'reverted after completion';

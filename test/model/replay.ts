@@ -131,7 +131,7 @@ class PathReplayer {
     const firstBlocked = kind.stepNames.find((step) => faultCatalog.initialProgress(step) !== 'done');
     const isBlocked = (observedState: ObservedState) =>
       firstBlocked === undefined ||
-      observedState.machineInput.steps[firstBlocked]?.health === faultCatalog.initialProgress(firstBlocked);
+      observedState.machineInput.steps[firstBlocked]?.progress === faultCatalog.initialProgress(firstBlocked);
     await this.#waitFor(`settled in ${state}`, () => this.#isSettledIn(state, isBlocked));
   }
 
@@ -186,7 +186,7 @@ class PathReplayer {
     const annotations = { [Annotation.paused]: null };
     await cluster.client.mergePatch(kind.type, ref, { metadata: { annotations } });
     const isHealthy = (observedState: ObservedState) =>
-      Object.values(observedState.machineInput.steps).every(({ health, healthy }) => health === 'done' && healthy);
+      Object.values(observedState.machineInput.steps).every(({ progress, healthy }) => progress === 'done' && healthy);
     await this.#waitFor('became Ready', () => isReady(this.#cr()) && this.#isSettledIn('Ready', isHealthy));
   }
 
@@ -196,7 +196,7 @@ class PathReplayer {
     const shouldDelete = (cr['spec'] as { deletionPolicy?: string } | undefined)?.deletionPolicy === 'Delete';
     for (const [id, backup] of this.#target.backups) {
       const resource = this.#subject.kind.managedResources.find((candidate) => candidate.id === id);
-      if (resource?.holds !== 'data' || resource.verb === 'require') continue;
+      if (resource?.retain !== true || resource.verb === 'require') continue;
       const exists = cluster.get(resource.type, backup.metadata.name) !== undefined;
       if (exists === shouldDelete)
         throw new Error(`${backup.kind}/${backup.metadata.name} is ${exists ? 'still present' : 'gone'}`);
@@ -316,7 +316,7 @@ class PathReplayer {
     });
     throw new Error(
       `the resource never ${expectation}: it is ${machineInput.lifecycle} in ${state}, waiting for: ${waitingFor ?? 'nothing'}; ` +
-        steps.map(([step, { health }]) => `${step} ${health}`).join(', '),
+        steps.map(([step, { progress }]) => `${step} ${progress}`).join(', '),
     );
   }
 }
@@ -329,8 +329,8 @@ function firstResourceWithPods(kind: KindDefinition) {
 }
 
 function hasTakenEffect({ machineInput }: ObservedState, change: InputChange): boolean {
-  const hasProgress = (found: { readonly health: StepProgress } | undefined): boolean =>
-    'step' in change && found?.health === change.value;
+  const hasProgress = (found: { readonly progress: StepProgress } | undefined): boolean =>
+    'step' in change && found?.progress === change.value;
   switch (change.field) {
     case 'lifecycle':
       return machineInput.lifecycle === change.value;

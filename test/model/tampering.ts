@@ -83,13 +83,13 @@ export async function assignForeignOwner(target: FaultTarget, resource: ManagedR
   // records it.
   const foreignOwnership = {
     [Annotation.owner]: 'Other/owner',
-    [Annotation.proof]: target.cluster.digest('an object of another owner'),
+    [Annotation.signature]: target.cluster.digest('an object of another owner'),
   };
   await patch({ annotations: foreignOwnership, ownerReferences: [] });
-  const { [Annotation.owner]: owner, [Annotation.proof]: signature } = annotations;
+  const { [Annotation.owner]: owner, [Annotation.signature]: signature } = annotations;
   return () =>
     ignoreNotFound(
-      patch({ annotations: { [Annotation.owner]: owner, [Annotation.proof]: signature }, ownerReferences }),
+      patch({ annotations: { [Annotation.owner]: owner, [Annotation.signature]: signature }, ownerReferences }),
     );
 }
 

@@ -51,7 +51,7 @@ export function ownedObject(type: ResourceType, name: string, rest: Record<strin
     type.kind,
     name,
   );
-  const annotations = { [Annotation.owner]: 'Keystone/a', [Annotation.proof]: signature };
+  const annotations = { [Annotation.owner]: 'Keystone/a', [Annotation.signature]: signature };
   const metadata = { labels: { [Label.managedBy]: MANAGED_BY }, annotations };
   return buildObject(type, name, { metadata, ...rest });
 }

@@ -110,7 +110,7 @@ export function ownershipAnnotationsFor(
 ): Record<string, string> {
   const [kind = '', name = ''] = owner.split('/');
   const signature = ownershipSignature({ sign: digest, namespace: 'ns', kind, name }, type.kind, objectName);
-  return { ...pruneProtectionAnnotations, [Annotation.owner]: owner, [Annotation.proof]: signature };
+  return { ...pruneProtectionAnnotations, [Annotation.owner]: owner, [Annotation.signature]: signature };
 }
 
 /** Builds an object in the namespace `ns` as the API server would return it. */

@@ -81,7 +81,7 @@ it('shows the failing guard clause with its input, value and object, and updates
   );
   expect(await failedClause.locator('code').allTextContents()).toEqual([
     'done(DBCreated)',
-    'DBCreated.is',
+    'DBCreated.progress',
     'blocked',
     'done',
   ]);

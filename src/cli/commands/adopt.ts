@@ -117,7 +117,7 @@ async function readMetadata(
 
 /** Returns the ID of the key that created the object's ownership signature. */
 function getSigningKeyId({ metadata }: KubeObject): string | undefined {
-  return metadata.annotations?.[Annotation.proof]?.split(':')[0];
+  return metadata.annotations?.[Annotation.signature]?.split(':')[0];
 }
 
 function getControllerName({ metadata }: KubeObject): string | undefined {

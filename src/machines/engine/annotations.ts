@@ -27,7 +27,7 @@ export const Annotation = {
   /** On a managed resource: the kind and name of its custom resource, in human-readable form. */
   owner: `${API_GROUP}/owner`,
   /** On a managed resource: the ownership signature. It cannot be forged without the operator's digest key. */
-  proof: `${API_GROUP}/signature`,
+  signature: `${API_GROUP}/signature`,
   /**
    * On an applied resource: the digest of the last applied desired state. A different digest triggers an apply, which
    * removes obsolete fields.

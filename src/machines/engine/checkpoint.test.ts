@@ -216,7 +216,7 @@ describe('serializeJobInputs', () => {
 });
 
 describe('a checkpoint', () => {
-  const sign = (text: string): string => `proof of ${text}`;
+  const sign = (text: string): string => `signature of ${text}`;
   const checkpoint = { ...emptyCheckpoint, jobs: { sync: { image: 'a' } } };
 
   it('has a signature that covers all of its content', () => {
@@ -231,12 +231,12 @@ describe('a checkpoint', () => {
   });
 
   it('stays valid with fields that a later operator version adds', () => {
-    const { proof: _, ...rest } = { ...JSON.parse(serializeCheckpoint(checkpoint)), more: 'x' } as Record<
+    const { signature: _, ...rest } = { ...JSON.parse(serializeCheckpoint(checkpoint)), more: 'x' } as Record<
       string,
       unknown
     >;
     const sorted = JSON.stringify(Object.fromEntries(Object.entries(rest).sort(([a], [b]) => (a < b ? -1 : 1))));
-    expect(hasValidCheckpointSignature(JSON.stringify({ ...rest, proof: sign(sorted) }), sign)).toBe(true);
+    expect(hasValidCheckpointSignature(JSON.stringify({ ...rest, signature: sign(sorted) }), sign)).toBe(true);
   });
 
   it('marks a Job run as invalidated when another run has started', () => {
@@ -245,7 +245,7 @@ describe('a checkpoint', () => {
     expect(isJobRunInvalidated({ image: 'a' })).toBe(false);
     expect(stripInvalidationMarker(key)).toEqual({ image: 'a' });
     // An operator version that does not know the marker sees a changed input, so it also reruns the Job.
-    expect(changedJobInputs(key, { image: 'a' })).toEqual(['overtaken']);
+    expect(changedJobInputs(key, { image: 'a' })).toEqual(['invalidatedBy']);
     expect(containsPatch({ ...checkpoint, jobs: { sync: key } }, { jobs: { sync: key } })).toBe(true);
     expect(containsPatch(checkpoint, { jobs: { sync: key } })).toBe(false);
   });

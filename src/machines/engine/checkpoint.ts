@@ -117,22 +117,22 @@ export function readCheckpoint(annotation: string | undefined, statusCopy: unkno
 /** Serializes a checkpoint deterministically. If `sign` is given, the result includes a signature of the content. */
 export function serializeCheckpoint(checkpoint: Checkpoint, sign?: (text: string) => string): string {
   const text = JSON.stringify(sortKeysDeep(checkpoint));
-  return sign === undefined ? text : JSON.stringify(sortKeysDeep({ ...checkpoint, proof: sign(text) }));
+  return sign === undefined ? text : JSON.stringify(sortKeysDeep({ ...checkpoint, signature: sign(text) }));
 }
 
 /** Returns true if the serialized checkpoint has a valid signature over all of its fields. */
 export function hasValidCheckpointSignature(annotation: string | undefined, sign: (text: string) => string): boolean {
   const value = parseJson(annotation);
-  if (!isObject(value) || typeof value['proof'] !== 'string') return false;
-  const { proof, ...rest } = value;
-  return proof === sign(JSON.stringify(sortKeysDeep(rest)));
+  if (!isObject(value) || typeof value['signature'] !== 'string') return false;
+  const { signature, ...rest } = value;
+  return signature === sign(JSON.stringify(sortKeysDeep(rest)));
 }
 
 /**
  * A pseudo-input that marks a recorded run as stale. Another run started after the successful one, so the current state
  * is unknown.
  */
-const invalidationMarker = 'overtaken';
+const invalidationMarker = 'invalidatedBy';
 
 /** Marks a recorded Job run as stale, so the Job runs again even if its inputs are unchanged. */
 export function invalidateJobRun(inputs: JobInputs): JobInputs {

@@ -16,7 +16,7 @@ type CompletedImages = Checkpoint['completed'];
 export function signCompletedImages(sign: KeyedDigestFn, cr: KubeObject, completed: CompletedImages): string {
   const { namespace = '', name } = cr.metadata;
   const entries = Object.entries(completed).sort(([a], [b]) => (a < b ? -1 : 1));
-  return sign(`proof of what was complete in ${namespace}/${cr.kind}/${name}: ${JSON.stringify(entries)}`);
+  return sign(`completed images of ${namespace}/${cr.kind}/${name}: ${JSON.stringify(entries)}`);
 }
 
 /**

@@ -73,7 +73,7 @@ export function planDeletion(
   ];
   const cleanupObservations = (kind.plan.cleanUp ?? []).map((managed) => observeWithImagePolicy(kind, scope, managed));
   const data = kind.managedResources
-    .filter((managed) => managed.holds === 'data' && managed.verb !== 'require')
+    .filter((managed) => managed.retain && managed.verb !== 'require')
     .flatMap(findOwned);
   const cleanupStatus = aggregateStep(cleanupObservations, undefined);
   const startedJobs = findUnrecordedJobs(kind, scope, findOwned);
@@ -106,7 +106,7 @@ function migrationStatus(kind: KindDefinition, scope: RenderContext<unknown>): S
   if (pod === undefined) return undefined;
   const involvedObject = { kind: 'Pod', name: pod.metadata.name };
   const message = `${scope.kind}/${scope.name} will be deleted when the migration in Pod/${involvedObject.name} has finished`;
-  return { health: 'working', healthy: false, reason: 'Terminating', message, involvedObject };
+  return { progress: 'working', healthy: false, reason: 'Terminating', message, involvedObject };
 }
 
 function unreferencedStatus(scope: RenderContext<unknown>, referrer: ReferringResource | undefined): StepStatus {
@@ -114,7 +114,7 @@ function unreferencedStatus(scope: RenderContext<unknown>, referrer: ReferringRe
     return createStepStatus('done', 'No other custom resource refers to the one being deleted');
   const { isTerminating, ...involvedObject } = referrer;
   const [self, other] = [`${scope.kind}/${scope.name}`, `${involvedObject.kind}/${involvedObject.name}`];
-  const blocked = { health: 'blocked', healthy: false, reason: 'StillReferenced', involvedObject } as const;
+  const blocked = { progress: 'blocked', healthy: false, reason: 'StillReferenced', involvedObject } as const;
   if (isTerminating) return { ...blocked, message: `The deletion of ${self} is waiting until ${other} is deleted` };
   const message =
     `The deletion of ${self} is blocked because ${other} refers to it. Delete ${other} or change its reference. ` +
@@ -191,7 +191,7 @@ function planCrdDeletion(
     first === undefined
       ? createStepStatus('done', explanation)
       : {
-          health: 'working',
+          progress: 'working',
           healthy: false,
           reason: 'CRDDeleted',
           message: `Removing the owner reference from ${first.object.kind}/${first.object.metadata.name} so that it is not garbage collected`,
@@ -225,7 +225,7 @@ function removeOwnerReference({ type, object }: OwnedObject, why: string): Actio
 /** Returns the owned objects that hold no data and are not terminating. */
 export function listRecreatableObjects(kind: KindDefinition, scope: RenderContext<unknown>): readonly OwnedObject[] {
   return kind.managedResources
-    .filter(({ holds }) => holds !== 'data')
+    .filter(({ retain }) => !retain)
     .flatMap((managed) => findOwnedObjects(scope, managed))
     .filter(({ object }) => object.metadata.deletionTimestamp === undefined);
 }
@@ -329,7 +329,7 @@ function removalStatus(remaining: readonly OwnedObject[], pastParticiple: string
   const detail = first.type.group === API_GROUP && typeof waitingFor === 'string' ? `: ${waitingFor}` : '';
   const message = `Waiting for ${involvedObject.kind}/${involvedObject.name} to be deleted${detail}`;
   return {
-    health: 'working',
+    progress: 'working',
     healthy: false,
     reason: 'Terminating',
     message,

@@ -123,12 +123,12 @@ export interface ReconcileStep<Spec, DependencyName extends string = string> {
   /**
    * Controls when the step is reconciled.
    *
-   * - `in turn` (default): only while all earlier steps are done.
-   * - `at once`: always, because it does not depend on earlier steps.
-   * - `kept`: its objects are created after the earlier steps are done, but existing objects are always reconciled.
+   * - `sequential` (default): only while all earlier steps are done.
+   * - `parallel`: always, because it does not depend on earlier steps.
+   * - `sticky`: its objects are created after the earlier steps are done, but existing objects are always reconciled.
    * - `{ after }`: when the named step is done, in parallel with the steps in between.
    */
-  readonly order?: 'in turn' | 'at once' | 'kept' | { readonly after: string };
+  readonly order?: 'sequential' | 'parallel' | 'sticky' | { readonly after: string };
   readonly resources: readonly ManagedResource<Spec>[];
 }
 
@@ -160,17 +160,21 @@ export function defineKind<S extends z.ZodObject, const DependencyName extends s
   const ids = managedResources.map((managed) => managed.id);
   const duplicateId = ids.find((id, index) => ids.indexOf(id) !== index);
   if (duplicateId !== undefined)
-    throw new Error(`${declaration.kind} declares two children with the ID '${duplicateId}'`);
+    throw new Error(`${declaration.kind} declares two managed resources with the ID '${duplicateId}'`);
   if (plan.checkpointSecret !== undefined && !ids.includes(plan.checkpointSecret)) {
-    throw new Error(`${declaration.kind}: recordOn must be the ID of a child, but is '${plan.checkpointSecret}'`);
+    throw new Error(
+      `${declaration.kind}: checkpointSecret must be the ID of a managed resource, but is '${plan.checkpointSecret}'`,
+    );
   }
   if (plan.scaleTarget !== undefined && !ids.includes(plan.scaleTarget)) {
-    throw new Error(`${declaration.kind}: scales must be the ID of a child, but is '${plan.scaleTarget}'`);
+    throw new Error(
+      `${declaration.kind}: scaleTarget must be the ID of a managed resource, but is '${plan.scaleTarget}'`,
+    );
   }
   const names = Object.keys(plan.steps);
   for (const [name, { order }] of Object.entries<ReconcileStep<z.output<S>, DependencyName>>(plan.steps)) {
     const isEarlier = typeof order !== 'object' || names.slice(0, names.indexOf(name)).includes(order.after);
-    if (!isEarlier) throw new Error(`${declaration.kind}: when.after of step ${name} must name an earlier step`);
+    if (!isEarlier) throw new Error(`${declaration.kind}: order.after of step ${name} must name an earlier step`);
   }
   const kind: KindDefinition<z.output<S>> = {
     declaration,

@@ -21,7 +21,7 @@ function jobs(states: Readonly<Record<string, HolderState>>): ManagedResource<un
     id,
     type: Builtin.Job,
     verb: 'run',
-    holds: 'nothing',
+    retain: false,
     lock: { name: 'database', holderState: () => state },
     name: () => `a-${id}`,
     observe: () => pendingJob(id),
@@ -59,37 +59,37 @@ function outcomes(states: Readonly<Record<string, HolderState>>): string[] {
 
 describe('JobLocks', () => {
   it('starts the first Job and makes the others wait', () => {
-    expect(outcomes({ make: undefined, sync: undefined })).toEqual(['starts', 'Waiting: Job/a-make']);
+    expect(outcomes({ create: undefined, sync: undefined })).toEqual(['starts', 'Waiting: Job/a-create']);
   });
 
   it('starts no Job while an earlier or later Job is running', () => {
-    expect(outcomes({ make: undefined, sync: 'at work' })[0]).toBe('Waiting: Job/a-sync');
-    expect(outcomes({ make: 'at work', sync: undefined })[1]).toBe('Waiting: Job/a-make');
+    expect(outcomes({ create: undefined, sync: 'running' })[0]).toBe('Waiting: Job/a-sync');
+    expect(outcomes({ create: 'running', sync: undefined })[1]).toBe('Waiting: Job/a-create');
   });
 
   it('deletes a later Job that has not started, but not an earlier one', () => {
-    expect(outcomes({ make: undefined, sync: deleteAction('sync') })[0]).toBe('deletes a-sync to get the lock');
-    expect(outcomes({ make: deleteAction('make'), sync: undefined })[1]).toBe('Waiting: Job/a-make');
+    expect(outcomes({ create: undefined, sync: deleteAction('sync') })[0]).toBe('deletes a-sync to get the lock');
+    expect(outcomes({ create: deleteAction('create'), sync: undefined })[1]).toBe('Waiting: Job/a-create');
   });
 
   it('does not block a Job that has a different lock or no lock', () => {
-    const [make, sync] = jobs({ make: 'at work', sync: undefined }) as [
+    const [create, sync] = jobs({ create: 'running', sync: undefined }) as [
       ManagedResource<unknown>,
       ManagedResource<unknown>,
     ];
     const other = { ...sync, lock: { name: 'catalog', holderState: () => undefined } };
     const { lock: _, ...unlocked } = sync;
     for (const managed of [other, unlocked]) {
-      expect(new JobLocks([make, managed], scope).guard(managed, pendingJob('sync')).action?.verb).toBe('create');
+      expect(new JobLocks([create, managed], scope).guard(managed, pendingJob('sync')).action?.verb).toBe('create');
     }
   });
 
   it('does not change an observation that has no create action', () => {
-    const [make, sync] = jobs({ make: 'at work', sync: undefined }) as [
+    const [create, sync] = jobs({ create: 'running', sync: undefined }) as [
       ManagedResource<unknown>,
       ManagedResource<unknown>,
     ];
     const { action: _, ...observation } = pendingJob('sync');
-    expect(new JobLocks([make, sync], scope).guard(sync, observation)).toEqual(observation);
+    expect(new JobLocks([create, sync], scope).guard(sync, observation)).toEqual(observation);
   });
 });

@@ -36,7 +36,7 @@ export class JobLocks {
       if (other.id === managed.id) isLater = true;
       else if (other.lock?.name === lock.name) {
         const holderState = other.lock.holderState(this.#scope);
-        if (holderState === 'at work' || (holderState !== undefined && !isLater)) return waitFor(other);
+        if (holderState === 'running' || (holderState !== undefined && !isLater)) return waitFor(other);
         if (holderState !== undefined) return { ...waitFor(other), action: holderState };
       }
     }

@@ -12,10 +12,10 @@ export interface ManagedResource<Spec> {
   /** The effect that the state machine invokes for this resource. */
   readonly verb: ManagedResourceVerb;
   /**
-   * An object with `data` is kept when its owner is deleted, unless `deletionPolicy` is `Delete`. Other objects can be
+   * A retained object holds data. It is kept when its owner is deleted, unless `deletionPolicy` is `Delete`. Other objects can be
    * recreated.
    */
-  readonly holds: 'data' | 'nothing';
+  readonly retain: boolean;
   readonly name: (scope: RenderContext<Spec>) => string;
   /**
    * Set if this declaration represents a variable number of objects. Returns the instances that the spec requires, and
@@ -56,10 +56,10 @@ export interface ManagedResource<Spec> {
 export interface JobLock<Spec> {
   readonly name: string;
   /**
-   * Returns `at work` if the Job is running, or the action that deletes the Job if it exists but has not started.
+   * Returns `running` if the Job is running, or the action that deletes the Job if it exists but has not started.
    * Returns undefined if the Job does not hold the lock.
    */
-  readonly holderState: (scope: RenderContext<Spec>) => 'at work' | Action | undefined;
+  readonly holderState: (scope: RenderContext<Spec>) => 'running' | Action | undefined;
 }
 
 /** Replaces each declaration that has `instances` with those instances. Other declarations are returned unchanged. */
@@ -266,28 +266,28 @@ export type SecretGenerators = Readonly<Record<string, SecretGenerator>>;
 /** Describes how to generate one value of a Secret. */
 export type SecretGenerator =
   /** Random characters from [A-Za-z0-9], which are safe in URLs, SQL, INI files and shell scripts. */
-  | { readonly make: 'password'; readonly length: number }
+  | { readonly generate: 'password'; readonly length: number }
   /** A key of `bytes` random bytes, in URL-safe base64 with padding. */
-  | { readonly make: 'key'; readonly bytes: number }
+  | { readonly generate: 'key'; readonly bytes: number }
   /** A private key in PEM. */
-  | { readonly make: 'signing key'; readonly type: PrivateKeyType }
+  | { readonly generate: 'privateKey'; readonly type: PrivateKeyType }
   /** A certificate in PEM for the Secret key that `privateKey` names. That key must be listed earlier. */
   | {
-      readonly make: 'certificate';
+      readonly generate: 'certificate';
       readonly privateKey: string;
       readonly request: CertificateRequest;
       /** The Secret with the signing CA. Without it, the certificate is self-signed. */
       readonly issuer?: SecretVersionRef;
     }
   /** A copy of a value from another Secret. */
-  | { readonly make: 'copy'; readonly privateKey: SecretVersionRef; readonly key: string }
+  | { readonly generate: 'copy'; readonly privateKey: SecretVersionRef; readonly key: string }
   /** A literal value that is not secret. */
-  | { readonly make: 'text'; readonly text: string }
+  | { readonly generate: 'text'; readonly text: string }
   /**
    * A Fernet key repository. Key `0` is the staged key and the highest number is the primary key. A rotation retains at
    * most `keep` keys.
    */
-  | { readonly make: 'fernet'; readonly keep: number };
+  | { readonly generate: 'fernet'; readonly keep: number };
 
 /**
  * A reference to the observed version of another Secret. If the Secret has changed since, the resource is reconciled

@@ -95,7 +95,7 @@ export function observeCustomResource(
   let hasIncompleteStep = false;
   for (const [name, step] of Object.entries(kind.plan.steps)) {
     const dependencyStatus = findUnreadyDependency(scope, step.dependsOn ?? []);
-    const isCreationBlocked = dependencyStatus !== undefined || (step.order === 'kept' && hasIncompleteStep);
+    const isCreationBlocked = dependencyStatus !== undefined || (step.order === 'sticky' && hasIncompleteStep);
     const stepResources = step.resources.flatMap((declared) =>
       expandInstances([declared], scope).map((managed) => {
         const observed = completeOwnershipTransfer(scope, managed, observeWithImagePolicy(kind, scope, managed));
@@ -106,7 +106,7 @@ export function observeCustomResource(
     observedResources.push(...stepResources);
     const observations = stepResources.map(withoutGatedRotation).map(({ observation }) => observation);
     const stepStatus: StepStatus = withTermination(aggregateStep(observations, dependencyStatus), terminationStatus);
-    hasIncompleteStep ||= stepStatus.health !== 'done';
+    hasIncompleteStep ||= stepStatus.progress !== 'done';
     steps[name] = stepStatus;
   }
   const observations = observedResources.map(({ observation }) => observation);
@@ -284,14 +284,14 @@ function suppressCreation(observation: Observation, isCreationBlocked: boolean):
 function namespaceTerminatingStatus({ namespace }: RenderContext<unknown>): StepStatus {
   const message = `Namespace/${namespace} is being deleted`;
   const involvedObject = { kind: 'Namespace', name: namespace };
-  return { health: 'blocked', healthy: false, reason: 'NamespaceTerminating', message, involvedObject };
+  return { progress: 'blocked', healthy: false, reason: 'NamespaceTerminating', message, involvedObject };
 }
 
 /** In a terminating namespace, a completed step stays done even though its objects are being deleted. */
 function withTermination(step: StepStatus, terminationStatus: StepStatus | undefined): StepStatus {
   return terminationStatus === undefined
     ? step
-    : { ...terminationStatus, health: step.health === 'done' ? 'done' : 'blocked' };
+    : { ...terminationStatus, progress: step.progress === 'done' ? 'done' : 'blocked' };
 }
 
 function findUnreadyDependency(scope: RenderContext<unknown>, dependencies: readonly string[]): StepStatus | undefined {
@@ -335,10 +335,10 @@ function patchForRestoredSecrets(kind: KindDefinition, scope: RenderContext<unkn
     const secret = lookup.get(managed.type, { namespace, name }) as CachedSecret | undefined;
     return secret?.externallyModifiedAt === undefined ? [] : [`${managed.id} ${secret.externallyModifiedAt}`];
   });
-  const handledWrites = checkpoint.handledRequests['rewritten']?.split(', ') ?? [];
+  const handledWrites = checkpoint.handledRequests['restoredSecrets']?.split(', ') ?? [];
   if (writes.every((write) => handledWrites.includes(write))) return undefined;
   const isSameOwner = checkpoint.owner === undefined || checkpoint.owner === cr.metadata.uid;
-  const rewrites = { rewritten: writes.join(', ') };
+  const rewrites = { restoredSecrets: writes.join(', ') };
   if (!isSameOwner) {
     const invalidated = Object.entries(checkpoint.jobs).map(
       ([id, inputs]) => [id, invalidateForNewData(inputs)] as const,

@@ -11,17 +11,17 @@ import { Builtin } from '../../kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from './annotations.ts';
 import { findOwnershipConflict, isOwned, buildManagedMetadata, buildManagedObject } from './ownership.ts';
 
-const metadataOf = (holds: 'data' | 'nothing') =>
+const metadataOf = (retain: boolean) =>
   buildManagedMetadata(
     createRenderContext(),
-    { id: 'api', type: Builtin.Deployment, holds, name: () => 'a-api' },
+    { id: 'api', type: Builtin.Deployment, retain, name: () => 'a-api' },
     'api',
   );
 
 describe('the metadata of a managed resource', () => {
   // detects-mutation: owner-is-not-controller
   it('has a controller reference to the custom resource', () => {
-    expect(metadataOf('nothing').ownerReferences).toEqual([
+    expect(metadataOf(false).ownerReferences).toEqual([
       {
         apiVersion: 'openstack.k8s.io/v1alpha1',
         kind: 'Keystone',
@@ -34,18 +34,18 @@ describe('the metadata of a managed resource', () => {
   });
 
   it('has a signature but no owner reference if the object holds data', () => {
-    expect(metadataOf('data')).not.toHaveProperty('ownerReferences');
-    expect(metadataOf('data').annotations).toEqual(ownershipAnnotationsFor(Builtin.Deployment, 'a-api'));
+    expect(metadataOf(true)).not.toHaveProperty('ownerReferences');
+    expect(metadataOf(true).annotations).toEqual(ownershipAnnotationsFor(Builtin.Deployment, 'a-api'));
   });
 
   it('excludes the object from backups only if it can be recreated', () => {
     const label = 'velero.io/exclude-from-backup';
-    expect(metadataOf('nothing').labels).toHaveProperty([label], 'true');
-    expect(metadataOf('data').labels).not.toHaveProperty([label]);
+    expect(metadataOf(false).labels).toHaveProperty([label], 'true');
+    expect(metadataOf(true).labels).not.toHaveProperty([label]);
   });
 });
 
-const password = { id: 'pw', type: Builtin.Secret, holds: 'data', name: () => 'a-pw' } as const;
+const password = { id: 'pw', type: Builtin.Secret, retain: true, name: () => 'a-pw' } as const;
 const labels = { [Label.managedBy]: MANAGED_BY };
 const secret = (annotations: Record<string, string>, metadata: object = {}) =>
   buildLiveObject(Builtin.Secret, 'a-pw', {
@@ -78,10 +78,13 @@ describe('an existing object without a controller', () => {
       what: 'with the signature of another resource',
       annotations: ownershipAnnotationsFor(Builtin.Secret, 'a-pw', 'Keystone/b'),
     },
-    { what: 'with a forged signature', annotations: { ...ownerAnnotationOnly, [Annotation.proof]: '00000000:0000' } },
+    {
+      what: 'with a forged signature',
+      annotations: { ...ownerAnnotationOnly, [Annotation.signature]: '00000000:0000' },
+    },
     {
       what: 'with the signature of another operator',
-      annotations: { ...ownerAnnotationOnly, [Annotation.proof]: digestWithOtherKey('x') },
+      annotations: { ...ownerAnnotationOnly, [Annotation.signature]: digestWithOtherKey('x') },
     },
   ])('is a name conflict $what', ({ annotations }) => {
     expect(conflictReason(secret(annotations))).toBe('NameConflict');
@@ -109,7 +112,7 @@ describe('an existing object without a controller', () => {
   it('is owned after the operator lost its digest key, because old digests cannot be compared', () => {
     const stored = { digests: { 'pw/password': digestWithOtherKey('v1') } };
     expect(
-      conflictReason(secret({ ...ownerAnnotationOnly, [Annotation.proof]: digestWithOtherKey('x') }), { stored }),
+      conflictReason(secret({ ...ownerAnnotationOnly, [Annotation.signature]: digestWithOtherKey('x') }), { stored }),
     ).toBeUndefined();
     expect(conflictReason(secret(ownershipAnnotationsFor(Builtin.Secret, 'a-other')), { stored })).toBe('NameConflict');
   });
@@ -164,7 +167,7 @@ describe('an existing object with a controller', () => {
   });
 
   it('is owned without a signature if this custom resource is the controller', () => {
-    const service = { id: 's', type: Builtin.Service, holds: 'nothing', name: () => 'a-s' } as const;
+    const service = { id: 's', type: Builtin.Service, retain: false, name: () => 'a-s' } as const;
     const wanted = buildManagedObject(createRenderContext(), service, 's');
     expect(isOwned(buildLiveObject(Builtin.Service, 'a-s', { metadata: owner('uid-of-a') }), wanted)).toBe(true);
   });

@@ -6,7 +6,7 @@ import { API_GROUP, API_VERSION } from './custom-resource.ts';
 import type { RenderContext, OversizedObject } from './render-context.ts';
 import { readStatusCheckpoint } from './status/stored-status.ts';
 
-type ResourceIdentity<Spec> = Pick<ManagedResource<Spec>, 'id' | 'type' | 'holds' | 'name'>;
+type ResourceIdentity<Spec> = Pick<ManagedResource<Spec>, 'id' | 'type' | 'retain' | 'name'>;
 
 /**
  * Returns the name, labels, signature and owner reference of a managed resource.
@@ -31,11 +31,10 @@ export function buildManagedMetadata<Spec>(
     annotations: {
       ...annotations,
       [Annotation.owner]: `${scope.kind}/${scope.name}`,
-      [Annotation.proof]: signature,
+      [Annotation.signature]: signature,
     },
   };
-  if (managed.holds === 'data')
-    return { ...common, annotations: { ...pruneProtectionAnnotations, ...common.annotations } };
+  if (managed.retain) return { ...common, annotations: { ...pruneProtectionAnnotations, ...common.annotations } };
   return {
     ...common,
     labels: { ...labels, [Label.notBackedUp]: 'true' },
@@ -66,8 +65,8 @@ export function selectorLabels(scope: { kind: string; name: string }, component:
 export function isOwned(live: KubeObject, desired: KubeObject): boolean {
   const controller = getControllerRef(live);
   if (controller !== undefined) return controller.uid === desired.metadata.ownerReferences?.[0]?.uid;
-  const signature = desired.metadata.annotations?.[Annotation.proof];
-  return signature !== undefined && live.metadata.annotations?.[Annotation.proof] === signature;
+  const signature = desired.metadata.annotations?.[Annotation.signature];
+  return signature !== undefined && live.metadata.annotations?.[Annotation.signature] === signature;
 }
 
 /** Returns the owner reference that has `controller: true`, if there is one. */
@@ -78,7 +77,7 @@ export function getControllerRef(live: KubeObject) {
 /** Returns true if the object is owned or can be adopted. Drift correction later adds a missing signature. */
 export function isOwnedOrAdoptable<Spec>(
   scope: RenderContext<Spec>,
-  managed: Pick<ManagedResource<Spec>, 'id' | 'holds'>,
+  managed: Pick<ManagedResource<Spec>, 'id' | 'retain'>,
   live: KubeObject,
   desired: KubeObject,
 ): boolean {
@@ -86,7 +85,7 @@ export function isOwnedOrAdoptable<Spec>(
   if (getControllerRef(live) !== undefined || findOtherLiveOwner(scope, live) !== undefined) return false;
   if (isAdoptionAuthorized(scope.cr, live)) return true;
   return (
-    managed.holds === 'data' &&
+    managed.retain &&
     !isSignedForOtherObject(live, desired) &&
     isRecordedInStatus(scope.statusCheckpoint, managed.id, live)
   );
@@ -107,7 +106,7 @@ export function isTrustedSecret<Spec>(
     return false;
   const { sign, namespace } = scope;
   const signature = ownershipSignature({ sign, namespace, kind, name: owner }, live.kind, name);
-  if (annotations[Annotation.proof] === signature) return true;
+  if (annotations[Annotation.signature] === signature) return true;
   const isOwner = kind === scope.kind && owner === scope.name;
   const cr = isOwner ? scope.cr : scope.getCustomResource(kind, owner);
   if (cr === undefined) return false;
@@ -115,7 +114,7 @@ export function isTrustedSecret<Spec>(
   const stored = isOwner ? scope.statusCheckpoint : readStatusCheckpoint(cr);
   const isSignedForOther = isSignedForOtherObject(live, {
     ...live,
-    metadata: { name, annotations: { [Annotation.proof]: signature } },
+    metadata: { name, annotations: { [Annotation.signature]: signature } },
   });
   return !isSignedForOther && isRecordedInStatus(stored, name.slice(owner.length + 1), live);
 }
@@ -134,13 +133,13 @@ function findOtherLiveOwner<Spec>(
   if (owner === excludedOwner || scope.getCustomResource(kind, name) === undefined) return undefined;
   const { sign, namespace } = scope;
   const signature = ownershipSignature({ sign, namespace, kind, name }, live.kind, live.metadata.name);
-  return live.metadata.annotations?.[Annotation.proof] === signature ? owner : undefined;
+  return live.metadata.annotations?.[Annotation.signature] === signature ? owner : undefined;
 }
 
 /** Returns true if an object with this name exists and is owned or adoptable. */
 export function ownedObjectExists<Spec>(
   scope: RenderContext<Spec>,
-  { name, ...identity }: Pick<ManagedResource<Spec>, 'id' | 'type' | 'holds'> & { readonly name: string },
+  { name, ...identity }: Pick<ManagedResource<Spec>, 'id' | 'type' | 'retain'> & { readonly name: string },
 ): boolean {
   const live = scope.lookup.get(identity.type, { namespace: scope.namespace, name });
   return (
@@ -155,7 +154,7 @@ export function ownedObjectExists<Spec>(
  */
 export function findOwnershipConflict<Spec>(
   scope: RenderContext<Spec>,
-  managed: Pick<ManagedResource<Spec>, 'id' | 'holds'>,
+  managed: Pick<ManagedResource<Spec>, 'id' | 'retain'>,
   live: KubeObject,
   desired: KubeObject,
 ): Observation | undefined {
@@ -166,7 +165,7 @@ export function findOwnershipConflict<Spec>(
   const belongsToPredecessor =
     controller?.kind === scope.kind &&
     controller.name === scope.name &&
-    live.metadata.annotations?.[Annotation.proof] === desired.metadata.annotations?.[Annotation.proof];
+    live.metadata.annotations?.[Annotation.signature] === desired.metadata.annotations?.[Annotation.signature];
   if (belongsToPredecessor) {
     const message = `${involvedObject.kind}/${involvedObject.name} belongs to a deleted ${scope.kind}/${scope.name}. Waiting for Kubernetes to garbage collect it`;
     return { health: 'absent', completed: false, reason: 'Terminating', message, involvedObject };
@@ -215,7 +214,7 @@ export function unownedObjectMessage(live: KubeObject, desired: KubeObject): str
   const adopt =
     `To adopt it, run kubectl openstack adopt, or annotate this custom resource with ${Annotation.adopt}: ${objectName}=${uid} ` +
     `and ${objectName} with ${Annotation.allowAdoptionBy}: ${desired.metadata.annotations?.[Annotation.owner] ?? ''}`;
-  const signature = live.metadata.annotations?.[Annotation.proof];
+  const signature = live.metadata.annotations?.[Annotation.signature];
   if (signature === undefined || isSignedForOtherObject(live, desired)) {
     return `${objectName} already exists and has no valid ownership signature (the annotation that proves that the operator created it for this custom resource). ${adopt}. Otherwise, ${otherwise}`;
   }

@@ -50,7 +50,7 @@ export function completeOwnershipTransfer(
   observation: Observation,
 ): Observation {
   const parent = getControllerRef(scope.cr);
-  if (parent === undefined || observation.action !== undefined || managed.holds === 'data') return observation;
+  if (parent === undefined || observation.action !== undefined || managed.retain) return observation;
   const object = scope.lookup.get(managed.type, { namespace: scope.namespace, name: managed.name(scope) });
   if (object === undefined || getControllerRef(object)?.uid !== scope.cr.metadata.uid) return observation;
   const owners = ownersExcept(object, [parent.uid]);

@@ -50,7 +50,7 @@ export function rotationPendingCondition(
   if (paused !== undefined)
     return condition('Paused', `${paused.kind}/${paused.metadata.name} is paused`, 'reconciliation resumes');
   const blocker =
-    steps.find((step) => step.health !== 'done' || !step.healthy) ??
+    steps.find((step) => step.progress !== 'done' || !step.healthy) ??
     dependents
       .map((object) => dependencyNotReady({ kind: object.kind, name: object.metadata.name, object }))
       .find((status) => status !== undefined);

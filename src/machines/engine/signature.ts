@@ -21,17 +21,17 @@ export function ownershipSignature(
   objectKind: string,
   objectName: string,
 ): string {
-  return memoizedDigest(sign, `proof of ${namespace}/${kind}/${name}/${objectKind}/${objectName}`);
+  return memoizedDigest(sign, `ownership of ${namespace}/${kind}/${name}/${objectKind}/${objectName}`);
 }
 
 /** Returns the signature that ties a serialized checkpoint to a custom resource and protects it against changes. */
 export function checkpointSignature({ sign, namespace, kind, name }: SigningContext, text: string): string {
-  return sign(`proof of the record of ${namespace}/${kind}/${name}: ${text}`);
+  return sign(`checkpoint of ${namespace}/${kind}/${name}: ${text}`);
 }
 
 /** Returns true if `live` is signed with the current key, but for a different object or custom resource. */
 export function isSignedForOtherObject(live: KubeObject, desired: KubeObject): boolean {
-  const [actual, expected] = [live, desired].map(({ metadata }) => metadata.annotations?.[Annotation.proof]);
+  const [actual, expected] = [live, desired].map(({ metadata }) => metadata.annotations?.[Annotation.signature]);
   return actual !== undefined && !isSameInputValue(actual, expected);
 }
 

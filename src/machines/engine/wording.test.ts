@@ -77,7 +77,7 @@ describe('image that is not allowed', () => {
 });
 
 describe('ownership conflict', () => {
-  const managed = { id: 'pw', type: Builtin.Secret, holds: 'data', name: () => 'a-pw' } as const;
+  const managed = { id: 'pw', type: Builtin.Secret, retain: true, name: () => 'a-pw' } as const;
   const conflict = (fields: Record<string, unknown>) =>
     findOwnershipConflict(
       createRenderContext(),

@@ -85,7 +85,7 @@ export const barbican = defineKind(
           credentialSecret(applicationCredential),
           generatedSecret<Spec>({
             id: 'kek',
-            keys: { kek: { make: 'key', bytes: 32 } },
+            keys: { kek: { generate: 'key', bytes: 32 } },
             findDependentData: describeExistingDatabase,
             encryptsData: true,
           }),

@@ -5,7 +5,7 @@ import { managedResourceName, type RenderContext } from '../engine/render-contex
 
 /** Returns true if the Secret `<name>-<id>` exists and this custom resource owns it. */
 export function hasOwnedSecret<Spec>(scope: RenderContext<Spec>, id: string): boolean {
-  return ownedObjectExists(scope, { id, type: Builtin.Secret, holds: 'nothing', name: managedResourceName(scope, id) });
+  return ownedObjectExists(scope, { id, type: Builtin.Secret, retain: false, name: managedResourceName(scope, id) });
 }
 
 /**

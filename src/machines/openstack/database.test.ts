@@ -221,7 +221,7 @@ describe('checkpointPatchForAcceptedData', () => {
     const jobs = Object.fromEntries(
       Object.entries(baseCheckpoint.jobs).map(([id, key]) => {
         const updatedInputs = 'database' in key ? { ...key, database: dataID } : key;
-        return [id, { ...updatedInputs, overtaken: 'data' }];
+        return [id, { ...updatedInputs, invalidatedBy: 'data' }];
       }),
     );
     const next = patchedCheckpoint({ dataID, acceptedData });
@@ -236,7 +236,7 @@ describe('checkpointPatchForAcceptedData', () => {
       expect(patchedCheckpoint({ dataID: 'd1', acceptedData: `d1=${mode}` }, {}, [job]).jobs['db-sync']).toEqual({
         database: 'd1',
         image: 'i',
-        overtaken: job.metadata.uid,
+        invalidatedBy: job.metadata.uid,
       });
   });
 

@@ -125,7 +125,7 @@ export function describeExistingDatabase<Spec>(scope: RenderContext<Spec>): stri
   for (const [type, suffix] of consumers) {
     const name = managedResourceName(scope, suffix);
     // An object that this resource does not own has not used the key.
-    if (ownedObjectExists(scope, { id: suffix, type, holds: 'nothing', name })) {
+    if (ownedObjectExists(scope, { id: suffix, type, retain: false, name })) {
       return `${type.kind}/${name} has already used it`;
     }
   }
@@ -151,7 +151,7 @@ export function checkpointPatchForAcceptedData<Spec>(scope: RenderContext<Spec>)
   }
   const isAccepted = accepted.startsWith(`${dataID}=`);
   if (dataID === undefined || recordedID === undefined || (recordedID !== dataID && !isAccepted)) return undefined;
-  const lastHandled = recordedID === dataID ? handledRequests['acceptedData'] : 'other data';
+  const lastHandled = recordedID === dataID ? handledRequests['acceptedData'] : 'replaced';
   if (lastHandled === accepted) return undefined;
   const handledPatch = { handledRequests: { acceptedData: accepted } };
   // The first observed value is only recorded: no Job has run on other data.

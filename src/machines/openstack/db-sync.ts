@@ -257,7 +257,7 @@ function observeSchemaRollback<Spec extends ImageSpec & DatabaseSpec>(
   if (live !== undefined && hasOtherInputs && isOwned(live, buildManagedObject(scope, baseJob, id))) {
     const pods = listComponentPods(scope, id);
     const phase = jobPhase(live, pods);
-    if (phase === 'done') {
+    if (phase === 'succeeded') {
       const patch = { release: newest, jobOutputs: { [id]: undefined }, jobs: { [id]: liveInputs } };
       const message = `Job/${involvedObject.name} migrated the database schema to release ${newest} before the rollback took effect`;
       return {
@@ -269,13 +269,13 @@ function observeSchemaRollback<Spec extends ImageSpec & DatabaseSpec>(
         checkpointPatch: patch,
       };
     }
-    if (phase === 'at work')
+    if (phase === 'running')
       return waitingObservation(
         involvedObject,
         `Job/${involvedObject.name} is still migrating the database schema to release ${newest}`,
         'OldRunActive',
       );
-    if (phase === 'not begun' && live.metadata.deletionTimestamp === undefined) {
+    if (phase === 'pending' && live.metadata.deletionTimestamp === undefined) {
       const cause = `the upgrade was rolled back to release ${desired}`;
       return {
         ...waitingObservation(involvedObject, `Job/${involvedObject.name} is canceled because ${cause}`, 'KeyChanged'),

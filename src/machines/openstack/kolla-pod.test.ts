@@ -58,7 +58,7 @@ describe('a Pod in Kolla mode', () => {
       nodeSelector,
     });
     expect(pod()).not.toHaveProperty('hostPID');
-    expect(pod({ hostNamespaces: 'everything' })).toMatchObject({ hostPID: true, hostIPC: true });
+    expect(pod({ hostNamespaces: 'all' })).toMatchObject({ hostPID: true, hostIPC: true });
   });
 
   it('is privileged only where a container requires it, and has a writable root filesystem', () => {

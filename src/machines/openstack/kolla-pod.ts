@@ -61,8 +61,8 @@ export interface KollaPodOptions {
   readonly initContainers?: readonly KollaInitContainer[];
   readonly nodeSelector: Readonly<Record<string, string>>;
   readonly tolerations?: readonly object[] | undefined;
-  /** `everything` shares the PID and IPC namespaces of the host in addition to its network. Defaults to `network`. */
-  readonly hostNamespaces?: 'network' | 'everything';
+  /** `all` shares the PID and IPC namespaces of the host in addition to its network. Defaults to `network`. */
+  readonly hostNamespaces?: 'network' | 'all';
 }
 
 /**
@@ -82,7 +82,7 @@ export function kollaPodSpec<Spec>(scope: RenderContext<Spec>, pod: KollaPodOpti
     enableServiceLinks: false,
     hostNetwork: true,
     dnsPolicy: 'ClusterFirstWithHostNet',
-    ...(hostNamespaces === 'everything' ? { hostPID: true, hostIPC: true } : {}),
+    ...(hostNamespaces === 'all' ? { hostPID: true, hostIPC: true } : {}),
     terminationGracePeriodSeconds: 30,
     securityContext: { seccompProfile: { type: 'RuntimeDefault' } },
     ...(scope.settings.pullSecret === undefined ? {} : { imagePullSecrets: [{ name: scope.settings.pullSecret }] }),

@@ -74,7 +74,7 @@ describe('privileged node agent', () => {
       expect(observation).toMatchObject({ health: 'ready', completed: true, reason });
       expect(observation.action).toBeUndefined();
       expect(aggregateStep([observation], undefined)).toMatchObject({
-        health: 'done',
+        progress: 'done',
         healthy: true,
         message: mentioning('The switch', ...expectedMentions),
       });

@@ -58,7 +58,7 @@ export function nodeAgentsStep<Spec, DependencyName extends string = never>(
   return {
     description:
       'The DaemonSet Pods of this component run on the nodes that are labeled for it. This step is skipped if privileged Pods are not allowed.',
-    order: 'kept',
+    order: 'sticky',
     ...(dependencies.length === 0 ? {} : { dependsOn: dependencies }),
     resources: agents,
   };

@@ -54,7 +54,7 @@ export function catalogRegistrationStep<Spec extends ApiEndpointSpec>(
   return {
     description: 'The user account and the catalog endpoints of this service exist in Keystone.',
     dependsOn: ['identity'],
-    order: 'at once',
+    order: 'parallel',
     resources: [catalogRegistrationJob<Spec>(entry)],
   };
 }

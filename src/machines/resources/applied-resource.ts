@@ -24,7 +24,7 @@ export interface AppliedResourceOptions<Spec> {
   readonly suffix?: string;
   readonly type: ResourceType;
   readonly verb?: ManagedResourceVerb;
-  readonly holds?: 'data' | 'nothing';
+  readonly retain?: boolean;
   /** Returns the desired object without a status, or the reason why it cannot be computed yet. */
   readonly desired: (scope: RenderContext<Spec>, self: ManagedResource<Spec>) => DesiredResult;
   /**
@@ -77,7 +77,7 @@ export function serverSideAppliedResource<Spec>(options: AppliedResourceOptions<
     id: options.id,
     type: options.type,
     verb: options.verb ?? 'apply',
-    holds: options.holds ?? 'nothing',
+    retain: options.retain ?? false,
     name: (scope) => managedResourceName(scope, options.suffix ?? options.id),
     observe: (scope) => observeAppliedResource(scope, options, resource),
   };
@@ -245,7 +245,7 @@ export function findObjectDifference(live: object, desired: KubeObject): Differe
   if (difference === undefined) return undefined;
   if (difference.path.includes(Annotation.applied))
     return { cause: 'desiredState', why: 'the desired state has changed' };
-  if (difference.path.includes(Annotation.proof))
+  if (difference.path.includes(Annotation.signature))
     return {
       cause: 'ownershipMetadata',
       why: 'adding the ownership signature, an annotation that proves that this operator manages the object',

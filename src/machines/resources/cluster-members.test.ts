@@ -9,21 +9,21 @@ import {
 } from './cluster-members.ts';
 import { statefulSetRolloutStatus } from './rollout.ts';
 
-type MemberState = 'answers' | 'lost' | 'out of sight' | 'coming back' | 'has no room';
+type MemberState = 'ready' | 'down' | 'unreachable' | 'restarting' | 'unschedulable';
 
 const statuses: Readonly<Record<MemberState, object>> = {
-  answers: { containerStatuses: [{ name: 'server', ready: true, state: { running: {} } }] },
-  lost: {
+  ready: { containerStatuses: [{ name: 'server', ready: true, state: { running: {} } }] },
+  down: {
     conditions: [{ type: 'Ready', status: 'False', lastTransitionTime: '2030-01-01T00:00:00Z' }],
     containerStatuses: [{ name: 'server', ready: false, state: { running: {} } }],
   },
-  'out of sight': {
+  unreachable: {
     phase: 'Running',
     conditions: [{ type: 'Ready', status: 'False' }],
     containerStatuses: [{ name: 'server', ready: true, state: { running: {} } }],
   },
-  'coming back': { containerStatuses: [{ name: 'server', ready: false, state: { waiting: {} } }] },
-  'has no room': { conditions: [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable' }] },
+  restarting: { containerStatuses: [{ name: 'server', ready: false, state: { waiting: {} } }] },
+  unschedulable: { conditions: [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable' }] },
 };
 
 function pod(ordinal: number, state: MemberState): KubeObject {
@@ -51,14 +51,14 @@ function cluster(states: readonly MemberState[], rest: Partial<QuorumClusterStat
     pods,
     desired: 3,
     publishedCount: () => undefined,
-    scaleDownMode: 'by itself',
+    scaleDownMode: 'selfRemoval',
     ...rest,
   };
 }
 
 describe('a quorum-based cluster', () => {
   const two = (): number => 2;
-  const [ready, lost, restarting, unschedulable] = ['answers', 'lost', 'coming back', 'has no room'] as const;
+  const [ready, lost, restarting, unschedulable] = ['ready', 'down', 'restarting', 'unschedulable'] as const;
 
   it.each([
     { what: 'grows from one ready member', of: [ready], members: 3, replicas: 3 },
@@ -86,7 +86,7 @@ describe('a quorum-based cluster', () => {
     },
     {
       what: 'does not assume that an unreachable member has left',
-      of: [ready, ready, 'out of sight' as const],
+      of: [ready, ready, 'unreachable' as const],
       desired: 1,
       publishedCount: two,
       members: 2,

@@ -27,7 +27,7 @@ export interface QuorumClusterState {
    */
   readonly publishedCount: () => number | undefined;
   /** Set if a surplus member leaves the cluster when it reads a lower published count. Its Pod then becomes unready. */
-  readonly scaleDownMode: 'by itself' | undefined;
+  readonly scaleDownMode: 'selfRemoval' | undefined;
   /** The member count in the checkpoint. Only the operator's own scale-down lowers it. */
   readonly recorded: number | undefined;
   /** The highest ordinal that has a PVC, plus one. */
@@ -51,7 +51,7 @@ export function nextClusterReplicas(cluster: QuorumClusterState): number {
   const last = memberAt(pods, size - 1);
   // A member on an unreachable node may not have read the lower count, so it may still belong to the cluster.
   const mayBeMember = last !== undefined && (isPodReady(last) || isNodeUnreachable(last));
-  const mustStay = scaleDownMode === 'by itself' && ((publishedCount() ?? size) >= size || mayBeMember);
+  const mustStay = scaleDownMode === 'selfRemoval' && ((publishedCount() ?? size) >= size || mayBeMember);
   return canRemoveMember(cluster, size - 1) && !mustStay ? size - 1 : size;
 }
 
@@ -74,7 +74,7 @@ export function nextMemberCount(cluster: QuorumClusterState): number {
   // A stopped cluster keeps its size. A Pod that read a lower count would not wait for the other members.
   if (desired === 0) return currentClusterSize(cluster);
   const size = nextClusterReplicas(cluster);
-  if (scaleDownMode !== 'by itself') return Math.max(size, liveReplicas(cluster));
+  if (scaleDownMode !== 'selfRemoval') return Math.max(size, liveReplicas(cluster));
   if (desired >= size) return size;
   // The published count is not raised again, because the surplus member may have started to leave.
   const published = publishedCount() ?? size;

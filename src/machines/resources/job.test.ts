@@ -228,7 +228,7 @@ describe('a Job that succeeded', () => {
     const objects = [buildLiveSyncJob('between', status), ...pods];
     const first = observeSyncJob({ checkpoint: completedJobCheckpoint, objects });
     // The invalidation is saved in the checkpoint before any action is taken.
-    const jobs = { sync: { ...syncJobInputs('new'), overtaken: 'yes' } };
+    const jobs = { sync: { ...syncJobInputs('new'), invalidatedBy: 'yes' } };
     expect(first).toMatchObject({ health: 'lost', completed: false, reason: 'Superseded', checkpointPatch: { jobs } });
     expect(first.action).toBeUndefined();
     const second = observeSyncJob({ checkpoint: { jobs }, objects });
@@ -252,7 +252,7 @@ describe('a Job that succeeded', () => {
     const { action } = observeSyncJob({ checkpoint: { jobs: { sync: syncJobInputs('old') } } });
     expect(action).toMatchObject({
       verb: 'create',
-      writeAhead: { jobs: { sync: { ...syncJobInputs('old'), overtaken: 'yes' } } },
+      writeAhead: { jobs: { sync: { ...syncJobInputs('old'), invalidatedBy: 'yes' } } },
     });
     expect(observeSyncJob().action).not.toHaveProperty('noted');
   });

@@ -80,7 +80,7 @@ export function jobResource<Spec>(options: JobOptions<Spec>): ManagedResource<Sp
     id: options.id,
     type: Builtin.Job,
     verb: 'run',
-    holds: 'nothing',
+    retain: false,
     ...(options.after === undefined ? {} : { after: options.after.id }),
     ...(options.mutex === undefined
       ? {}
@@ -124,12 +124,12 @@ export function getLiveJob<Spec>(scope: RenderContext<Spec>, id: string): KubeOb
 function getLockState<Spec>(
   scope: RenderContext<Spec>,
   resource: ManagedResource<Spec>,
-): 'at work' | Action | undefined {
+): 'running' | Action | undefined {
   const live = getLiveJob(scope, resource.id);
   const pods = listComponentPods(scope, resource.id);
   const isFinished = live === undefined || isJobFinished(live) || hasJobPodSucceeded(live, pods);
-  if (isFinished) return pods.every(hasPodFinished) ? undefined : 'at work';
-  if (live.metadata.deletionTimestamp !== undefined || hasAnyPodStarted(pods)) return 'at work';
+  if (isFinished) return pods.every(hasPodFinished) ? undefined : 'running';
+  if (live.metadata.deletionTimestamp !== undefined || hasAnyPodStarted(pods)) return 'running';
   if (!isOwned(live, buildManagedObject(scope, resource, resource.id))) return undefined;
   return deleteJobForRerun(live, 'deleting the Job before it starts, because another Job must run first').action;
 }
@@ -145,10 +145,13 @@ function conditionOf(live: KubeObject, type: string): JobCondition | undefined {
 }
 
 /** Returns the phase of a Job, regardless of its inputs. */
-export function jobPhase(live: KubeObject, pods: readonly KubeObject[]): 'not begun' | 'at work' | 'failed' | 'done' {
-  if (conditionOf(live, 'Complete') !== undefined || hasJobPodSucceeded(live, pods)) return 'done';
+export function jobPhase(
+  live: KubeObject,
+  pods: readonly KubeObject[],
+): 'pending' | 'running' | 'failed' | 'succeeded' {
+  if (conditionOf(live, 'Complete') !== undefined || hasJobPodSucceeded(live, pods)) return 'succeeded';
   if (isJobFinished(live)) return 'failed';
-  return hasAnyPodStarted(pods) ? 'at work' : 'not begun';
+  return hasAnyPodStarted(pods) ? 'running' : 'pending';
 }
 
 /**

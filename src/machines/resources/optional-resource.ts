@@ -40,7 +40,7 @@ function observeDisabledResource<Spec>(
     live !== undefined &&
     isOwnedOrAdoptable(scope, resource, live, buildManagedObject(scope, resource, resource.id));
   // An object that holds data is retained, as it is when its custom resource is deleted.
-  if (!existsAndIsOwned || resource.holds === 'data')
+  if (!existsAndIsOwned || resource.retain)
     return { health: 'ready', completed: true, reason, message, involvedObject };
   return {
     health: 'ready',

@@ -52,7 +52,7 @@ describe('a generated Secret', () => {
     expect(action).toMatchObject({
       verb: 'generate',
       isRecreation: false,
-      keys: { password: { make: 'password', length: 32 } },
+      keys: { password: { generate: 'password', length: 32 } },
     });
     expect(action !== undefined && 'object' in action && action.object.metadata.ownerReferences).toBeUndefined();
   });
@@ -267,7 +267,7 @@ describe('rotation', () => {
     const overdue = { now: now + 1000 * hourMs };
     expect(
       scheduled.observe(
-        createScope({ objects: [liveSecret({ annotations: { [Annotation.proof]: 'x' } })], ...overdue }),
+        createScope({ objects: [liveSecret({ annotations: { [Annotation.signature]: 'x' } })], ...overdue }),
       ).action,
     ).toBeUndefined();
     expect(scheduled.observe(createScope({ objects: [liveSecret({}, {})], ...overdue })).action).toBeUndefined();

@@ -16,7 +16,7 @@ import { detectForeignFields, correctDrift } from './drift.ts';
 
 /** Returns a generator for a random alphanumeric password. With 62 symbols, 22 characters give 130 bits of entropy. */
 export function passwordGenerator(length: number): SecretGenerator {
-  return { make: 'password', length };
+  return { generate: 'password', length };
 }
 
 /**
@@ -85,7 +85,7 @@ export function generatedSecret<Spec>(options: GeneratedSecretOptions<Spec>): Ma
     id: options.id,
     type: Builtin.Secret,
     verb: 'generate',
-    holds: 'data',
+    retain: true,
     ...(options.rotate === undefined
       ? {}
       : { rotationTargets: [options.rotate.target, ...(options.rotate.separateKeys ?? [])] }),
@@ -169,7 +169,7 @@ function observeGeneratedSecret<Spec>(
   }
   const invalidKey = live.invalidKeys?.find((key) => isGeneratedKey(keys, key));
   if (invalidKey !== undefined && reason === undefined) {
-    const message = `Secret/${name} was modified, and its key '${invalidKey}' ${keys['0']?.make === 'fernet' ? invalidFernetKeyMessage : invalidValueMessage}`;
+    const message = `Secret/${name} was modified, and its key '${invalidKey}' ${keys['0']?.generate === 'fernet' ? invalidFernetKeyMessage : invalidValueMessage}`;
     return { health: 'failed', completed: true, stalled: true, reason: 'SecretInvalid', message, involvedObject };
   }
   const digestChanges = observeDigestChanges(scope, options.id, keys, name, live);
@@ -227,13 +227,13 @@ function declinedRotation<Spec>(
 }
 
 function hasKey(live: CachedSecret, key: string, generator: SecretGenerator | undefined): boolean {
-  if (generator?.make !== 'fernet') return live.digests[key] !== undefined;
+  if (generator?.generate !== 'fernet') return live.digests[key] !== undefined;
   return Object.keys(live.digests).some((name) => /^[0-9]+$/.test(name));
 }
 
 /** Returns true if the operator generates this key, and false if another client added it. */
 function isGeneratedKey(keys: SecretGenerators, key: string): boolean {
-  return key in keys || (keys['0']?.make === 'fernet' && /^[0-9]{1,9}$/.test(key));
+  return key in keys || (keys['0']?.generate === 'fernet' && /^[0-9]{1,9}$/.test(key));
 }
 
 const invalidValueMessage =
@@ -370,7 +370,7 @@ export function userSecret<Spec>(options: {
     id: options.id,
     type: Builtin.Secret,
     verb: 'require',
-    holds: 'data',
+    retain: true,
     name: (scope) => options.name(scope.cr.spec) ?? '',
     watches: (scope) => {
       const name = options.name(scope.cr.spec);

@@ -20,7 +20,7 @@ export function serviceResource<Spec>(options: {
   /** Selects only the StatefulSet Pod with this ordinal, which gives that Pod a stable address. */
   readonly podIndex?: string;
   /** Set this to also route traffic to Pods that are not ready. */
-  readonly alsoRoutesTo?: 'not ready';
+  readonly publishNotReadyAddresses?: boolean;
   /** Returns true if a headless Service should publish only ready Pods. */
   readonly publishesOnlyReady?: (scope: RenderContext<Spec>) => boolean;
 }): ManagedResource<Spec> {
@@ -36,7 +36,7 @@ export function serviceResource<Spec>(options: {
         spec: {
           ...(options.headless === true ? { clusterIP: 'None' } : {}),
           ...((options.headless === true && options.publishesOnlyReady?.(scope) !== true) ||
-          options.alsoRoutesTo === 'not ready'
+          options.publishNotReadyAddresses === true
             ? { publishNotReadyAddresses: true }
             : {}),
           selector: {

@@ -35,7 +35,7 @@ interface StatefulSetOptions<Spec> extends ReplicatedWorkloadOptions<Spec> {
    */
   readonly isQuorumCluster?: (spec: Spec) => boolean;
   /** Set if a surplus member leaves the cluster itself before its Pod is deleted. */
-  readonly scaleDownMode?: 'by itself';
+  readonly scaleDownMode?: 'selfRemoval';
 }
 
 /** Declares a StatefulSet with one volume claim template, named `data`. */

@@ -94,7 +94,7 @@ export function findMissingClaim<Spec>(
 ): string | undefined {
   for (let ordinal = ordinals.from; ordinal < ordinals.to; ordinal++) {
     const name = `data-${setName}-${ordinal}`;
-    if (!ownedObjectExists(scope, { id: component, type: Builtin.PersistentVolumeClaim, holds: 'data', name }))
+    if (!ownedObjectExists(scope, { id: component, type: Builtin.PersistentVolumeClaim, retain: true, name }))
       return name;
   }
   return undefined;
@@ -170,7 +170,7 @@ function claimResource<Spec>(
     id: options.id,
     type: Builtin.PersistentVolumeClaim,
     verb: 'claim',
-    holds: 'data',
+    retain: true,
     name: getName,
     watches: (scope) => {
       const name = options.storage(scope.cr.spec).storageClassName;
@@ -386,7 +386,7 @@ function isRecreatedFromTemplate<Spec>(
   const { annotations: desiredAnnotations = {}, labels: desiredLabels = {} } = desired.metadata;
   const matchesTemplate =
     annotations[Annotation.owner] === desiredAnnotations[Annotation.owner] &&
-    annotations[Annotation.proof] === undefined &&
+    annotations[Annotation.signature] === undefined &&
     Object.entries(desiredLabels).every(([name, value]) => labels[name] === value);
   return (
     recordedUid !== undefined &&

@@ -122,7 +122,7 @@ function watchedSecret(
     id,
     type: Builtin.Secret,
     verb: 'require',
-    holds: 'data',
+    retain: true,
     name: (scope) => getName(scope) ?? '',
     watches: (scope) => {
       const name = getName(scope);

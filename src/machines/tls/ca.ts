@@ -20,9 +20,9 @@ export function selfSignedCASecret<Spec>(
     isUnused,
     rotate: { target: id },
     keys: (_, scope) => ({
-      'tls.key': { make: 'signing key', type: keyType },
+      'tls.key': { generate: 'privateKey', type: keyType },
       'tls.crt': {
-        make: 'certificate',
+        generate: 'certificate',
         privateKey: 'tls.key',
         request: { usage: 'ca', subject: caSubject(scope, id), ...certificateValidityPeriod(scope.now, caLifetime) },
       },

@@ -65,10 +65,10 @@ function candidateFromCASecret(scope: RenderContext<TlsSpec>, dnsNames: readonly
     stored === scope.digest(base64(parameters)) && dnsNames.every((dnsName) => served.dnsNames.includes(dnsName));
   return {
     keys: {
-      'tls.key': { make: 'signing key', type: keyType },
-      'tls.crt': { make: 'certificate', privateKey: 'tls.key', request, issuer: source },
-      'ca.crt': { make: 'text', text: caBundle },
-      [parametersKey]: { make: 'text', text: parameters },
+      'tls.key': { generate: 'privateKey', type: keyType },
+      'tls.crt': { generate: 'certificate', privateKey: 'tls.key', request, issuer: source },
+      'ca.crt': { generate: 'text', text: caBundle },
+      [parametersKey]: { generate: 'text', text: parameters },
     },
     caBundle,
     replaceAt: (served) => (isCurrent(served) ? certificateRenewalTime(scope.now, served, lifetime, chain) : 0),
@@ -140,10 +140,10 @@ function candidateFromCertManager(scope: RenderContext<TlsSpec>, dnsNames: reado
   };
   return {
     keys: {
-      'tls.key': { make: 'copy', privateKey: source, key: 'tls.key' },
-      'tls.crt': { make: 'copy', privateKey: source, key: 'tls.crt' },
-      'ca.crt': { make: 'text', text: caBundle },
-      [parametersKey]: { make: 'text', text: JSON.stringify({ copiedFrom: name }) },
+      'tls.key': { generate: 'copy', privateKey: source, key: 'tls.key' },
+      'tls.crt': { generate: 'copy', privateKey: source, key: 'tls.crt' },
+      'ca.crt': { generate: 'text', text: caBundle },
+      [parametersKey]: { generate: 'text', text: JSON.stringify({ copiedFrom: name }) },
     },
     caBundle,
     replaceAt: ({ pem }) => (pem === chain[0]?.pem ? Infinity : 0),

@@ -95,7 +95,7 @@ function planLeaf<Spec>(
   const current = ca.certificate;
   const previous = caCertificates.filter((other) => other.pem !== current.pem && now < earliestExpiryTime([other]));
   const bundle = (...others: readonly ParsedCertificate[]): SecretGenerators => ({
-    'ca.crt': { make: 'text', text: mergePemBundles(current.pem, ...others.map(({ pem }) => pem)) },
+    'ca.crt': { generate: 'text', text: mergePemBundles(current.pem, ...others.map(({ pem }) => pem)) },
   });
   const keys = { ...leafKeys(scope, options, ca), ...bundle(...previous) };
   const reissue = (reason: string): LeafPlan => ({ keys, renewal: { reason } });
@@ -158,8 +158,8 @@ function leafKeys<Spec>(
     ...certificateValidityPeriod(scope.now, options.lifetime ?? leafCertificateLifetime, [ca.certificate]),
   };
   return {
-    'tls.key': { make: 'signing key', type: 'Ed25519' },
-    'tls.crt': { make: 'certificate', privateKey: 'tls.key', request, issuer: ca.source },
+    'tls.key': { generate: 'privateKey', type: 'Ed25519' },
+    'tls.crt': { generate: 'certificate', privateKey: 'tls.key', request, issuer: ca.source },
   };
 }
 

@@ -39,7 +39,7 @@ describe('a flood of unsigned Secrets with the operator label', () => {
     await admin.create(Builtin.Secret, secret('b'));
     await admin.create(
       Builtin.Secret,
-      secret('z-pw', { [Annotation.owner]: 'MariaDB/z', [Annotation.proof]: signature }),
+      secret('z-pw', { [Annotation.owner]: 'MariaDB/z', [Annotation.signature]: signature }),
     );
     await admin.create(Builtin.Secret, secret('c', {}, 'other'));
     await clock.advance(5_000);

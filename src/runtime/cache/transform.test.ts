@@ -247,6 +247,6 @@ describe('possiblyOwnedFilter', () => {
   });
 
   function signedMetadata(owner: string, text: string) {
-    return { annotations: { [Annotation.owner]: owner, [Annotation.proof]: text } };
+    return { annotations: { [Annotation.owner]: owner, [Annotation.signature]: text } };
   }
 });

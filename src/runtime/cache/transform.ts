@@ -59,7 +59,7 @@ export function possiblyOwnedFilter(digest: KeyedDigestFn): (object: KubeObject)
 /** Returns a predicate for whether an object has a valid ownership signature, which only this operator can create. */
 export function ownershipSignatureVerifier(digest: KeyedDigestFn): (object: KubeObject) => boolean {
   return ({ kind, metadata }) => {
-    const { [Annotation.owner]: owner = '', [Annotation.proof]: signature } = metadata.annotations ?? {};
+    const { [Annotation.owner]: owner = '', [Annotation.signature]: signature } = metadata.annotations ?? {};
     const [ownerKind = '', name = ''] = owner.split('/');
     const { namespace = '' } = metadata;
     return (

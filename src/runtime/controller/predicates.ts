@@ -47,9 +47,9 @@ function classifyJobChange(
 ): ChangeSignificance {
   if (isDeepStrictEqual(jobFingerprint(old), jobFingerprint(updated))) return 'none';
   const fingerprintWithoutStatus = (job: KubeObject): unknown => jobFingerprint({ ...job, status: {} });
-  const isDone = jobPhase(updated, []) === 'done';
+  const isDone = jobPhase(updated, []) === 'succeeded';
   // The Pod's success usually arrives before the Job's, so the owner has already acted on it.
-  const wasKnownDone = jobPhase(old, podsOf(old)) === 'done';
+  const wasKnownDone = jobPhase(old, podsOf(old)) === 'succeeded';
   return isDone && wasKnownDone && isDeepStrictEqual(fingerprintWithoutStatus(old), fingerprintWithoutStatus(updated))
     ? 'words'
     : 'news';

@@ -75,7 +75,7 @@ export function readCheckpointSource(
   const isAdoptedOrTracked = (): boolean =>
     isAdoptionAuthorized(cr, found) || isRecordedInStatus(readStatusCheckpoint(cr), id, found);
   const isOwned =
-    annotations[Annotation.proof] === ownershipSignature(signer, 'Secret', secretName) || isAdoptedOrTracked();
+    annotations[Annotation.signature] === ownershipSignature(signer, 'Secret', secretName) || isAdoptedOrTracked();
   const checkpointText = annotations[Annotation.record];
   const hasValidSignature = hasValidCheckpointSignature(checkpointText, sign);
   const isTrusted = isOwned && (hasValidSignature || isAdoptedOrTracked());

@@ -25,12 +25,12 @@ export const injectedCloudBugs: readonly InjectedBug[] = [
   {
     name: 'a phase does not wait for the previous phase',
     workloadPattern: anyControlPlane,
-    injection: injectIntoKinds((kind) => withStepOrder(kind, 'at once')),
+    injection: injectIntoKinds((kind) => withStepOrder(kind, 'parallel')),
   },
   {
     name: 'a deployed phase is not updated while an earlier phase is incomplete',
     workloadPattern: /^control plane (network|change|compute)/,
-    injection: injectIntoKinds((kind) => withStepOrder(kind, 'in turn')),
+    injection: injectIntoKinds((kind) => withStepOrder(kind, 'sequential')),
   },
   {
     name: 'the control plane is Ready as soon as its services exist',
@@ -162,7 +162,7 @@ export const injectedCloudBugs: readonly InjectedBug[] = [
   },
 ];
 
-function withStepOrder(kind: KindDefinition, order: 'at once' | 'in turn'): KindDefinition {
+function withStepOrder(kind: KindDefinition, order: 'parallel' | 'sequential'): KindDefinition {
   if (kind.declaration.kind !== 'OpenStackControlPlane') return kind;
   return transformKindSteps(kind, (steps) => steps.map(([name, step]) => [name, { ...step, order }]));
 }

@@ -90,7 +90,7 @@ export const injectedDataSafetyBugs: readonly InjectedBug[] = [
     name: 'an object that lost its owner reference is never re-adopted',
     workloadPattern: /restored with all|deletion, Orphan, Retain/,
     injection: transformAllResources((resource) =>
-      resource.holds === 'data'
+      resource.retain
         ? resource
         : {
             ...resource,
@@ -161,14 +161,14 @@ function withTransformedObject(
     const hasNoController = found?.metadata.ownerReferences?.some(({ controller }) => controller === true) !== true;
     if (found === undefined || type !== resource.type || ref.name !== resource.name(scope) || !hasNoController)
       return found;
-    return change(found, buildManagedObject(scope, resource, resource.id).metadata.annotations?.[Annotation.proof]);
+    return change(found, buildManagedObject(scope, resource, resource.id).metadata.annotations?.[Annotation.signature]);
   };
   return { ...scope, lookup: { ...scope.lookup, get: get as RenderContext<unknown>['lookup']['get'] } };
 }
 
 function withSignature(object: KubeObject, signature: string | undefined): KubeObject {
-  const { [Annotation.proof]: _, ...annotations } = object.metadata.annotations ?? {};
-  const all = signature === undefined ? annotations : { ...annotations, [Annotation.proof]: signature };
+  const { [Annotation.signature]: _, ...annotations } = object.metadata.annotations ?? {};
+  const all = signature === undefined ? annotations : { ...annotations, [Annotation.signature]: signature };
   return { ...object, metadata: { ...object.metadata, annotations: all } };
 }
 

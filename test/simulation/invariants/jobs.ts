@@ -188,7 +188,7 @@ export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
   function recordInvalidations(object: KubeObject): void {
     const checkpoint = JSON.parse(object.metadata.annotations?.[Annotation.record] ?? '{}') as { jobs?: object };
     for (const [id, key] of Object.entries(checkpoint.jobs ?? {}))
-      if (getPath(key, 'overtaken') !== undefined) invalidatedJobs.add(`${resourceKeyOf(object)}/${id}`);
+      if (getPath(key, 'invalidatedBy') !== undefined) invalidatedJobs.add(`${resourceKeyOf(object)}/${id}`);
   }
 
   return {

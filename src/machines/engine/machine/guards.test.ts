@@ -12,7 +12,7 @@ import { formatGuardClause, evaluateGuardClause } from './guards.ts';
 
 const machineInput = (
   lifecycle: MachineInput['lifecycle'],
-  progress: MachineInput['steps'][string]['health'] = 'todo',
+  progress: MachineInput['steps'][string]['progress'] = 'todo',
 ): MachineInput => ({
   lifecycle,
   steps: {
@@ -50,7 +50,7 @@ describe('evaluateGuardClause', () => {
     expect(evaluateGuardClause({ name: 'done', step: 'DBSynced' }, machineInput('live', 'working'))).toEqual({
       term: 'done(DBSynced)',
       holds: false,
-      read: { path: 'DBSynced.is', value: 'working', wanted: 'done', object: 'Job/x' },
+      read: { path: 'DBSynced.progress', value: 'working', wanted: 'done', object: 'Job/x' },
       because: 'Job/x is running',
     });
     expect(evaluateGuardClause({ name: 'not', is: 'deleting' }, machineInput('paused'))).toEqual({

@@ -68,10 +68,10 @@ export function evaluateGuardClause(clause: GuardClause, input: MachineInput): G
       const status = getStepStatus(clause.step, input);
       return {
         term: formatGuardClause(clause),
-        holds: (status.health === 'done') === (clause.name === 'done'),
+        holds: (status.progress === 'done') === (clause.name === 'done'),
         read: {
-          path: `${clause.step}.is`,
-          value: status.health,
+          path: `${clause.step}.progress`,
+          value: status.progress,
           wanted: clause.name === 'done' ? 'done' : 'not done',
           ...involvedObjectField(status),
         },

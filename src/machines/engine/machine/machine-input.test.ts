@@ -6,7 +6,7 @@ import { aggregateStep, type StepStatus } from './machine-input.ts';
 
 const action = { verb: 'delete', why: 'for the test' } as unknown as Action;
 const unreadyDependency: StepStatus = {
-  health: 'blocked',
+  progress: 'blocked',
   healthy: false,
   reason: 'DependencyNotReady',
   message: 'MariaDB/x is not Ready',
@@ -146,15 +146,19 @@ describe('aggregateStep', () => {
   ])(
     'returns $progress, healthy: $healthy, $reason for $observations.length observations and dependency $dependency.reason',
     (row) => {
-      const { health, healthy, reason } = aggregateStep(row.observations, row.dependency);
-      expect({ is: health, healthy, reason }).toEqual({ is: row.progress, healthy: row.healthy, reason: row.reason });
+      const { progress, healthy, reason } = aggregateStep(row.observations, row.dependency);
+      expect({ progress, healthy, reason }).toEqual({
+        progress: row.progress,
+        healthy: row.healthy,
+        reason: row.reason,
+      });
     },
   );
 
   it('is done if and only if every resource is completed', () => {
     fc.assert(
       fc.property(observationLists, dependencyStatuses, (observations, dependency) => {
-        expect(aggregateStep(observations, dependency).health === 'done').toBe(
+        expect(aggregateStep(observations, dependency).progress === 'done').toBe(
           observations.every((each) => each.completed),
         );
       }),
@@ -181,7 +185,7 @@ describe('aggregateStep', () => {
         dependencyStatuses,
         ([observations, shuffled], dependency) => {
           const [a, b] = [aggregateStep(observations, dependency), aggregateStep(shuffled, dependency)];
-          expect([a.health, a.healthy, a.reason]).toEqual([b.health, b.healthy, b.reason]);
+          expect([a.progress, a.healthy, a.reason]).toEqual([b.progress, b.healthy, b.reason]);
         },
       ),
     );
@@ -191,7 +195,7 @@ describe('aggregateStep', () => {
     fc.assert(
       fc.property(observationLists, dependencyStatuses, (observations, dependency) => {
         const status = aggregateStep(observations, dependency);
-        if (status.health === 'done') return;
+        if (status.progress === 'done') return;
         const candidates = [
           ...observations.filter((each) => !each.completed),
           ...(dependency === undefined ? [] : [dependency]),
@@ -203,7 +207,7 @@ describe('aggregateStep', () => {
 
   it('ignores completed resources when it reports on an incomplete step', () => {
     const status = aggregateStep([observation('failed', true), observation('absent')], undefined);
-    expect(status).toMatchObject({ health: 'todo', involvedObject: { name: 'absent' } });
+    expect(status).toMatchObject({ progress: 'todo', involvedObject: { name: 'absent' } });
   });
 
   it('is stalled only if the most severe observation is stalled', () => {
@@ -220,7 +224,7 @@ describe('aggregateStep', () => {
     const withWarning = observation('progressing', false, { warning: true, message: 'no such image' });
     const stalled = observation('progressing', false, { stalled: true, message: 'manual action required' });
     expect(aggregateStep([plain, withWarning], undefined)).toMatchObject({
-      health: 'working',
+      progress: 'working',
       message: 'no such image',
     });
     expect(aggregateStep([plain, withWarning, stalled], undefined)).toMatchObject({

@@ -14,7 +14,7 @@ export const stepProgressValues = [
 
 /** The aggregated status of a step's managed resources, with the object that determines it. */
 export interface StepStatus {
-  readonly health: StepProgress;
+  readonly progress: StepProgress;
   /** False if the step is not done, or if it is done but one of its resources is currently unhealthy. */
   readonly healthy: boolean;
   readonly reason: string;
@@ -52,7 +52,7 @@ export interface MachineInput {
  */
 export function firstUnhealthyStep({ steps, failure }: MachineInput): readonly [string, StepStatus] | undefined {
   if (failure !== undefined) return ['failure', failure];
-  return Object.entries(steps).find(([, step]) => step.health === 'done' && !step.healthy);
+  return Object.entries(steps).find(([, step]) => step.progress === 'done' && !step.healthy);
 }
 
 const severityOrder = ['failed', 'lost', 'blocked', 'progressing', 'absent', 'ready'] as const;
@@ -75,13 +75,13 @@ export function aggregateStep(
       blocking.filter((observation) => observation.health !== 'ready' || observation.action !== undefined),
     );
     if (unhealthy !== undefined && unhealthy.health !== 'ready')
-      return { ...statusDetails(unhealthy), health: 'done', healthy: false };
-    if (dependencyStatus !== undefined) return { ...dependencyStatus, health: 'done', healthy: false };
+      return { ...statusDetails(unhealthy), progress: 'done', healthy: false };
+    if (dependencyStatus !== undefined) return { ...dependencyStatus, progress: 'done', healthy: false };
     if (unhealthy !== undefined) {
       const why = unhealthy.action !== undefined && 'why' in unhealthy.action ? `; ${unhealthy.action.why}` : '';
       return {
         ...statusDetails(unhealthy),
-        health: 'done',
+        progress: 'done',
         healthy: false,
         reason: 'Drifted',
         message: `${unhealthy.message}${why}`,
@@ -91,20 +91,20 @@ export function aggregateStep(
       .filter((observation) => observation.reason !== 'NotNeeded')
       .map((observation) => observation.message);
     return {
-      health: 'done',
+      progress: 'done',
       healthy: true,
       reason: 'Done',
       message: messages.join('; ') || 'This step has nothing to create for the current spec',
     };
   }
   if (incomplete.health === 'failed' || incomplete.health === 'lost')
-    return { ...statusDetails(incomplete), health: incomplete.health, healthy: false };
+    return { ...statusDetails(incomplete), progress: incomplete.health, healthy: false };
   // A problem that needs manual intervention is reported before a dependency, which may recover automatically.
   if (dependencyStatus !== undefined && incomplete.stalled !== true) return dependencyStatus;
-  if (incomplete.health === 'blocked') return { ...statusDetails(incomplete), health: 'blocked', healthy: false };
+  if (incomplete.health === 'blocked') return { ...statusDetails(incomplete), progress: 'blocked', healthy: false };
   // A terminating PVC blocks the rollout. The status must show it, because deleting the Pod would delete the data.
   const cause = blocking.find(({ reason }) => reason === 'VolumeTerminating') ?? incomplete;
-  return { ...statusDetails(cause), health: incomplete.health === 'absent' ? 'todo' : 'working', healthy: false };
+  return { ...statusDetails(cause), progress: incomplete.health === 'absent' ? 'todo' : 'working', healthy: false };
 }
 
 /**
@@ -120,7 +120,7 @@ function mostSevere(observations: readonly Observation[]): Observation | undefin
   return undefined;
 }
 
-function statusDetails(observation: Observation): Omit<StepStatus, 'health' | 'healthy'> {
+function statusDetails(observation: Observation): Omit<StepStatus, 'progress' | 'healthy'> {
   const { reason, message, involvedObject, since } = observation;
   return {
     reason,
@@ -137,5 +137,5 @@ function statusDetails(observation: Observation): Omit<StepStatus, 'health' | 'h
 
 /** Creates a minimal step status, for tests and for steps that need no work. */
 export function createStepStatus(progress: StepProgress, message = progress as string): StepStatus {
-  return { health: progress, healthy: progress === 'done', reason: progress === 'done' ? 'Done' : 'Waiting', message };
+  return { progress, healthy: progress === 'done', reason: progress === 'done' ? 'Done' : 'Waiting', message };
 }

@@ -182,8 +182,8 @@ function deletingState(): object {
  */
 function effectsForSteps(kind: KindDefinition, count: number): MachineEffect[] {
   const completedSteps = kind.stepNames.slice(0, Math.max(0, count - 1));
-  const canStartEarly = (order: ReconcileStep<unknown>['order'] = 'in turn'): boolean =>
-    typeof order === 'object' ? completedSteps.includes(order.after) : order !== 'in turn';
+  const canStartEarly = (order: ReconcileStep<unknown>['order'] = 'sequential'): boolean =>
+    typeof order === 'object' ? completedSteps.includes(order.after) : order !== 'sequential';
   const steps = Object.values(kind.plan.steps).filter(({ order }, index) => index < count || canStartEarly(order));
   return [
     ...steps.flatMap((step) =>

@@ -33,7 +33,7 @@ export function dependencyNotReady(dependency: ResolvedDependency): StepStatus |
   const involvedObject = { kind: dependency.kind, name: dependency.name };
   const objectName = `${dependency.kind}/${dependency.name}`;
   const blocked = (message: string, since?: number): StepStatus => ({
-    health: 'blocked',
+    progress: 'blocked',
     healthy: false,
     reason: 'DependencyNotReady',
     message,

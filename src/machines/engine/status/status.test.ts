@@ -78,13 +78,13 @@ const transitionRecord = (to: string, why = 'because'): TransitionRecord => ({
   why,
 });
 const unhealthy: StepStatus = {
-  health: 'done',
+  progress: 'done',
   healthy: false,
   reason: 'Degraded',
   message: 'Deployment/keystone-api: 0 of 1 replicas available',
 };
 const incomplete: StepStatus = {
-  health: 'working',
+  progress: 'working',
   healthy: false,
   reason: 'JobRunning',
   message: 'Job/keystone-db-sync is running',

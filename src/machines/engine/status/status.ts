@@ -24,7 +24,7 @@ export interface ActionFailure {
 
 /** Converts an action failure to a failed step status, so that the resource counts as unhealthy. */
 export function failureToStepStatus({ reason, message, terminal }: ActionFailure): StepStatus {
-  return { health: 'failed', healthy: false, reason, message, warning: true, ...(terminal ? { stalled: true } : {}) };
+  return { progress: 'failed', healthy: false, reason, message, warning: true, ...(terminal ? { stalled: true } : {}) };
 }
 
 const maxHistoryLength = 20;
@@ -172,12 +172,13 @@ export function findReadinessBlocker(
   failure?: ActionFailure,
 ): Blocker | undefined {
   if (observed.machineInput.lifecycle === 'deleting') {
-    const incomplete = Object.values(observed.machineInput.deletion).find((step) => step.health !== 'done');
+    const incomplete = Object.values(observed.machineInput.deletion).find((step) => step.progress !== 'done');
     return failure === undefined ? incomplete : failureToStepStatus(failure);
   }
   const steps = kind.stepNames.map((name) => observed.machineInput.steps[name]);
   const incomplete =
-    steps.find((step) => step !== undefined && step.health !== 'done') ?? steps.find((step) => step?.healthy === false);
+    steps.find((step) => step !== undefined && step.progress !== 'done') ??
+    steps.find((step) => step?.healthy === false);
   if (observed.machineInput.lifecycle === 'paused' && incomplete !== undefined) {
     return { reason: 'Paused', message: `Reconciliation is paused; ${incomplete.message}` };
   }
@@ -260,10 +261,10 @@ function stepCondition(kind: KindDefinition, name: string, observed: ObservedSta
   const step = observed.machineInput.steps[name];
   if (step === undefined)
     return { type: name, status: 'Unknown', reason: 'Unknown', message: 'This step has not been evaluated yet' };
-  if (step.health === 'done' && step.healthy)
+  if (step.progress === 'done' && step.healthy)
     return { type: name, status: 'True', reason: 'Done', message: step.message };
-  const incomplete = kind.stepNames.find((other) => observed.machineInput.steps[other]?.health !== 'done');
-  if (step.health === 'todo' && incomplete !== undefined && incomplete !== name) {
+  const incomplete = kind.stepNames.find((other) => observed.machineInput.steps[other]?.progress !== 'done');
+  if (step.progress === 'todo' && incomplete !== undefined && incomplete !== name) {
     return { type: name, status: 'False', reason: 'Waiting', message: `Waiting for step ${incomplete} to complete` };
   }
   return { type: name, status: 'False', reason: step.reason, message: step.message };
@@ -300,7 +301,7 @@ export function buildTransitionRecords(
  */
 function describeStepCause(step: string, status: StepStatus | undefined): string {
   if (status === undefined) return step;
-  return status.health === 'done' && !status.healthy
+  return status.progress === 'done' && !status.healthy
     ? `Step ${step} completed earlier but is unhealthy now (${status.message})`
     : status.message;
 }

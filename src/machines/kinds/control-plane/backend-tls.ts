@@ -113,7 +113,7 @@ function backendTlsPolicyResource(id: string, api: string, service: string): Man
         !ownedObjectExists(scope, {
           id: caBundleId,
           type: Builtin.ConfigMap,
-          holds: 'nothing',
+          retain: false,
           name: configMapRef.name,
         })
       )

@@ -79,7 +79,7 @@ export function isExposureSlotOwned(
   return ownedObjectExists(scope, {
     id,
     type: method.type,
-    holds: 'nothing',
+    retain: false,
     name: managedResourceName(scope, suffix),
   });
 }

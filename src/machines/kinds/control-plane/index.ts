@@ -308,7 +308,7 @@ function phaseStep(
 ): ReconcileStep<Spec, never> {
   return {
     description,
-    order: 'kept',
+    order: 'sticky',
     resources: [...extraResources, ...components.map((component) => componentResource<Spec>(component))],
   };
 }
@@ -398,7 +398,7 @@ export const openStackControlPlane = defineKind(
       ),
       PublicEndpointsReady: {
         description: 'The APIs are exposed outside the cluster, if spec.endpoints.public is set.',
-        order: 'at once',
+        order: 'parallel',
         resources: [...publicEndpointResources(apis), ...backendTlsResources(apis)],
       },
     },

@@ -192,12 +192,12 @@ export const keystone = defineKind(
           }),
           generatedSecret<Spec>({
             id: 'fernet-keys',
-            keys: (cr) => ({ '0': { make: 'fernet', keep: requiredFernetKeyCount(cr) } }),
+            keys: (cr) => ({ '0': { generate: 'fernet', keep: requiredFernetKeyCount(cr) } }),
             rotate: { target: 'fernet-keys', everyHours: (cr) => cr.fernetKeyRotationInterval },
           }),
           generatedSecret<Spec>({
             id: 'credential-keys',
-            keys: { '0': { make: 'fernet', keep: 3 } },
+            keys: { '0': { generate: 'fernet', keep: 3 } },
             findDependentData: describeExistingDatabase,
             encryptsData: true,
           }),

@@ -66,7 +66,7 @@ export function computeNodeDaemonSet<Spec extends ComputeNodeSpec>(options: {
         kollaPodSpec(scope, {
           nodeSelector: computeNodeSelector(scope),
           tolerations: scope.cr.spec.tolerations,
-          hostNamespaces: 'everything',
+          hostNamespaces: 'all',
           initContainers: [
             {
               name: 'instances',

@@ -305,7 +305,7 @@ function databaseResources(database: OvnDatabaseServer): ManagedResource<Spec>[]
  * Python library, which does not resolve DNS names.
  */
 function memberServices({ id, port, replicas }: OvnDatabaseServer): ManagedResource<Spec> {
-  const common = { workloadId: id, ports: { ovsdb: port }, alsoRoutesTo: 'not ready' } as const;
+  const common = { workloadId: id, ports: { ovsdb: port }, publishNotReadyAddresses: true } as const;
   const single = serviceResource<Spec>({ ...common, id: `${id}-member`, suffix: `${id}-0` });
   const perMember = resourcePerName<Spec>({
     id: `${id}-member`,

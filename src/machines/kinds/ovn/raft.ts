@@ -20,7 +20,7 @@ export interface OvnDatabase<Spec> {
 }
 
 /** On scale-down, a Raft member removes itself from the cluster before its Pod is deleted. */
-export const raftScaleDownMode = 'by itself';
+export const raftScaleDownMode = 'selfRemoval';
 
 /** Declares the member count Secret and the PodDisruptionBudget of a Raft cluster. */
 export function raftClusterResources<Spec>(

@@ -22,7 +22,7 @@ export const rabbitmqStatefulSetOptions = {
   id: 'server',
   suffix: '',
   replicas: (cr: RabbitmqClusterSpec) => cr.replicas,
-  scaleDownMode: 'by itself',
+  scaleDownMode: 'selfRemoval',
 } as const;
 
 const distributionPort = 25672;
