@@ -26,7 +26,7 @@ export async function buildKubectlPlugin(file: string): Promise<void> {
     define: {
       'process.env.NODE_ENV': '"production"',
       'import.meta.dirname': '""',
-      DRAWINGS: JSON.stringify(Object.fromEntries(loadDiagrams(kinds, findDiagramDirectory()))),
+      BUNDLED_DIAGRAMS: JSON.stringify(Object.fromEntries(loadDiagrams(kinds, findDiagramDirectory()))),
     },
     plugins: [inlineAssets],
     minifySyntax: true,
