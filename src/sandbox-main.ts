@@ -58,7 +58,7 @@ export async function runInSandbox(options: SandboxOptions): Promise<number> {
   const world = startSimulatedCluster({
     clock,
     random: systemRandom,
-    delays: 'real-looking',
+    delays: 'realistic',
     speed: () => options.speed,
     nodes,
   });

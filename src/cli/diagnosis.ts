@@ -43,11 +43,11 @@ export interface ResourceDiagnosis {
   /** When the root-cause resource stopped being Ready. Absent if it has never been Ready. */
   readonly wasReadyUntil?: string;
   /** The most recent spec change or rotation request. Absent if the resource has been Ready since then. */
-  readonly changed?: FieldManagerWrite & { readonly what: 'spec' | 'rotation' };
+  readonly changed?: FieldManagerWrite & { readonly type: 'spec' | 'rotation' };
   /** The resources that this resource blocks, directly or transitively, as `Kind/name`. */
   readonly blocks: readonly string[];
   /** Other resources with the same root cause, as `Kind/name`. */
-  readonly similar: readonly string[];
+  readonly sameCause: readonly string[];
   readonly advice?: SuggestedAction;
 }
 
@@ -94,7 +94,7 @@ export function diagnoseResource(
     ...(wasReadyUntil === undefined ? {} : { wasReadyUntil }),
     ...(changed === undefined ? {} : { changed }),
     blocks: entries.filter((other) => other !== entry && isBlockedBy(other, entry, entries)).map(kindAndName),
-    similar: [],
+    sameCause: [],
     ...(advice === undefined || summary.ready === 'True' ? {} : { advice }),
   };
 }
@@ -113,7 +113,8 @@ export function listMissingCapabilities(entries: readonly ResourceEntry[]): stri
 function withPodCause(summary: ResourceSummary, pod: PodReport | undefined): ResourceSummary {
   const { cause } = summary;
   if (cause === undefined || pod === undefined) return summary;
-  const reason = pod.lostNode === undefined || cause.reason === 'MemberMissing' ? cause.reason : 'PodStuckTerminating';
+  const reason =
+    pod.unreachableNode === undefined || cause.reason === 'MemberMissing' ? cause.reason : 'PodStuckTerminating';
   return { ...summary, cause: { ...cause, kind: 'Pod', name: pod.name, reason } };
 }
 
@@ -128,18 +129,18 @@ export function findRootCauseEntry(entry: ResourceEntry, entries: readonly Resou
 
 /**
  * Merges diagnoses that share a cause: the same blocking object, the same unreachable node, or unschedulable Pods. The
- * first diagnosis of each group is kept and lists the others in `similar`.
+ * first diagnosis of each group is kept and lists the others in `sameCause`.
  */
 export function mergeDiagnosesByCause(roots: readonly ResourceDiagnosis[]): ResourceDiagnosis[] {
   const groups = Map.groupBy(roots, ({ namespace, root, pod, kind, name }) => {
-    if (pod?.lostNode !== undefined) return `Node/${pod.lostNode.name}`;
+    if (pod?.unreachableNode !== undefined) return `Node/${pod.unreachableNode.name}`;
     if (root === undefined) return `${namespace}/${kind}/${name}`;
     return root.reason === 'Unschedulable' ? root.reason : `${namespace}/${root.kind}/${root.name}/${root.reason}`;
   });
   return [...groups.values()].flatMap(([first, ...others]) => {
     if (first === undefined) return [];
     const blocks = new Set([first, ...others].flatMap((diagnosis) => diagnosis.blocks));
-    return [{ ...first, blocks: [...blocks], similar: others.map(({ kind, name }) => `${kind}/${name}`) }];
+    return [{ ...first, blocks: [...blocks], sameCause: others.map(({ kind, name }) => `${kind}/${name}`) }];
   });
 }
 
@@ -178,7 +179,7 @@ function findRecentChange(
 ): ResourceDiagnosis['changed'] {
   const [spec, rotation] = [findLastSpecWrite(cr), findLastRotationRequest(cr)];
   const isRotation = rotation !== undefined && (spec === undefined || spec.at < rotation.at);
-  const change = isRotation ? { ...rotation, what: 'rotation' as const } : spec && { ...spec, what: 'spec' as const };
+  const change = isRotation ? { ...rotation, type: 'rotation' as const } : spec && { ...spec, type: 'spec' as const };
   // The API server records times with a resolution of one second.
   if (change === undefined || Date.parse(change.at) <= lastReadyTimeMs(cr)) return undefined;
   const { owner, namespace } = summary;
@@ -228,9 +229,9 @@ export interface DependencyTree {
   /** False if the resource is referenced but does not exist. */
   readonly exists: boolean;
   /** True if the resource and its subtree already appear earlier in the tree. */
-  readonly again?: boolean;
-  readonly uses: readonly DependencyTree[];
-  /** The object that blocks this resource, as `Kind/name`. Absent if that object is listed in `uses`. */
+  readonly repeated?: boolean;
+  readonly children: readonly DependencyTree[];
+  /** The object that blocks this resource, as `Kind/name`. Absent if that object is listed in `children`. */
   readonly blockedBy?: string;
 }
 
@@ -252,18 +253,18 @@ function buildSubtree(
   const { kind, name, namespace, health, state, waitingFor, ready } = entry.summary;
   const isRepeated = seen.has(entry);
   seen.add(entry);
-  const uses = (isCollapsed ? [] : listComponentsAndDependencies(entry, entries)).flatMap(
+  const children = (isCollapsed ? [] : listComponentsAndDependencies(entry, entries)).flatMap(
     ({ step, ...ref }): DependencyTree[] => {
       const found = findEntry(entries, namespace, ref);
       const stepField = step === undefined ? {} : { step };
-      if (found === undefined) return [{ ...ref, ...stepField, exists: false, uses: [] }];
+      if (found === undefined) return [{ ...ref, ...stepField, exists: false, children: [] }];
       return isRoot || found.summary.ready !== 'True' ? [{ ...buildSubtree(found, entries, seen), ...stepField }] : [];
     },
   );
   const blocker = isRepeated || ready === 'True' ? undefined : getBlockingObject(entry.summary);
   const isBlockerInTree =
     blocker !== undefined &&
-    uses.some((dependency) => dependency.kind === blocker.kind && dependency.name === blocker.name);
+    children.some((dependency) => dependency.kind === blocker.kind && dependency.name === blocker.name);
   return {
     kind,
     name,
@@ -271,8 +272,8 @@ function buildSubtree(
     state,
     ...(waitingFor === undefined ? {} : { waitingFor }),
     exists: true,
-    ...(isRepeated ? { again: true } : {}),
-    uses,
+    ...(isRepeated ? { repeated: true } : {}),
+    children,
     ...(blocker === undefined || isBlockerInTree ? {} : { blockedBy: `${blocker.kind}/${blocker.name}` }),
   };
 }

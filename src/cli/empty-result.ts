@@ -11,7 +11,7 @@ export async function explainEmptyResult(
   namespace: string | undefined,
 ): Promise<CommandError> {
   const countsByNamespace = await countResourcesByNamespace(client, kinds);
-  if (countsByNamespace === 'unknown')
+  if (countsByNamespace === 'crdsMissing')
     return new CommandError(
       'The CRDs are not installed in this cluster. To install the CRDs and the operator, run: ' +
         'kubectl apply --server-side -k crds/ && kubectl apply -k config/',
@@ -28,13 +28,13 @@ export async function explainEmptyResult(
 }
 
 /**
- * Counts the custom resources in each namespace, and skips kinds that the user may not list. Returns `'unknown'` if
+ * Counts the custom resources in each namespace, and skips kinds that the user may not list. Returns `'crdsMissing'` if
  * none of the CRDs is installed.
  */
 async function countResourcesByNamespace(
   client: KubeClient,
   kinds: readonly KindDefinition[],
-): Promise<ReadonlyMap<string, number> | 'unknown'> {
+): Promise<ReadonlyMap<string, number> | 'crdsMissing'> {
   const countsByNamespace = new Map<string, number>();
   const results = await Promise.all(
     kinds.map(async ({ type }) => {
@@ -44,15 +44,15 @@ async function countResourcesByNamespace(
           const { namespace = '' } = metadata;
           countsByNamespace.set(namespace, (countsByNamespace.get(namespace) ?? 0) + 1);
         }
-        return 'read';
+        return 'installed';
       } catch (error) {
-        if (isApiError(error, 'NotFound')) return 'unknown';
-        if (isApiError(error, 'Forbidden')) return 'read';
+        if (isApiError(error, 'NotFound')) return 'crdsMissing';
+        if (isApiError(error, 'Forbidden')) return 'installed';
         throw error;
       }
     }),
   );
-  return results.every((result) => result === 'unknown') ? 'unknown' : countsByNamespace;
+  return results.every((result) => result === 'crdsMissing') ? 'crdsMissing' : countsByNamespace;
 }
 
 async function namespaceExists(client: KubeClient, name: string): Promise<boolean> {

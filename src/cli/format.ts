@@ -135,13 +135,13 @@ const recoveryMessages = {
 
 /** Formats the root cause, the blocked resources and the suggested action. */
 function formatDiagnosisDetails(
-  { cause, root, pod, blocks, similar, advice, ...diagnosis }: ResourceDiagnosis,
+  { cause, root, pod, blocks, sameCause, advice, ...diagnosis }: ResourceDiagnosis,
   now: number,
 ): string {
   const causeChain = [
-    ...[...(cause?.through ?? []), ...(root === undefined ? [] : [root])].map(({ kind, name }) => `${kind}/${name}`),
+    ...[...(cause?.chain ?? []), ...(root === undefined ? [] : [root])].map(({ kind, name }) => `${kind}/${name}`),
     ...(pod === undefined ? [] : [`Pod/${pod.name}`]),
-    ...(pod?.lostNode === undefined ? [] : [`Node/${pod.lostNode.name}`]),
+    ...(pod?.unreachableNode === undefined ? [] : [`Node/${pod.unreachableNode.name}`]),
   ];
   const rows: [string, string | undefined][] = [
     [
@@ -154,16 +154,16 @@ function formatDiagnosisDetails(
     ['Since:', root === undefined ? undefined : formatTimeWithAge(root.since, now)],
     [
       'Last exit:',
-      pod?.ended &&
-        `${formatTimeWithAge(pod.ended.at, now)}, exit code ${pod.ended.exitCode}${pod.ended.reason === 'OOMKilled' ? ' (out of memory)' : ''}, ${pluralize(pod.restarts, 'restart')}${pod.container === undefined ? '' : `, container ${pod.container}`}`,
+      pod?.lastTermination &&
+        `${formatTimeWithAge(pod.lastTermination.at, now)}, exit code ${pod.lastTermination.exitCode}${pod.lastTermination.reason === 'OOMKilled' ? ' (out of memory)' : ''}, ${pluralize(pod.restarts, 'restart')}${pod.container === undefined ? '' : `, container ${pod.container}`}`,
     ],
-    ['Terminating:', pod?.endsSince && formatGracePeriod(pod.endsSince, now)],
+    ['Terminating:', pod?.deletionTimestamp && formatGracePeriod(pod.deletionTimestamp, now)],
     [
       'Probe failure:',
       pod?.probe &&
         `${formatTimeWithAge(pod.probe.at, now)}, ${pluralize(pod.probe.count, 'time')}: ${pod.probe.message}`,
     ],
-    ['Node:', pod?.lostNode && `Unreachable since ${formatTimeWithAge(pod.lostNode.since, now)}`],
+    ['Node:', pod?.unreachableNode && `Unreachable since ${formatTimeWithAge(pod.unreachableNode.since, now)}`],
     ['Recent change:', formatRecentChange(diagnosis, now)],
     [
       'Recovery:',
@@ -171,7 +171,7 @@ function formatDiagnosisDetails(
         ? undefined
         : recoveryMessages[root.needs === 'Wait' && diagnosis.health === 'failed' ? 'Retry' : root.needs],
     ],
-    ['Same cause:', similar.length === 0 ? undefined : similar.join(', ')],
+    ['Same cause:', sameCause.length === 0 ? undefined : sameCause.join(', ')],
     ['Blocks:', blocks.length === 0 ? undefined : blocks.join(', ')],
   ];
   const details = formatTable(rows.flatMap(([name, value]) => (value === undefined ? [] : [[`  ${name}`, value]])));
@@ -202,7 +202,7 @@ function formatRecentChange(
     leadTimeMs < 0
       ? `at ${formatTimeWithAge(changed.at, now)}`
       : `${formatDuration(leadTimeMs)} before the resource became not Ready`;
-  return `${changed.what === 'spec' ? 'The spec was changed' : 'A rotation was requested'} by ${changed.by} ${timing}.`;
+  return `${changed.type === 'spec' ? 'The spec was changed' : 'A rotation was requested'} by ${changed.by} ${timing}.`;
 }
 
 /** A change counts as a possible cause if it occurred at most this long before the resource became not Ready. */
@@ -235,7 +235,7 @@ export function formatOperatorDownWarning(
   now: number,
 ): string {
   const warning =
-    operatorHealth.state === 'silent' && operatorHealth.since !== undefined
+    operatorHealth.state === 'unresponsive' && operatorHealth.since !== undefined
       ? `The last heartbeat of the operator was at ${formatTimeWithAge(operatorHealth.since, now)}. The status below may be out of date.`
       : 'No operator has run in this cluster, so the status below is not being updated.';
   return sanitizeForTerminal(
@@ -251,7 +251,7 @@ export function formatOperatorDownWarning(
 
 /** Formats the output of `kubectl openstack trace` as an indented tree. */
 export function formatDependencyTree(tree: DependencyTree, indent = ''): string {
-  const { kind, name, health, state, waitingFor, uses, blockedBy } = tree;
+  const { kind, name, health, state, waitingFor, children, blockedBy } = tree;
   const childIndent = `${indent}   `;
   const waitingText = waitingFor === undefined ? '' : `  ${waitingFor}`;
   const glyph = healthGlyphs[(health ?? 'failed') as ResourceHealth];
@@ -259,9 +259,9 @@ export function formatDependencyTree(tree: DependencyTree, indent = ''): string 
     ? tree.step === undefined
       ? `${glyph} ${kind}/${name}  does not exist`
       : `  ${kind}/${name}  not created yet`
-    : `${glyph} ${kind}/${name}  ${tree.again === true ? '(see above)' : `${state}${waitingText}`}`;
-  const lines = uses.map((child, index) => {
-    const startsNewStep = child.step !== undefined && child.step !== uses[index - 1]?.step;
+    : `${glyph} ${kind}/${name}  ${tree.repeated === true ? '(see above)' : `${state}${waitingText}`}`;
+  const lines = children.map((child, index) => {
+    const startsNewStep = child.step !== undefined && child.step !== children[index - 1]?.step;
     const title = startsNewStep ? `${childIndent}${child.step}\n` : '';
     return `${title}${formatDependencyTree(child, child.step === undefined ? childIndent : `${childIndent}   `)}`;
   });

@@ -10,13 +10,13 @@ export const defaultOperatorName = 'openstack-operator';
 
 /** Whether the operator is running, according to its leader Lease. */
 export type OperatorHealth =
-  | { readonly state: 'there'; readonly renewedAt: string }
+  | { readonly state: 'running'; readonly renewedAt: string }
   /** The Lease is no longer renewed. `since` is the time of the last renewal. */
-  | { readonly state: 'silent'; readonly since?: string }
+  | { readonly state: 'unresponsive'; readonly since?: string }
   /** The Lease does not exist, so no operator has been the leader in this namespace. */
-  | { readonly state: 'absent' }
+  | { readonly state: 'notFound' }
   /** The user lacks permission to read the Lease. */
-  | { readonly state: 'unread' };
+  | { readonly state: 'forbidden' };
 
 interface Lease extends KubeObject {
   readonly spec?: {
@@ -43,18 +43,18 @@ export async function checkOperatorHealth(
   const readLease = () => client.get<Lease>(Builtin.Lease, { namespace, name: defaultOperatorName });
   try {
     const first = await readLease();
-    if (isLeaseFresh(first, clock.now())) return { state: 'there', renewedAt: first.spec?.renewTime ?? '' };
+    if (isLeaseFresh(first, clock.now())) return { state: 'running', renewedAt: first.spec?.renewTime ?? '' };
     for (let attempt = 0; attempt < 4; attempt++) {
       await sleep(clock, 1000);
       const { spec } = await readLease();
       if (!!spec?.holderIdentity && spec.renewTime !== first.spec?.renewTime)
-        return { state: 'there', renewedAt: new Date(clock.now()).toISOString() };
+        return { state: 'running', renewedAt: new Date(clock.now()).toISOString() };
     }
     const since = first.spec?.renewTime;
-    return since === undefined ? { state: 'silent' } : { state: 'silent', since };
+    return since === undefined ? { state: 'unresponsive' } : { state: 'unresponsive', since };
   } catch (error) {
-    if (isApiError(error, 'NotFound')) return { state: 'absent' };
-    if (isApiError(error, 'Forbidden')) return { state: 'unread' };
+    if (isApiError(error, 'NotFound')) return { state: 'notFound' };
+    if (isApiError(error, 'Forbidden')) return { state: 'forbidden' };
     throw error;
   }
 }

@@ -11,15 +11,15 @@ import { summarizeEvents } from '../web/events.ts';
 export interface PodReport {
   readonly name: string;
   /** The Pod's `deletionTimestamp`, which is the end of its termination grace period. */
-  readonly endsSince?: string;
+  readonly deletionTimestamp?: string;
   readonly container?: string;
   readonly restarts: number;
   /** The most recent termination of the container. */
-  readonly ended?: { readonly at: string; readonly exitCode: number; readonly reason: string };
+  readonly lastTermination?: { readonly at: string; readonly exitCode: number; readonly reason: string };
   /** The most recent probe failure. */
   readonly probe?: { readonly at: string; readonly message: string; readonly count: number };
   /** The Pod's node, if that node is not Ready. */
-  readonly lostNode?: { readonly name: string; readonly since: string };
+  readonly unreachableNode?: { readonly name: string; readonly since: string };
 }
 
 /** How long before the Pod became unready a probe failure still counts as the cause. */
@@ -76,25 +76,25 @@ export async function fetchPodReport(
   const probe = summarizeEvents(events).find(
     ({ reason, at }) => reason === 'Unhealthy' && !(Date.parse(at) < unreadySince - probeLagMs),
   );
-  const lostNode = await findUnreachableNode(client, pod.spec?.nodeName);
+  const unreachableNode = await findUnreachableNode(client, pod.spec?.nodeName);
   // A DaemonSet rollout skips lost nodes, so this Pod is not the cause.
-  if (lostNode !== undefined && getControllerRef(pod)?.kind === Builtin.DaemonSet.kind) return undefined;
+  if (unreachableNode !== undefined && getControllerRef(pod)?.kind === Builtin.DaemonSet.kind) return undefined;
   return {
     name,
-    ...(deletionTimestamp === undefined ? {} : { endsSince: deletionTimestamp }),
+    ...(deletionTimestamp === undefined ? {} : { deletionTimestamp }),
     ...(container === undefined ? {} : { container }),
     restarts: containerStatus?.restartCount ?? 0,
     ...(termination === undefined
       ? {}
       : {
-          ended: {
+          lastTermination: {
             at: termination.finishedAt ?? '',
             exitCode: termination.exitCode ?? 0,
             reason: termination.reason ?? '',
           },
         }),
     ...(probe === undefined ? {} : { probe: { at: probe.at, message: probe.message, count: probe.count } }),
-    ...(lostNode === undefined ? {} : { lostNode }),
+    ...(unreachableNode === undefined ? {} : { unreachableNode }),
   };
 }
 
@@ -123,7 +123,10 @@ function isPodReady({ metadata, status }: PodFields): boolean {
   return areContainersReady && metadata.deletionTimestamp === undefined;
 }
 
-async function findUnreachableNode(client: KubeClient, name: string | undefined): Promise<PodReport['lostNode']> {
+async function findUnreachableNode(
+  client: KubeClient,
+  name: string | undefined,
+): Promise<PodReport['unreachableNode']> {
   const node = name === undefined ? undefined : await ignoreMissingOrForbidden(client.get(Builtin.Node, { name }));
   const { conditions = [] } = (node?.['status'] ?? {}) as {
     conditions?: readonly { type: string; status: string; lastTransitionTime?: string }[];

@@ -145,7 +145,7 @@ describe('kubectl openstack', () => {
     expectOutputSnapshot();
     expect(capturedStdout).toContain('kubectl -n default logs pod/mariadb-0 -c mariadb --previous');
     const [outage] = (await runJson<{ items: ResourceDiagnosis[] }>('why')).items;
-    expect(outage).toMatchObject({ name: 'mariadb', pod: { container: 'mariadb', ended: { exitCode: 1 } } });
+    expect(outage).toMatchObject({ name: 'mariadb', pod: { container: 'mariadb', lastTermination: { exitCode: 1 } } });
     expect(isCausedByChange(outage!)).toBe(false);
     await runCliCommand('history', '--since', '10m', '-o', 'wide');
     expect(capturedStdout).toMatch(/1m0s.* ✕ MariaDB\/mariadb +Ready +Degraded +StatefulSet.*Keystone\/keystone.*\n$/);
@@ -174,7 +174,7 @@ describe('kubectl openstack', () => {
     await runCliCommand('why');
     expectOutputSnapshot();
     const [diagnosis] = (await runJson<{ items: ResourceDiagnosis[] }>('why')).items;
-    expect(diagnosis?.changed).toMatchObject({ what: 'spec', by: 'kubectl' });
+    expect(diagnosis?.changed).toMatchObject({ type: 'spec', by: 'kubectl' });
     expect(isCausedByChange(diagnosis!)).toBe(true);
   });
 
@@ -186,7 +186,7 @@ describe('kubectl openstack', () => {
       'rotation',
       { metadata: { annotations: { [Annotation.rotate]: 'db-password=1' } } },
     ],
-  ])('does not report an outage while %s restarts after %s', async (kind, _, what, patch) => {
+  ])('does not report an outage while %s restarts after %s', async (kind, _, changeType, patch) => {
     await startCliFixtureWithKeystone();
     await cliTestCluster.clock.advance(3_600_000);
     const ref = { namespace: 'default', name: kind.toLowerCase() };
@@ -197,7 +197,8 @@ describe('kubectl openstack', () => {
     expectOutputSnapshot();
     while (!isResourceReady()) {
       const diagnosis = await runJson<ResourceDiagnosis>('why', `${kind}/${ref.name}`);
-      if (!isResourceReady()) expect([diagnosis.changed?.what, isCausedByChange(diagnosis)]).toEqual([what, true]);
+      if (!isResourceReady())
+        expect([diagnosis.changed?.type, isCausedByChange(diagnosis)]).toEqual([changeType, true]);
       await cliTestCluster.clock.advance(1000);
     }
   });
@@ -241,7 +242,7 @@ describe('kubectl openstack', () => {
     ]);
     expectOutputSnapshot();
     expect(await runJson('trace', 'keystone/keystone')).toMatchObject({
-      uses: [
+      children: [
         { kind: 'MariaDB', exists: false },
         { kind: 'Memcached', exists: true },
       ],

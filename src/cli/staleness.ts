@@ -35,8 +35,8 @@ export async function listWithStaleness(
   );
   const warnings = await Promise.all(
     [...healthByNamespace].map(async ([operatorNamespace, operatorHealth]) => {
-      if (operatorHealth.state === 'there') return '';
-      if (operatorHealth.state === 'unread') return formatLeaseForbiddenWarning(operatorNamespace);
+      if (operatorHealth.state === 'running') return '';
+      if (operatorHealth.state === 'forbidden') return formatLeaseForbiddenWarning(operatorNamespace);
       return formatOperatorDownWarning(
         operatorHealth,
         await adviceForMissingLeader(client, operatorNamespace),
@@ -45,14 +45,14 @@ export async function listWithStaleness(
     }),
   );
   const isOperatorDown = ({ cr }: ResourceEntry): boolean =>
-    ['silent', 'absent'].includes(healthByNamespace.get(getOperatorNamespace(cr))?.state ?? '');
+    ['unresponsive', 'notFound'].includes(healthByNamespace.get(getOperatorNamespace(cr))?.state ?? '');
   return {
     all: all.map((entry) =>
       isOperatorDown(entry) ? { ...entry, summary: { ...entry.summary, health: 'unknown' } } : entry,
     ),
     warnings: warnings.join(''),
     lastHeartbeat: [...healthByNamespace.values()]
-      .flatMap((operatorHealth) => (operatorHealth.state === 'there' ? [operatorHealth.renewedAt] : []))
+      .flatMap((operatorHealth) => (operatorHealth.state === 'running' ? [operatorHealth.renewedAt] : []))
       .sort()[0],
   };
 }

@@ -17,7 +17,7 @@ describe.each([
   { kind: 'OVNNetwork', statefulSet: 'c-nb-db', repository: 'ovn-nb-db-server', versions: ['2026.1'] },
 ])('A $kind cluster', ({ kind, statefulSet, repository, versions }) => {
   it.each(seeds)('keeps its newest data through random sizes, images and lost volumes, seed %i', async (seed) => {
-    const cloud = await createTestCluster({ seed, delays: 'real-looking' });
+    const cloud = await createTestCluster({ seed, delays: 'realistic' });
     const random = seededRandom(seed);
     const pick = <T>(choices: readonly T[]): T => choices[Math.floor(random.fraction() * choices.length)]!;
     const model = new ReplicationModel(cloud, statefulSet);

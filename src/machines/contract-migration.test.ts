@@ -33,7 +33,7 @@ const waitForRelease = (release: string) =>
 
 beforeEach(async () => {
   unregisterRelease = registerFakeRelease();
-  cloud = await createTestCluster({ delays: 'real-looking' });
+  cloud = await createTestCluster({ delays: 'realistic' });
   operator = await cloud.start();
   for (const kind of ['MariaDB', 'Memcached']) await cloud.apply(kind, kind.toLowerCase());
   await applyRelease(previousRelease);

@@ -21,15 +21,15 @@ export async function findUnavailableCrds(
   const names = kinds.map(({ type }) => qualifiedResourceName(type));
   const states = await Promise.all(names.map((name) => getCrdState(client, name)));
   const namesInState = (state: string): string[] => names.filter((_, index) => states[index] === state);
-  return { missing: namesInState('missing'), terminating: namesInState('ending') };
+  return { missing: namesInState('missing'), terminating: namesInState('terminating') };
 }
 
-async function getCrdState(client: KubeClient, name: string): Promise<'missing' | 'ending' | 'there'> {
+async function getCrdState(client: KubeClient, name: string): Promise<'missing' | 'terminating' | 'installed'> {
   try {
     const { metadata } = await client.get(Builtin.CustomResourceDefinition, { name });
-    return metadata.deletionTimestamp === undefined ? 'there' : 'ending';
+    return metadata.deletionTimestamp === undefined ? 'installed' : 'terminating';
   } catch (error) {
-    return isApiError(error, 'NotFound') ? 'missing' : 'there';
+    return isApiError(error, 'NotFound') ? 'missing' : 'installed';
   }
 }
 

@@ -64,7 +64,7 @@ class Process {
   readonly elector: LeaderElector;
   readonly events: string[] = [];
   readonly abort = new AbortController();
-  network: 'good' | 'down' | 'swallows answers' | 'silent' = 'good';
+  network: 'up' | 'down' | 'drops responses' | 'hangs' = 'up';
   latencyMs = 0;
   #pausedUntil = 0;
   hasStopped = false;
@@ -83,11 +83,11 @@ class Process {
     const sendRequest = async (request: () => KubeObject): Promise<KubeObject> => {
       await sleep(virtualClock, this.latencyMs / 2);
       if (this.network === 'down') throw new ApiError('Network', 'down');
-      if (this.network === 'silent') return new Promise(() => {});
+      if (this.network === 'hangs') return new Promise(() => {});
       const response = request();
       await sleep(virtualClock, this.latencyMs / 2);
       await sleep(virtualClock, this.#pausedUntil - virtualClock.monotonic());
-      if (this.network === 'swallows answers') throw new ApiError('Network', 'reset');
+      if (this.network === 'drops responses') throw new ApiError('Network', 'reset');
       return response;
     };
     const client = {
@@ -239,7 +239,7 @@ describe('LeaderElector', () => {
     expect(one.elector.isLeader()).toBe(true);
   });
 
-  it.each(['down', 'silent', 'swallows answers'] as const)(
+  it.each(['down', 'hangs', 'drops responses'] as const)(
     'stops leading 10 s after its last renewal and reports it (network: %s)',
     async (network) => {
       const one = new Process('one').start();
@@ -250,7 +250,7 @@ describe('LeaderElector', () => {
       await virtualClock.advance(1);
       expect(one.elector.isLeader()).toBe(false);
       expect(one.events.at(-1)).toBe('lost at 30000');
-      expect(one.events).toContain(network === 'silent' ? 'error Timeout' : 'error Network');
+      expect(one.events).toContain(network === 'hangs' ? 'error Timeout' : 'error Network');
       expect(one.hasStopped).toBe(true);
     },
   );
@@ -260,7 +260,7 @@ describe('LeaderElector', () => {
     await virtualClock.advance(20_000);
     one.network = 'down';
     await virtualClock.advance(7_900);
-    one.network = 'good';
+    one.network = 'up';
     await virtualClock.advance(60_000);
     expect(one.elector.isLeader()).toBe(true);
     expect(one.events.filter((event) => event !== 'error Network')).toEqual(['gained at 0']);
@@ -316,7 +316,7 @@ describe('LeaderElector', () => {
     await virtualClock.advance(20_000);
     one.network = 'down';
     await virtualClock.advance(20_000);
-    one.network = 'good';
+    one.network = 'up';
     one.start();
     await virtualClock.advance(0);
     expect(one.elector.isLeader()).toBe(true);
@@ -333,7 +333,7 @@ describe('LeaderElectors under random faults', () => {
     processIndex: fc.nat(2),
     afterMs: fc.integer({ min: 0, max: 12_000 }),
     kind: fc.oneof(
-      fc.constantFrom('down' as const, 'swallows answers' as const, 'silent' as const, 'good' as const),
+      fc.constantFrom('down' as const, 'drops responses' as const, 'hangs' as const, 'up' as const),
       fc.record({ pauseMs: fc.integer({ min: 100, max: 40_000 }) }),
       fc.record({ latencyMs: fc.integer({ min: 0, max: 14_000 }) }),
       fc.constant('stop' as const),
@@ -372,7 +372,7 @@ describe('LeaderElectors under random faults', () => {
           else if ('pauseMs' in kind) process.pause(kind.pauseMs);
           else process.latencyMs = kind.latencyMs;
         }
-        for (const process of processes) [process.network, process.latencyMs] = ['good', 0];
+        for (const process of processes) [process.network, process.latencyMs] = ['up', 0];
         await advanceAndCheck(90_000);
         expect(processes.filter((process) => process.elector.isLeader())).toHaveLength(1);
       }),

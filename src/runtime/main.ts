@@ -229,7 +229,7 @@ function createMetricsHooks(metrics: Metrics): OperatorHooks {
   return {
     queue: metrics.queueHooks('operator'),
     onReconcile: (controller, outcome, ms) => {
-      const result = outcome.result === 'failed' ? 'error' : outcome.result === 'again' ? 'requeue' : 'success';
+      const result = outcome.result === 'failed' ? 'error' : outcome.result === 'requeue' ? 'requeue' : 'success';
       metrics.reconciles.inc({ controller, result });
       metrics.reconcileTime.observe({ controller }, ms / 1000);
       if (outcome.result !== 'failed') return;

@@ -26,7 +26,7 @@ it('reconciles an idle resource once per resync period', async () => {
  * restarted operator would then write a different status, which this test detects.
  */
 it.each(faults)('during and after the fault %s, each status matches the result of a fresh reconcile', async (fault) => {
-  const cloud = await createTestCluster({ delays: 'real-looking' });
+  const cloud = await createTestCluster({ delays: 'realistic' });
   const { clock, world } = cloud;
   let operator = await cloud.start();
   const crs = () => kinds.map((kind) => cloud.cr(kind, kind.toLowerCase()));

@@ -57,7 +57,7 @@ it('produces the same events for the same seed and different events for another 
 });
 
 it('takes several seconds to complete a Job with realistic delays', async () => {
-  const cluster = createTestCluster({ delays: 'real-looking' });
+  const cluster = createTestCluster({ delays: 'realistic' });
   cluster.api.create(Builtin.Job, buildJob('slow'));
   const completionTimeMs = async () => {
     const isDone = () =>

@@ -23,7 +23,7 @@ import { Kubelet, type KubeletSnapshot } from './nodes/kubelet.ts';
 import { type SimulatedNode, startNodeController } from './nodes/nodes.ts';
 
 export interface SimulatedClusterOptions extends SandboxApiOptions {
-  delays?: 'instant' | 'real-looking' | Partial<SimulationDelays>;
+  delays?: 'instant' | 'realistic' | Partial<SimulationDelays>;
   /** Returns the current speed factor, which divides every delay. Defaults to 1. */
   speed?: () => number;
   /** Defaults to a single node named `sandbox-node`. */
@@ -78,7 +78,7 @@ export function startSimulatedCluster(options: SimulatedClusterOptions): Simulat
     startVolumeController(api, () => delay('bind')),
     startNodeController(api, options.nodes ?? [{ name: 'sandbox-node' }], controllerDelayMs),
     startScheduler(api, () => delay('schedule')),
-    startTaintEvictionController(api, controllerDelayMs, () => delay('second')),
+    startTaintEvictionController(api, controllerDelayMs, () => delay('tolerationSecond')),
     kubelet,
   ];
   api.create(Builtin.StorageClass, STANDARD_STORAGE_CLASS);
@@ -109,5 +109,5 @@ const STANDARD_STORAGE_CLASS: KubeObject = {
 
 function resolveDelays(delays: SimulatedClusterOptions['delays'] = 'instant'): SimulationDelays {
   if (delays === 'instant') return INSTANT_DELAYS;
-  return delays === 'real-looking' ? REALISTIC_DELAYS : { ...INSTANT_DELAYS, ...delays };
+  return delays === 'realistic' ? REALISTIC_DELAYS : { ...INSTANT_DELAYS, ...delays };
 }

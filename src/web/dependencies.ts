@@ -6,18 +6,18 @@ import { ResourceSummary, summarizeResource, isBlockedBy } from './summary.ts';
 import { formatResourceKey } from './keys.ts';
 import { isControlledBy, getOwnedCustomKinds } from './owned.ts';
 
-/** The graph of custom resources. An edge in `uses` is either a reference in the spec or an ownership relation. */
+/** The graph of custom resources. An edge in `edges` is either a reference in the spec or an ownership relation. */
 export const DependencyGraph = z.object({
   resources: z.array(
     ResourceSummary.extend({
       depth: z.int().describe('Depth in the dependency graph. 0 means that the kind has no dependencies.'),
     }),
   ),
-  uses: z.array(
+  edges: z.array(
     z.object({
       from: z.string().describe('Dependent resource, as Kind/namespace/name'),
       to: z.string().describe('Dependency, as Kind/namespace/name'),
-      waits: z.boolean().describe('Whether the dependent resource is currently waiting for the dependency'),
+      blocking: z.boolean().describe('Whether the dependent resource is currently waiting for the dependency'),
       exists: z.boolean().describe('Whether the dependency exists'),
       owned: z.boolean().describe('Whether the dependent resource created and owns the dependency'),
     }),
@@ -46,7 +46,7 @@ export function buildDependencyGraph(
     return depth;
   };
   const nodes: DependencyGraph['resources'] = [];
-  const uses: DependencyGraph['uses'] = [];
+  const edges: DependencyGraph['edges'] = [];
   for (const kind of view.kinds) {
     for (const cr of view.all(kind)) {
       const crNamespace = cr.metadata.namespace ?? '';
@@ -66,10 +66,10 @@ export function buildDependencyGraph(
         )
           continue;
         const to = formatResourceKey({ kind: childKind, namespace: crNamespace, name: metadata.name });
-        uses.push({
+        edges.push({
           from: formatResourceKey(summary),
           to,
-          waits: isBlockedBy(summary, { kind: childKind, name: metadata.name }),
+          blocking: isBlockedBy(summary, { kind: childKind, name: metadata.name }),
           exists: true,
           owned: true,
         });
@@ -81,10 +81,10 @@ export function buildDependencyGraph(
         const name = dependency.ref(parsed.spec);
         if (name === undefined) continue;
         const dependencyDefinition = view.kinds.find(({ declaration }) => declaration.kind === dependency.kind);
-        uses.push({
+        edges.push({
           from: formatResourceKey(summary),
           to: formatResourceKey({ kind: dependency.kind, namespace: crNamespace, name }),
-          waits: isBlockedBy(summary, { kind: dependency.kind, name }),
+          blocking: isBlockedBy(summary, { kind: dependency.kind, name }),
           exists:
             dependencyDefinition !== undefined &&
             view.find(dependencyDefinition, { namespace: crNamespace, name }) !== undefined,
@@ -93,5 +93,5 @@ export function buildDependencyGraph(
       }
     }
   }
-  return { resources: nodes, uses };
+  return { resources: nodes, edges };
 }

@@ -36,14 +36,14 @@ export const TransitionDiagnosis = z.object({
 });
 export type TransitionDiagnosis = z.infer<typeof TransitionDiagnosis>;
 
-/** The progress and health of one step. `by` is the object that determines them. */
+/** The progress and health of one step. `involvedObject` is the object that determines them. */
 export const StepDiagnosis = z.object({
   name: z.string(),
-  is: z.string(),
+  progress: z.string(),
   healthy: z.boolean(),
   reason: z.string(),
   message: z.string(),
-  by: ResourceRef.optional(),
+  involvedObject: ResourceRef.optional(),
 });
 
 /** Explains the current state of a resource. It is derived from the same evaluation that the reconciler uses. */
@@ -99,11 +99,14 @@ export function diagnoseResource(
   }
   const { decision } = evaluation;
   const steps = diagnoseSteps(kind, evaluation);
-  const blockingStep = steps.find((step) => step.is !== 'done') ?? steps.find((step) => !step.healthy);
+  const blockingStep = steps.find((step) => step.progress !== 'done') ?? steps.find((step) => !step.healthy);
   const { namespace = '' } = cr.metadata;
   const isVisible = ({ kind: refKind }: ResourceRef): boolean =>
     authorizer.canView(refKind, namespace) || !view.kinds.some(({ declaration }) => declaration.kind === refKind);
-  const blockedBy = blockingStep?.by !== undefined && isVisible(blockingStep.by) ? [blockingStep.by] : [];
+  const blockedBy =
+    blockingStep?.involvedObject !== undefined && isVisible(blockingStep.involvedObject)
+      ? [blockingStep.involvedObject]
+      : [];
   return {
     ...common,
     state: decision.state,
@@ -144,9 +147,7 @@ export function diagnoseSteps(
   return entries.flatMap(([name, stepStatus]) => {
     if (stepStatus === undefined) return [];
     const { progress, healthy, reason, message, involvedObject } = stepStatus;
-    return [
-      { name, is: progress, healthy, reason, message, ...(involvedObject === undefined ? {} : { by: involvedObject }) },
-    ];
+    return [{ name, progress, healthy, reason, message, ...(involvedObject === undefined ? {} : { involvedObject }) }];
   });
 }
 

@@ -66,11 +66,11 @@ it.each([
     expect(visibleText(/<p[^>]*id="message"[^>]*>(.*?)<\/p>/s.exec(text)?.[1] ?? '')).toBe(expectedMessage);
     expect(why.split('\n')[1]).toBe(expectedMessage);
     const cause = body['cause'] as {
-      through: { kind: string; name: string }[];
+      chain: { kind: string; name: string }[];
       object: { kind: string; name: string };
     };
     const blockingObject = `${cause.object.kind}/${cause.object.name}`;
-    expect(cause.through.map(({ kind, name }) => `${kind}/${name}`)).toEqual(chain);
+    expect(cause.chain.map(({ kind, name }) => `${kind}/${name}`)).toEqual(chain);
     expect(blockingObject).toMatch(object);
     expect(why).toContain(` ${[...chain, blockingObject].join(' → ')}\n`);
     const [kind = '', name = ''] = (chain.at(-1) ?? '').split('/');
@@ -102,7 +102,7 @@ describe('a control plane in which Placement is not Ready and blocks Nova', () =
     expect(body).toMatchObject({
       message: mentioning('Placement/cloud-placement', waitingFor('Placement', 'cloud-placement')),
       cause: {
-        through: [{ kind: 'Placement', name: 'cloud-placement' }],
+        chain: [{ kind: 'Placement', name: 'cloud-placement' }],
         message: mentioning('Deployment/cloud-placement-api', 0, 1),
         object: { kind: 'Deployment', name: 'cloud-placement-api' },
       },
@@ -147,11 +147,11 @@ describe('a control plane in which Placement is not Ready and blocks Nova', () =
       health: 'waiting',
       message: waitingFor('Nova', 'cloud-nova'),
     });
-    const { uses } = (await requestPath('/api/v1/dependencies')).body as { uses: object[] };
-    expect(uses).toContainEqual({
+    const { edges } = (await requestPath('/api/v1/dependencies')).body as { edges: object[] };
+    expect(edges).toContainEqual({
       from: 'OpenStackControlPlane/default/cloud',
       to: 'Placement/default/cloud-placement',
-      waits: true,
+      blocking: true,
       exists: true,
       owned: true,
     });

@@ -83,7 +83,9 @@ export async function previewChange(
     transitions: diagnoseTransitions(kind, evaluation),
     steps: diagnoseSteps(kind, evaluation).flatMap((step) => {
       const old = before.get(step.name);
-      return old?.is === step.is && old.message === step.message ? [] : [{ ...step, before: old?.is ?? 'todo' }];
+      return old?.progress === step.progress && old.message === step.message
+        ? []
+        : [{ ...step, before: old?.progress ?? 'todo' }];
     }),
     requests: proposed.actions.map((action) => ({
       verb: action.verb,

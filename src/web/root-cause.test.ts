@@ -51,7 +51,7 @@ describe('findRootCause', () => {
 
   it('follows the chain to the last resource and reports its status', () => {
     expect(rootCauseOf('Nova/n')).toEqual({
-      through: [
+      chain: [
         { kind: 'Placement', name: 'p' },
         { kind: 'Keystone', name: 'k' },
       ],
@@ -65,7 +65,7 @@ describe('findRootCause', () => {
   });
 
   it('omits the object if the problem is in the last resource itself', () => {
-    expect(rootCauseOf('Nova/r')).toMatchObject({ through: [{ kind: 'RabbitMQ', name: 'r' }], reason: 'InvalidSpec' });
+    expect(rootCauseOf('Nova/r')).toMatchObject({ chain: [{ kind: 'RabbitMQ', name: 'r' }], reason: 'InvalidSpec' });
     expect(rootCauseOf('Nova/r')).not.toHaveProperty('object');
   });
 
@@ -83,6 +83,6 @@ describe('findRootCause', () => {
     expect(rootCauseOf('Glance/late')).toBeUndefined());
 
   it('stops when resources wait for each other', () => {
-    expect(rootCauseOf('Glance/a')?.through).toEqual([{ kind: 'Neutron', name: 'b' }]);
+    expect(rootCauseOf('Glance/a')?.chain).toEqual([{ kind: 'Neutron', name: 'b' }]);
   });
 });

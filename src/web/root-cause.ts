@@ -10,7 +10,7 @@ export type ResourceRef = z.infer<typeof ResourceRef>;
 
 /** The last resource in a chain of resources that wait for each other, and the reason why it is not Ready. */
 export const RootCause = z.object({
-  through: z
+  chain: z
     .array(ResourceRef)
     .describe('Chain of blocking resources. Each one waits for the next, and the last one is the root cause.'),
   health: z.enum(healthValues).describe('Health of the last resource in the chain'),
@@ -64,7 +64,7 @@ export function findRootCause(
   const object = getBlockingObject(last);
   const { health, cause } = last;
   return {
-    through: chain.map(({ kind, name }) => ({ kind, name })),
+    chain: chain.map(({ kind, name }) => ({ kind, name })),
     health,
     message: getStatusMessage(last),
     ...(object === undefined ? {} : { object }),

@@ -49,7 +49,7 @@ export type DiagnosticsHarness = Awaited<ReturnType<typeof startDiagnosticsHarne
 /** Creates a simulated control plane with an operator, and gives access to every diagnostic channel. */
 export async function startDiagnosticsHarness() {
   const nodes = ['one', 'two', 'three'].map((name) => ({ name }));
-  const cloud = await createTestCluster({ nodes, delays: 'real-looking' });
+  const cloud = await createTestCluster({ nodes, delays: 'realistic' });
   const { clock, world } = cloud;
   let lines: LogEntry[] = [];
   let transitions: string[] = [];

@@ -24,7 +24,7 @@ export type LifecycleStage = keyof ReturnType<typeof lifecycleStages>;
 /** Runs the sample of each kind through all lifecycle stages. Returns every version that a client could have read. */
 export async function recordResourceLifecycles(): Promise<readonly LifecycleSnapshot[]> {
   const cloud = await createTestCluster({
-    delays: 'real-looking',
+    delays: 'realistic',
     nodes: [{ name: 'one', labels: networkNodeLabels }],
   });
   const { store } = cloud.world.api;

@@ -47,7 +47,7 @@ const clusters: readonly ClusterFixture[] = [
 ];
 
 /** Each member runs on its own node. Realistic delays keep a restarted Pod from becoming ready immediately. */
-const world: SimulationWorkload['world'] = { nodes: ['a', 'b', 'c'].map((name) => ({ name })), delays: 'real-looking' };
+const world: SimulationWorkload['world'] = { nodes: ['a', 'b', 'c'].map((name) => ({ name })), delays: 'realistic' };
 
 /** Returns one user action per member that deletes its Pod. */
 const podDeletions = ({ statefulSet }: ClusterFixture): UserAction[] =>

@@ -22,7 +22,7 @@ export async function startClusteredResourceFixture(
 ): Promise<ClusteredResourceFixture> {
   const cluster = await createTestCluster({
     nodes: ['a', 'b', 'c'].map((node) => ({ name: node })),
-    delays: 'real-looking',
+    delays: 'realistic',
   });
   const log: string[] = [];
   cluster.world.api.store.subscribe(Builtin.Pod, ({ type, object: { metadata } }) => {

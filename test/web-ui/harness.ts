@@ -107,7 +107,7 @@ export class WebUiHarness {
     const world = startSimulatedCluster({
       clock: systemClock,
       random: systemRandom,
-      delays: 'real-looking',
+      delays: 'realistic',
       speed: () => 20,
     });
     const admin = world.client({ manager: 'kubectl' });

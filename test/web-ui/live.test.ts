@@ -160,9 +160,9 @@ it('preserves expanded sections, text selection, scroll positions and form input
   await page.goto(harness.url + keystone);
   await waitUntilLive(page);
   await page.locator('#yaml summary').click();
-  await page.locator('#ways summary').click();
+  await page.locator('#transitions summary').click();
   await page.evaluate(() => {
-    document.querySelector('#picture')!.scrollLeft = 40;
+    document.querySelector('#diagram')!.scrollLeft = 40;
     document.querySelector('#yaml-text')!.scrollLeft = 30;
     getSelection()!.selectAllChildren(document.querySelector('.history li')!);
   });
@@ -172,10 +172,10 @@ it('preserves expanded sections, text selection, scroll positions and form input
   await page.locator('#yaml-text', { hasText: 'reconcile-at: one' }).waitFor();
   const preserved = await page.evaluate(() => ({
     opened: [...document.querySelectorAll('details[open]')].map(({ id }) => id),
-    picture: document.querySelector('#picture')!.scrollLeft,
+    diagram: document.querySelector('#diagram')!.scrollLeft,
     yaml: document.querySelector('#yaml-text')!.scrollLeft,
   }));
-  expect(preserved).toEqual({ opened: ['ways', 'yaml'], picture: 40, yaml: 30 });
+  expect(preserved).toEqual({ opened: ['transitions', 'yaml'], diagram: 40, yaml: 30 });
   expect(await selection()).toBe(selectedText);
   // The page postpones updates to selected text until the selection is cleared.
   await page.evaluate(() => getSelection()!.selectAllChildren(document.querySelector('#yaml-text')!));

@@ -208,9 +208,9 @@ it('supports navigation with only the keyboard', async () => {
   const focused = () => page.evaluate(() => document.activeElement?.getAttribute('download'));
   await page.keyboard.press('Tab');
   expect(await page.evaluate(() => document.activeElement?.getAttribute('href'))).toContain('?seq=');
-  await page.locator('#ways summary').focus();
+  await page.locator('#transitions summary').focus();
   await page.keyboard.press('Enter');
-  expect(await page.locator('#ways').getAttribute('open')).toBe('');
+  expect(await page.locator('#transitions').getAttribute('open')).toBe('');
   await page.locator('a[download$=".svg"]').focus();
   await page.keyboard.press('Tab');
   expect(await focused()).toBe('Keystone-keystone.mmd');

@@ -198,10 +198,10 @@ export class Caches {
     } = this.#options;
     const trim = transform(type);
     // Any client can set labels and owner references, so the number of unsigned objects in the cache is limited.
-    const unproven = (object: KubeObject): readonly string[] =>
+    const unsigned = (object: KubeObject): readonly string[] =>
       type === Builtin.Pod || hasValidSignature(object) ? [] : [object.metadata.namespace ?? ''];
     const hasCapacity = (object: KubeObject): boolean =>
-      unproven(object).every((namespace) => store.byIndex('unproven', namespace).length < maxUnsignedObjects);
+      unsigned(object).every((namespace) => store.byIndex('unsigned', namespace).length < maxUnsignedObjects);
     const transformIfManaged = (object: KubeObject): KubeObject | undefined =>
       isPossiblyOwned(object) ? trim(object) : undefined;
     const store: Store =
@@ -210,7 +210,7 @@ export class Caches {
         : new Store({
             transform: transformIfManaged,
             hasCapacity,
-            indexers: { ...indexers, unproven },
+            indexers: { ...indexers, unsigned },
             onHandlerError: onError,
           });
     this.#stores.set(qualifiedResourceName(type), store);

@@ -86,20 +86,20 @@ export class EtcdRestoreDetector {
       await sleep(clock, Math.min(INITIAL_BACKOFF_MS * 2 ** this.#repeatCount, MAX_BACKOFF_MS), signal);
     for (let delayMs = INITIAL_BACKOFF_MS; ;) {
       let verdict = await this.#checkServerCache(regression);
-      if (verdict === 'agrees') {
+      if (verdict === 'consistent') {
         await relist();
         // Check again, because the list may have come from another API server that was not restarted.
         verdict = await this.#checkServerCache(regression);
       }
       if (signal.aborted) return;
-      if (verdict === 'agrees') break;
-      if (verdict === 'contradicts' && !this.#isServerCacheStale) {
+      if (verdict === 'consistent') break;
+      if (verdict === 'staleCache' && !this.#isServerCacheStale) {
         this.#isServerCacheStale = true;
         log.error(this.problem);
       }
       await sleep(clock, delayMs, signal);
       // Keep the delay for an unreachable server, which may be restarting.
-      if (verdict === 'contradicts') delayMs = Math.min(delayMs * 2, MAX_BACKOFF_MS);
+      if (verdict === 'staleCache') delayMs = Math.min(delayMs * 2, MAX_BACKOFF_MS);
     }
     this.#reason = undefined;
     this.#isServerCacheStale = false;
@@ -113,9 +113,9 @@ export class EtcdRestoreDetector {
    * Checks whether the API server's watch cache, which serves lists, is ahead of etcd. The cache is read first, so a
    * healthy cache can be behind etcd but never ahead.
    */
-  async #checkServerCache(regression: VersionRegression | undefined): Promise<'agrees' | 'contradicts' | 'unknown'> {
+  async #checkServerCache(regression: VersionRegression | undefined): Promise<'consistent' | 'staleCache' | 'unknown'> {
     // A list revealed the restore, so lists already return the restored state.
-    if (regression === undefined) return 'agrees';
+    if (regression === undefined) return 'consistent';
     const { client, signal } = this.#options;
     const { type, ref } = regression;
     const versionOf = async (isCached: boolean): Promise<string | undefined> => {
@@ -129,10 +129,10 @@ export class EtcdRestoreDetector {
     try {
       const cached = await versionOf(true);
       const live = await versionOf(false);
-      if (cached === undefined) return 'agrees';
+      if (cached === undefined) return 'consistent';
       // The object may have been deleted between the two reads.
       if (live === undefined) return 'unknown';
-      return isNewerResourceVersion(cached, live) ? 'contradicts' : 'agrees';
+      return isNewerResourceVersion(cached, live) ? 'staleCache' : 'consistent';
     } catch {
       // The caller retries.
       return 'unknown';

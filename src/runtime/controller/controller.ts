@@ -51,7 +51,7 @@ export class Controller {
       if (key === undefined || significance === 'none') continue;
       this.#enqueueFilter.add(key, change.new, {
         priority,
-        afterMs: significance === 'words' ? statusMessageIntervalMs : 0,
+        afterMs: significance === 'messageOnly' ? statusMessageIntervalMs : 0,
       });
     }
   }
@@ -64,24 +64,24 @@ export class Controller {
     for (const object of [old, updated])
       if (object !== undefined) yield [ownerReconcileKey(kinds, object), significance];
     if (serializeSecretDigests(old) !== serializeSecretDigests(updated))
-      for (const key of this.#dependentsOfOwner((updated ?? old)!)) yield [key, 'news'];
+      for (const key of this.#dependentsOfOwner((updated ?? old)!)) yield [key, 'significant'];
   }
 
   *#affectedByCustomResource(kind: KindDefinition, { old, new: updated }: StoreChange): Iterable<AffectedResource> {
     const object = updated ?? old;
     if (object === undefined) return;
-    yield [reconcileKey(kind.declaration.kind, object), 'news'];
+    yield [reconcileKey(kind.declaration.kind, object), 'significant'];
     const significance = classifyChangeForDependents(kind, old, updated);
     if (significance === 'none') return;
     yield [ownerReconcileKey(this.#options.kinds, object), significance];
     for (const key of this.#dependents(kind, object.metadata.namespace ?? '', object.metadata.name))
       yield [key, significance];
     if (resourceGenerationFingerprint(old) === resourceGenerationFingerprint(updated)) return;
-    for (const key of this.#terminatingChildren(object)) yield [key, 'news'];
+    for (const key of this.#terminatingChildren(object)) yield [key, 'significant'];
     // Dependents matter to a dependency only while it is terminating, because its deletion waits for them.
     for (const version of [old, updated])
       if (version !== undefined)
-        for (const key of this.#dependencies(kind, version)) if (this.#isTerminating(key)) yield [key, 'news'];
+        for (const key of this.#dependencies(kind, version)) if (this.#isTerminating(key)) yield [key, 'significant'];
   }
 
   /** Enqueues every custom resource immediately and resets its failure backoff. */
@@ -159,11 +159,11 @@ export class Controller {
   #schedule(key: string, result: ReconcileResult): void {
     const { queue } = this.#options;
     switch (result.result) {
-      case 'settled':
+      case 'done':
         queue.forget(key);
         if (result.requeueAfterMs !== undefined) queue.addAfter(key, result.requeueAfterMs);
         break;
-      case 'again':
+      case 'requeue':
         queue.addRateLimited(key);
         break;
       case 'failed': {

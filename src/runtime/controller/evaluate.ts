@@ -39,26 +39,26 @@ export async function evaluateResource(
 ): Promise<ReconcileEvaluation | ReconcileResult> {
   const { context, kind, key, signal } = state;
   const cr = context.caches.get(kind.type, state.ref);
-  if (cr === undefined || cr.metadata.uid !== state.initialResource.metadata.uid) return { result: 'again' };
+  if (cr === undefined || cr.metadata.uid !== state.initialResource.metadata.uid) return { result: 'requeue' };
   // `state.termination` was read before the deletion, so it lacks the information that decides whether data is
   // retained.
-  if (cr.metadata.deletionTimestamp !== state.initialResource.metadata.deletionTimestamp) return { result: 'again' };
+  if (cr.metadata.deletionTimestamp !== state.initialResource.metadata.deletionTimestamp) return { result: 'requeue' };
   // The machine state changed during this reconcile. Another process wrote it, or the response to an earlier write was
   // lost.
   if (cr !== state.initialResource && !isDeepStrictEqual(readStoredStatus(cr)?.machine, state.initialMachineState))
-    return { result: 'again' };
+    return { result: 'requeue' };
   const parsed = parseCustomResource(kind, cr);
   if (typeof parsed === 'string') {
     // An invalid spec must not block deletion forever. Its deletion policy is unknown, so the data is retained.
     if (cr.metadata.deletionTimestamp === undefined) return await reportInvalidSpec(context, kind, cr, parsed, signal);
     await removeFinalizer(kind.type, cr, { ...context.effectContext, signal });
-    return { result: 'settled' };
+    return { result: 'done' };
   }
   const snapshot = await buildClusterSnapshot(context, kind, parsed, state.progress, state.termination, signal);
   state.initialCheckpoint ??= snapshot.checkpoint;
   // A checkpoint that was restored or adopted during this reconcile may supersede the progress made without it.
   if (pass === 0) state.hasTrustedCheckpoint = snapshot.durable !== undefined;
-  else if (!state.hasTrustedCheckpoint && snapshot.durable !== undefined) return { result: 'again' };
+  else if (!state.hasTrustedCheckpoint && snapshot.durable !== undefined) return { result: 'requeue' };
   let observed = observeCustomResource(kind, parsed, snapshot);
   const hasNewWatches = await context.caches.setWatches(key, observed.watches, context.enqueue, signal);
   const hasNewDiagnosis = await context.podEventDiagnoser.refresh(key, observed.pendingDiagnoses, signal);

@@ -26,7 +26,7 @@ export async function executeActions(
     const isUnchanged =
       (await isCachedResourceCurrent(context, kind, cr, signal)) &&
       (await stillOwnsManagedResources(context, kind, parsed, snapshot, signal));
-    if (!isUnchanged) return { result: 'again' };
+    if (!isUnchanged) return { result: 'requeue' };
     state.liveReadDone = true;
   }
   const results = await Promise.allSettled(
@@ -65,7 +65,7 @@ export async function executeActions(
   if (decision.effects.some((effect) => effect.verb === 'release') && state.lastError === undefined) {
     state.transitions.forEach((transition) => context.onTransition(kind, cr, transition));
     for (const event of state.events.values()) context.recorder.record(cr, event, 'Observe');
-    return { result: 'settled' };
+    return { result: 'done' };
   }
   state.failure = state.lastError === undefined ? undefined : toFailure(state.lastError);
   return undefined;

@@ -33,7 +33,7 @@ export async function reportInvalidSpec(
     previousStatus['observedGeneration'] === generation &&
     previousConditions.some(({ reason }) => reason === 'InvalidSpec')
   )
-    return { result: 'settled' };
+    return { result: 'done' };
   const otherConditions = previousConditions.filter(({ type }) => !['Ready', 'Stalled', 'Reconciling'].includes(type));
   const status = {
     ...previousStatus,
@@ -58,10 +58,10 @@ export async function reportInvalidSpec(
       { subresource: 'status', signal },
     );
     context.effectContext.updateCache(kind.type, written);
-    return { result: 'settled' };
+    return { result: 'done' };
   } catch (error) {
     return isApiError(error, 'Conflict', 'NotFound')
-      ? { result: 'again' }
+      ? { result: 'requeue' }
       : { result: 'failed', error, terminal: false };
   }
 }

@@ -14,10 +14,10 @@ import {
 } from '../../machines/resources/rollout.ts';
 
 /**
- * How a change affects the custom resource that watches the object. `none` needs no reconcile. `words` can change only
- * a status message, so the reconcile is delayed. `news` can change a decision and triggers a reconcile immediately.
+ * How a change affects the custom resource that watches the object. `none` needs no reconcile. `messageOnly` can change only
+ * a status message, so the reconcile is delayed. `significant` can change a decision and triggers a reconcile immediately.
  */
-export type ChangeSignificance = 'none' | 'words' | 'news';
+export type ChangeSignificance = 'none' | 'messageOnly' | 'significant';
 
 /**
  * Classifies a change to a managed resource or Pod for its owner. Most writes by kubelets and controllers do not affect
@@ -29,15 +29,15 @@ export function classifyManagedResourceChange(
   updated: KubeObject | undefined,
   podsOf: (job: KubeObject) => readonly KubeObject[],
 ): ChangeSignificance {
-  if (updated === undefined) return 'news';
+  if (updated === undefined) return 'significant';
   if (type === Builtin.Pod) return classifyPodChange(old, updated);
-  if (old === undefined) return 'news';
+  if (old === undefined) return 'significant';
   if (type === Builtin.Job) return classifyJobChange(old, updated, podsOf);
   const stateOf = rolloutStateByType.get(type);
   return stateOf !== undefined &&
     isDeepStrictEqual(rolloutFingerprint(old, stateOf), rolloutFingerprint(updated, stateOf))
-    ? 'words'
-    : 'news';
+    ? 'messageOnly'
+    : 'significant';
 }
 
 function classifyJobChange(
@@ -51,16 +51,16 @@ function classifyJobChange(
   // The Pod's success usually arrives before the Job's, so the owner has already acted on it.
   const wasKnownDone = jobPhase(old, podsOf(old)) === 'succeeded';
   return isDone && wasKnownDone && isDeepStrictEqual(fingerprintWithoutStatus(old), fingerprintWithoutStatus(updated))
-    ? 'words'
-    : 'news';
+    ? 'messageOnly'
+    : 'significant';
 }
 
 function classifyPodChange(old: KubeObject | undefined, updated: KubeObject): ChangeSignificance {
   const podIdentity = ({ metadata: { uid, labels } }: KubeObject): unknown => [uid, labels];
-  if (old !== undefined && !isDeepStrictEqual(podIdentity(old), podIdentity(updated))) return 'news';
+  if (old !== undefined && !isDeepStrictEqual(podIdentity(old), podIdentity(updated))) return 'significant';
   if (!isDeepStrictEqual(old === undefined ? [] : podOutcomeFingerprint(old), podOutcomeFingerprint(updated)))
-    return 'news';
-  return old !== undefined && podFingerprint(old) === podFingerprint(updated) ? 'none' : 'words';
+    return 'significant';
+  return old !== undefined && podFingerprint(old) === podFingerprint(updated) ? 'none' : 'messageOnly';
 }
 
 const rolloutStateByType: ReadonlyMap<ResourceType, (live: KubeObject) => RolloutStatus> = new Map([
@@ -118,8 +118,8 @@ export function classifyChangeForDependents(
     updated === undefined ||
     dependencyFingerprint(kind, old) !== dependencyFingerprint(kind, updated)
   )
-    return 'news';
-  return messageFingerprint(old) === messageFingerprint(updated) ? 'none' : 'words';
+    return 'significant';
+  return messageFingerprint(old) === messageFingerprint(updated) ? 'none' : 'messageOnly';
 }
 
 const healthConditions = ['Ready', 'Available', 'Stalled'];

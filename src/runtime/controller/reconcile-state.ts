@@ -12,9 +12,9 @@ import type { TerminationState, ReconcileProgress } from './snapshot.ts';
 /** The result of a reconcile. It determines whether and when the controller requeues the key. */
 export type ReconcileResult =
   /** No work remains. Reconcile again on the next change, or after `requeueAfterMs` if it is set. */
-  | { readonly result: 'settled'; readonly requeueAfterMs?: number }
+  | { readonly result: 'done'; readonly requeueAfterMs?: number }
   /** The cache was stale or work remains. Requeue with rate limiting. */
-  | { readonly result: 'again' }
+  | { readonly result: 'requeue' }
   /** The reconcile failed. Retry after a backoff. */
   | { readonly result: 'failed'; readonly error: unknown; readonly terminal: boolean };
 

@@ -32,9 +32,9 @@ export async function reconcile(
   const resource = context.caches.get(kind.type, parseReconcileKey(key));
   if (resource === undefined) {
     context.caches.removeWatches(key);
-    return { result: 'settled' };
+    return { result: 'done' };
   }
-  if (skipIfManagedByOtherOperator(context, resource)) return { result: 'settled' };
+  if (skipIfManagedByOtherOperator(context, resource)) return { result: 'done' };
   const state = new ReconcileState(
     context,
     kind,
@@ -59,7 +59,7 @@ export async function reconcile(
       continue;
     }
     const result = await updateStatus(state, evaluation);
-    return hasPendingWork && result.result === 'settled' ? { result: 'again' } : result;
+    return hasPendingWork && result.result === 'done' ? { result: 'requeue' } : result;
   }
 }
 

@@ -29,7 +29,7 @@ export async function updateStatus(
 ): Promise<ReconcileResult> {
   const { context, kind, key, signal, transitions, failure, lastError } = state;
   const { clock, recorder, effectContext, statusRateLimiter } = context;
-  if (shouldRetrySilently(state)) return { result: 'again' };
+  if (shouldRetrySilently(state)) return { result: 'requeue' };
   const observed =
     state.fallbackCheckpoint === undefined ? evaluated : { ...evaluated, checkpoint: state.fallbackCheckpoint };
   const sign = (completed: Checkpoint['completed']): string => signCompletedImages(effectContext.digest, cr, completed);
@@ -56,7 +56,7 @@ export async function updateStatus(
     }
   } catch (error) {
     if (isApiError(error, 'Conflict')) await isCachedResourceCurrent(context, kind, cr, signal);
-    if (isApiError(error, 'Conflict', 'NotFound')) return { result: 'again' };
+    if (isApiError(error, 'Conflict', 'NotFound')) return { result: 'requeue' };
     return { result: 'failed', error, terminal: false };
   }
   // If the write was delayed, a later reconcile emits these Events.
@@ -71,7 +71,7 @@ export async function updateStatus(
   for (const event of state.events.values()) recorder.record(cr, event, 'Observe');
   if (lastError !== undefined) {
     const errorClass = classifyError(lastError);
-    if (errorClass === 'conflict') return { result: 'again' };
+    if (errorClass === 'conflict') return { result: 'requeue' };
     if (failure !== undefined) recorder.record(cr, { type: 'Warning', ...failure }, 'Reconcile');
     return { result: 'failed', error: lastError, terminal: errorClass === 'terminal' };
   }
@@ -83,8 +83,8 @@ export async function updateStatus(
     ...(observed.requeueAt === undefined ? [] : [Math.max(0, observed.requeueAt - clock.now())]),
   ];
   return requeueDelaysMs.length === 0
-    ? { result: 'settled' }
-    : { result: 'settled', requeueAfterMs: Math.min(...requeueDelaysMs) };
+    ? { result: 'done' }
+    : { result: 'done', requeueAfterMs: Math.min(...requeueDelaysMs) };
 }
 
 /** Counts consecutive transient errors. Returns true while the count is within `maxSilentRetries`. */

@@ -46,16 +46,16 @@ async function* injectWatchFaults(
 ): AsyncGenerator<object, void> {
   const iterator = events[Symbol.asyncIterator]();
   const finished = new AbortController();
-  const waitForWatchDrop = async (): Promise<'cut'> => {
+  const waitForWatchDrop = async (): Promise<'dropped'> => {
     do await sleep(api.clock, 2000, AbortSignal.any([signal, finished.signal]));
     while (faults.rateOf('watch-drop') === 0 && !signal.aborted && !finished.signal.aborted);
-    return 'cut';
+    return 'dropped';
   };
   const dropped = waitForWatchDrop();
   try {
     for (;;) {
       const next = await Promise.race([iterator.next(), dropped]);
-      if (next === 'cut' || next.done === true) return;
+      if (next === 'dropped' || next.done === true) return;
       // Send nothing until the client disconnects. The missed events are never delivered.
       if (faults.rateOf('watch-stop') > 0) return void (await hangUntilDisconnect({ signal }));
       yield next.value as object;

@@ -1,7 +1,7 @@
 import { StatusError } from '../status-errors.ts';
 
 /** The representation that a client requests: the full object, a Table, or PartialObjectMetadata. */
-export type ResponseFormat = 'whole' | 'table' | 'metadata';
+export type ResponseFormat = 'full' | 'table' | 'metadata';
 
 /** Returns the first supported format in the Accept header. Throws a 406 error if there is none. */
 export function negotiateResponseFormat(
@@ -16,7 +16,7 @@ export function negotiateResponseFormat(
     if (!JSON_TYPES.has(type)) continue;
     isKnownType = true;
     const as = parameters.find((parameter) => parameter.startsWith('as='))?.slice(3);
-    if (as === undefined) return 'whole';
+    if (as === undefined) return 'full';
     if (as === 'Table') return 'table';
     if (as === (isList ? 'PartialObjectMetadataList' : 'PartialObjectMetadata')) return 'metadata';
   }

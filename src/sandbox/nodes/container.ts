@@ -16,7 +16,7 @@ interface ContainerExit {
 export interface SimulatedContainer {
   readonly spec: JsonObject;
   readonly name: string;
-  state: 'created' | 'pulling' | 'noImage' | 'badConfig' | 'running' | 'backOff' | 'ended';
+  state: 'created' | 'pulling' | 'imagePullFailed' | 'configError' | 'running' | 'backOff' | 'terminated';
   nextTransitionAt: number | undefined;
   reason: string;
   message: string;
@@ -65,7 +65,7 @@ export function exitContainer(container: SimulatedContainer, now: number, exitCo
     finishedAt: now,
     ...(message === undefined ? {} : { message }),
   };
-  container.state = 'ended';
+  container.state = 'terminated';
   container.ready = false;
   container.nextTransitionAt = undefined;
 }
@@ -88,7 +88,7 @@ export function upcomingTransitionTimes(container: SimulatedContainer): number[]
  * unknown status.
  */
 export function stopContainer(container: SimulatedContainer, now: number): void {
-  if (container.state === 'ended') return;
+  if (container.state === 'terminated') return;
   if (container.state !== 'running') container.startedAt = now;
   exitContainer(container, now, container.state === 'running' ? 143 : 137);
 }
@@ -97,7 +97,7 @@ export function stopContainer(container: SimulatedContainer, now: number): void 
 export function buildContainerStatus(container: SimulatedContainer, pod: KubeObject): JsonObject {
   const hasRun = container.state === 'running' || container.exit !== undefined;
   const containerID = `containerd://${pod.metadata.uid ?? ''}-${container.name}-${container.restarts}`;
-  const previous = container.state === 'ended' ? undefined : container.exit;
+  const previous = container.state === 'terminated' ? undefined : container.exit;
   return {
     name: container.name,
     image: container.spec['image'],
@@ -113,7 +113,7 @@ export function buildContainerStatus(container: SimulatedContainer, pod: KubeObj
 
 function buildContainerState(container: SimulatedContainer, containerID: string): JsonObject {
   if (container.state === 'running') return { running: { startedAt: formatTimestamp(container.startedAt) } };
-  if (container.state === 'ended' && container.exit !== undefined)
+  if (container.state === 'terminated' && container.exit !== undefined)
     return { terminated: terminatedState(container.exit, containerID) };
   return { waiting: { reason: container.reason, ...(container.message === '' ? {} : { message: container.message }) } };
 }

@@ -10,7 +10,7 @@ type DelayName =
   | 'schedule'
   | 'bind'
   /** The time until the kubelet reacts to an event. */
-  | 'retry'
+  | 'kubelet'
   | 'pull'
   /** The time from ErrImagePull to ImagePullBackOff. */
   | 'pullRetry'
@@ -25,7 +25,7 @@ type DelayName =
   /** The time from SIGTERM until the container exits. */
   | 'stop'
   /** The simulated length of one second of `tolerationSeconds`. */
-  | 'second';
+  | 'tolerationSecond';
 
 /** Returns a random duration in milliseconds for the named operation. */
 export type DelaySampler = (name: DelayName) => number;
@@ -35,7 +35,7 @@ export const INSTANT_DELAYS: SimulationDelays = {
   controller: [0, 2],
   schedule: [0, 1],
   bind: [0, 2],
-  retry: [0, 1],
+  kubelet: [0, 1],
   pull: [0, 1],
   pullRetry: [5, 10],
   init: [0, 1],
@@ -44,7 +44,7 @@ export const INSTANT_DELAYS: SimulationDelays = {
   crash: [1, 2],
   backOff: [10_000, 10_000],
   stop: [0, 2],
-  second: [1000, 1000],
+  tolerationSecond: [1000, 1000],
 };
 
 /** Delays that are slow enough to follow in the UI or with kubectl. */
@@ -52,7 +52,7 @@ export const REALISTIC_DELAYS: SimulationDelays = {
   controller: [5, 20],
   schedule: [10, 50],
   bind: [100, 400],
-  retry: [20, 60],
+  kubelet: [20, 60],
   pull: [250, 350],
   pullRetry: [4_000, 6_000],
   init: [200, 400],
@@ -62,7 +62,7 @@ export const REALISTIC_DELAYS: SimulationDelays = {
   backOff: [10_000, 10_000],
   stop: [200, 800],
   // Shortens the five-minute wait before eviction from a lost node to 30 seconds.
-  second: [100, 100],
+  tolerationSecond: [100, 100],
 };
 
 export function createDelaySampler(

@@ -62,7 +62,7 @@ export class Kubelet {
     this.#delay = delay;
     const blockedPodsInNamespace = ({ object }: { object: KubeObject }): string[] =>
       [...this.#blockedPods].filter((key) => key.startsWith(`${object.metadata.namespace}/`));
-    const delayMs = (): number => delay('retry');
+    const delayMs = (): number => delay('kubelet');
     this.#controller = new SimulatedController({ api, delayMs, reconcile: (key, queue) => this.#reconcile(key, queue) })
       .on(Builtin.Pod, (event) => (isBindingOrDeletion(event) ? enqueueObject(event) : []))
       .on(Builtin.Secret, (event) => {
@@ -181,7 +181,7 @@ export class Kubelet {
   #advance(pod: KubeObject, { init, main }: SimulatedPod, now: number): void {
     for (const container of init) {
       this.#advanceContainer(pod, container, now, true);
-      if (container.state !== 'ended') return;
+      if (container.state !== 'terminated') return;
     }
     for (const container of main) this.#advanceContainer(pod, container, now, false);
   }
@@ -197,12 +197,12 @@ export class Kubelet {
       if (container.behavior.imageMissing === true || isImageMissing(container.spec['image']))
         this.#failImagePull(pod, container, now);
       else this.#start(pod, container, now, isInit);
-    } else if (container.state === 'noImage' && isContainerTransitionDue(container, now)) {
+    } else if (container.state === 'imagePullFailed' && isContainerTransitionDue(container, now)) {
       container.reason = 'ImagePullBackOff';
       container.message = `Back-off pulling image "${String(container.spec['image'])}"`;
       container.nextTransitionAt = undefined;
     } else if (
-      container.state === 'badConfig' ||
+      container.state === 'configError' ||
       (container.state === 'backOff' && isContainerTransitionDue(container, now))
     ) {
       this.#start(pod, container, now, isInit);
@@ -217,7 +217,7 @@ export class Kubelet {
 
   #failImagePull(pod: KubeObject, container: SimulatedContainer, now: number): void {
     const image = String(container.spec['image']);
-    container.state = 'noImage';
+    container.state = 'imagePullFailed';
     container.reason = 'ErrImagePull';
     container.message = `failed to pull and unpack image "${image}": failed to resolve reference "${image}": ${image}: not found`;
     container.nextTransitionAt = now + this.#delay('pullRetry');
@@ -227,7 +227,7 @@ export class Kubelet {
   #start(pod: KubeObject, container: SimulatedContainer, now: number, isInit: boolean): void {
     const problem = findContainerConfigError(this.#api, pod, container.spec);
     if (problem !== undefined) {
-      container.state = 'badConfig';
+      container.state = 'configError';
       container.reason = 'CreateContainerConfigError';
       container.message = problem;
       container.nextTransitionAt = undefined;
@@ -311,7 +311,7 @@ export class Kubelet {
   }
 
   #writeStatus(pod: KubeObject, simulated: SimulatedPod, now: number): void {
-    const isEvicted = simulated.main.some(({ behavior, state }) => behavior.evicted === true && state === 'ended');
+    const isEvicted = simulated.main.some(({ behavior, state }) => behavior.evicted === true && state === 'terminated');
     if (isEvicted) for (const container of simulated.main) stopContainer(container, now);
     const status = {
       ...buildPodStatus(pod, simulated.init, simulated.main, now, simulated.ip),
@@ -335,7 +335,7 @@ export class Kubelet {
         if (container.state === 'running') {
           container.behavior = behavior;
           this.#scheduleTransitions(pod, container, false, now);
-        } else if (container.state === 'noImage') {
+        } else if (container.state === 'imagePullFailed') {
           container.behavior = behavior;
           container.state = 'pulling';
           container.nextTransitionAt = now + this.#delay('pull');

@@ -18,7 +18,7 @@ export function buildPodStatus(
   const old = recordAt(pod, 'status');
   const phase = computePhase(pod, init, main);
   const isFinished = phase === 'Succeeded' || phase === 'Failed';
-  const isInitialized = init.every((container) => container.exit?.exitCode === 0 && container.state === 'ended');
+  const isInitialized = init.every((container) => container.exit?.exitCode === 0 && container.state === 'terminated');
   const unready = main.filter((container) => !container.ready).map((container) => container.name);
   const finishedReason = { reason: phase === 'Succeeded' ? 'PodCompleted' : 'PodFailed' };
   const notReadyReason = isFinished
@@ -41,7 +41,7 @@ export function buildPodStatus(
   setCondition('Initialized', isInitialized, {
     reason: 'ContainersNotInitialized',
     message: `containers with incomplete status: [${init
-      .filter((container) => container.state !== 'ended')
+      .filter((container) => container.state !== 'terminated')
       .map((container) => container.name)
       .join(' ')}]`,
   });
@@ -69,8 +69,8 @@ function computePhase(
 ): string {
   const isStarting = (container: SimulatedContainer): boolean =>
     container.exit === undefined && container.state !== 'running';
-  if (init.some((container) => container.state !== 'ended') || main.some(isStarting)) return 'Pending';
-  if (main.some((container) => container.state !== 'ended')) return 'Running';
+  if (init.some((container) => container.state !== 'terminated') || main.some(isStarting)) return 'Pending';
+  if (main.some((container) => container.state !== 'terminated')) return 'Running';
   const restartPolicy = recordAt(pod, 'spec')['restartPolicy'];
   if (restartPolicy === 'Always' && pod.metadata.deletionTimestamp === undefined) return 'Running';
   return main.every((container) => container.exit?.exitCode === 0) ? 'Succeeded' : 'Failed';

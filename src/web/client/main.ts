@@ -19,12 +19,12 @@ setUpPngDownload();
  * page again, batched over several changes.
  */
 function subscribeToChanges(): void {
-  const { follows } = document.body.dataset;
-  if (follows === undefined) return;
+  const { streamQuery } = document.body.dataset;
+  if (streamQuery === undefined) return;
   let source: EventSource | undefined;
   let lastEventAt = Date.now();
   const connect = (): void => {
-    source = new EventSource(`/api/v1/stream${follows}`);
+    source = new EventSource(`/api/v1/stream${streamQuery}`);
     source.addEventListener('open', () => {
       lastEventAt = Date.now();
       document.body.classList.remove('stale');
@@ -132,7 +132,7 @@ function updateTimeElements(): void {
     const day = date.toDateString() === today ? {} : ({ day: 'numeric', month: 'short' } as const);
     setText(time, date.toLocaleString('en-GB', { ...day, hour: '2-digit', minute: '2-digit' }));
   }
-  for (const time of document.querySelectorAll<HTMLTimeElement>('time[data-lasts]'))
+  for (const time of document.querySelectorAll<HTMLTimeElement>('time[data-elapsed]'))
     setText(time, formatDuration(Date.now() - Date.parse(time.dateTime)));
   for (const time of document.querySelectorAll<HTMLTimeElement>('time[data-until]')) {
     const remainingMs = Date.parse(time.dateTime) - Date.now();

@@ -5,8 +5,8 @@ import { getRecordedOutages } from './outages.ts';
 
 /** A period during which the availability of a resource did not change. */
 export interface AvailabilitySpan {
-  /** `partly` means available but degraded. `changing` means being created, updated or deleted. */
-  readonly phase: 'serving' | 'partly' | 'down' | 'changing' | 'paused';
+  /** `degraded` means available but degraded. `changing` means being created, updated or deleted. */
+  readonly phase: 'available' | 'degraded' | 'unavailable' | 'changing' | 'paused';
   /** Start of the period, in epoch milliseconds. */
   readonly from: number;
   readonly until: number;
@@ -49,7 +49,7 @@ export function buildAvailabilitySpans(cr: KubeObject, now: number): Availabilit
     if (to === 'Ready' || to === 'Degraded') wasReady = true;
     const [phase, description] =
       to === 'Ready' || to === 'Degraded'
-        ? (['serving', 'available'] as const)
+        ? (['available', 'available'] as const)
         : to === 'Paused'
           ? (['paused', 'paused'] as const)
           : ([
@@ -68,7 +68,7 @@ function withOutage(spans: readonly AvailabilitySpan[], outage: Outage, now: num
   // If the start of the outage was not observed, show it as the one second before its end.
   const from = outage.startTime === undefined ? until - 1000 : Date.parse(outage.startTime);
   const [phase, description] =
-    outage.remainedAvailable === true ? (['partly', 'degraded'] as const) : (['down', 'unavailable'] as const);
+    outage.remainedAvailable === true ? (['degraded', 'degraded'] as const) : (['unavailable', 'unavailable'] as const);
   const before = spans
     .filter((span) => span.from < from)
     .map((span) => ({ ...span, until: Math.min(span.until, from) }));

@@ -23,7 +23,8 @@ export function renderTimestamp(at: string | undefined): Html | '' {
 export function renderElapsedSince(at: string | undefined, now: number): Html | '' {
   return at === undefined
     ? ''
-    : html`since ${renderTimestamp(at)} (<time datetime="${at}" data-lasts>${formatDuration(now - Date.parse(at))}</time
+    : html`since ${renderTimestamp(at)} (<time datetime="${at}" data-elapsed
+          >${formatDuration(now - Date.parse(at))}</time
         >)`;
 }
 

@@ -13,7 +13,7 @@ import { resourcePagePath } from './components.ts';
 /** A graph with more nodes is unreadable. */
 const maxGraphNodes = 150;
 
-type DependencyEdge = DependencyGraph['uses'][number];
+type DependencyEdge = DependencyGraph['edges'][number];
 
 /** Renders the list of namespaces, sorted by their number of resources that are not Ready. */
 function renderNamespacePicker(all: readonly ResourceSummary[]): WebPage {
@@ -40,7 +40,7 @@ export function renderDependenciesPage(
 ): WebPage {
   const all = listVisibleSummaries(context, authorizer, namespace === undefined ? {} : { namespace });
   if (all.length > maxGraphNodes && namespace === undefined) return renderNamespacePicker(all);
-  const { resources: found, uses } = buildDependencyGraph(context, authorizer, namespace);
+  const { resources: found, edges } = buildDependencyGraph(context, authorizer, namespace);
   // If the graph is truncated, keep the resources that are not Ready.
   const shownResources = [...found]
     .sort((a, b) => Number(a.health === 'done') - Number(b.health === 'done'))
@@ -52,10 +52,10 @@ export function renderDependenciesPage(
       ([name, members]) =>
         html`<section aria-label="${name}">
           <h2>${name}</h2>
-          <div class="picture" id="uses-${name}">
+          <div class="diagram-container" id="dependencies-${name}">
             ${renderDependencyGraph(
               members,
-              uses.filter(({ from }) => parseResourceKey(from).namespace === name),
+              edges.filter(({ from }) => parseResourceKey(from).namespace === name),
             )}
           </div>
         </section>`,
@@ -68,10 +68,10 @@ export function renderDependenciesPage(
   };
 }
 
-function renderDependencyGraph(members: readonly ResourceSummary[], uses: readonly DependencyEdge[]): Html {
+function renderDependencyGraph(members: readonly ResourceSummary[], edges: readonly DependencyEdge[]): Html {
   const known = new Map(members.map((member) => [formatResourceKey(member), member]));
-  const visibleEdges = uses.filter(({ from, to, exists }) => known.has(from) && (known.has(to) || !exists));
-  const isWaiting = ({ waits, exists }: DependencyEdge): boolean => waits || !exists;
+  const visibleEdges = edges.filter(({ from, to, exists }) => known.has(from) && (known.has(to) || !exists));
+  const isWaiting = ({ blocking, exists }: DependencyEdge): boolean => blocking || !exists;
   const reducedEdges = removeTransitiveEdges(visibleEdges, isWaiting);
   const names = [...new Set([...known.keys(), ...visibleEdges.map(({ to }) => to)])];
   const { width, height, boxes, edges: placed } = layoutDependencyGraph(names, reducedEdges);
@@ -80,7 +80,7 @@ function renderDependencyGraph(members: readonly ResourceSummary[], uses: readon
   const isBlocking = ({ from, to }: RoutedDependencyEdge): boolean => waiting.has(`${from} ${to}`);
   const edgesInDrawOrder = [...placed].sort((a, b) => Number(isBlocking(a)) - Number(isBlocking(b)));
   return html`<svg
-    class="diagram uses"
+    class="diagram dependencies"
     viewBox="0 0 ${width} ${height}"
     width="${width}"
     height="${height}"

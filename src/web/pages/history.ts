@@ -51,7 +51,7 @@ function renderOutage(context: WebContext, authorizer: Authorizer, cr: KubeObjec
   const rootRef = { kind: root.kind, name: root.cr.metadata.name };
   return html`<li id="outage-${outage.startTime ?? outage.endTime}">
     The resource
-    <strong class="${outage.remainedAvailable === true ? 'partly' : 'no'}">${describeOutageSeverity(outage)}</strong>
+    <strong class="${outage.remainedAvailable === true ? 'degraded' : 'no'}">${describeOutageSeverity(outage)}</strong>
     ${renderOutagePeriod(outage, now)}:
     ${root === resourceOutage ? '' : html`<a href="${resourcePagePath({ ...rootRef, namespace })}">${rootRef.kind}/${rootRef.name}</a>: `}${linkifyResourceNames(context, authorizer, cr, root.outage.message)}
   </li>`;

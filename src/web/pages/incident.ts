@@ -17,7 +17,7 @@ export function renderIncidentCard(
   owner?: ResourceSummary,
 ): Html {
   const others = affected.filter((other) => other !== owner);
-  return html`<article class="card ${root.health}" id="story-${formatResourceKey(root)}">
+  return html`<article class="card ${root.health}" id="incident-${formatResourceKey(root)}">
     <h3>
       <a href="${resourcePagePath(root)}">${root.kind}/${root.name}</a> ${renderHealthBadge(root.health)}
       <span class="note"

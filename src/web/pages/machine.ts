@@ -55,7 +55,7 @@ export function renderStateMachinePage(
       >
     </p>
     ${renderDownloadLinks(`/api/v1/statemachines/${geometry.id}/diagram`, geometry.id)}
-    <div class="picture">
+    <div class="diagram-container">
       ${unescapedHtml(renderSvg(geometry, { ...buildStateCountOverlay(counts, link), ...(withCoverage && coverage !== undefined ? buildCoverageOverlay(geometry, coverage) : {}) }))}
     </div>
     ${coverage === undefined ? '' : html`<p class="note">Model-based tests cover ${coverage.byFacts.length} of ${coverage.arrows} transitions by changing cluster objects, and ${coverage.restored.length} more by restoring an earlier status. <a href="/statemachines/${geometry.id}${withCoverage ? '' : '?overlay=coverage'}">${withCoverage ? 'Hide test coverage' : 'Show test coverage'}</a></p>`}

@@ -127,33 +127,38 @@ function headline(
   const availableCount = controlPlanes.filter(({ summary }) => summary.available === 'True').length;
   const [only] = controlPlanes;
   if (controlPlanes.length === 1 && only !== undefined)
-    return `${only.summary.namespace}/${only.summary.name} is ${describeAvailability(only, now)}`;
+    return `${only.summary.namespace}/${only.summary.name} is ${availabilityLabels[getAvailabilityHealth(only, now)]}`;
   return availableCount === controlPlanes.length
     ? `All ${availableCount} control planes are available`
     : `${availableCount} of ${controlPlanes.length} control planes are available`;
 }
 
-function describeAvailability({ cr, summary }: ControlPlaneOverview, now: number): string {
-  if (summary.available === 'True') return 'available';
-  return buildAvailabilitySpans(cr, now).some(({ phase }) => phase === 'serving') ? 'unavailable' : 'not available yet';
+const availabilityLabels = { done: 'available', failed: 'unavailable', active: 'not available yet' };
+
+function getAvailabilityHealth({ cr, summary }: ControlPlaneOverview, now: number): keyof typeof availabilityLabels {
+  if (summary.available === 'True') return 'done';
+  return buildAvailabilitySpans(cr, now).some(({ phase }) => phase === 'available') ? 'failed' : 'active';
 }
 
 function renderControlPlaneSection(controlPlane: ControlPlaneOverview, incidentCards: Html, now: number): Html {
   const { cr, summary, members, warnings } = controlPlane;
-  const isServing = summary.available === 'True';
-  const state = describeAvailability(controlPlane, now);
+  const health = getAvailabilityHealth(controlPlane, now);
   const ready = countReadyResources(members);
-  return html`<section class="cloud" id="cloud-${formatResourceKey(summary)}" aria-label="${summary.name}">
+  return html`<section
+    class="control-plane"
+    id="control-plane-${formatResourceKey(summary)}"
+    aria-label="${summary.name}"
+  >
     <h2>
       <a href="${resourcePagePath(summary)}">${summary.name}</a> <span class="note">in ${summary.namespace}</span>
-      ${renderHealthBadge(isServing ? 'done' : state === 'unavailable' ? 'failed' : 'active', state)}
+      ${renderHealthBadge(health, availabilityLabels[health])}
       <span class="note"
         >${ready} of ${members.length} services
         Ready${summary.ready === 'True' ? '' : html`, ${renderElapsedSince(summary.cause?.since ?? summary.since, now)}`}</span
       >
     </h2>
     ${incidentCards}
-    ${warnings.map(({ resource, message }) => html`<p class="lack"><a href="${resourcePagePath(getResourceIdentity(resource))}">${resource.kind}/${resource.metadata.name}</a>: ${message}</p>`)}
+    ${warnings.map(({ resource, message }) => html`<p class="warning"><a href="${resourcePagePath(getResourceIdentity(resource))}">${resource.kind}/${resource.metadata.name}</a>: ${message}</p>`)}
     ${renderAvailabilityTimeline(cr, now)}
     <p class="note">
       ${describeDowntime(cr, now)}

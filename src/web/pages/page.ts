@@ -41,7 +41,7 @@ export function renderHtmlDocument(
 <script type="module" src="${script}"></script>
 <noscript><meta http-equiv="refresh" content="10"></noscript>
 </head>
-<body${streamQuery === undefined ? '' : html` data-follows="${streamQuery}"`}>
+<body${streamQuery === undefined ? '' : html` data-stream-query="${streamQuery}"`}>
 <a class="skip" href="#main">Skip to main content</a>
 <header class="top"><strong>openstack-operator</strong>
 <nav aria-label="Main">${navLinks.map(([href, name]) => html`<a href="${href}" ${isCurrent(href) ? html` aria-current="page"` : ''}>${name}</a>`)}</nav>

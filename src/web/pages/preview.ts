@@ -71,7 +71,7 @@ function renderPreviewHeadline({ from, to, steps, transitions }: ChangePreview, 
   const stages = ['Pending', ...order, 'Ready'];
   const [start, target] = [stages.indexOf(from), stages.indexOf(to)];
   const direction = start < 0 || target < 0 ? '' : target < start ? 'back ' : 'forward ';
-  const blockedStep = steps.find(({ is }) => is === 'blocked');
+  const blockedStep = steps.find(({ progress }) => progress === 'blocked');
   const remainingStates = target < 0 || onward.length === 0 ? [] : stages.slice(target + 1);
   const continuation =
     blockedStep !== undefined
@@ -95,7 +95,7 @@ function renderPreview(preview: ChangePreview, order: readonly string[]): Html {
             steps.map((step) => [
               step.name,
               stepProgressLabel(step.before),
-              `${stepProgressLabel(step.is)}${step.is === 'done' && !step.healthy ? ', update pending' : ''}`,
+              `${stepProgressLabel(step.progress)}${step.progress === 'done' && !step.healthy ? ', update pending' : ''}`,
               step.message,
             ]),
           )}`

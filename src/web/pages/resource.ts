@@ -76,7 +76,7 @@ export async function renderResourcePage(
     <p class="message ${summary.health}" id="message">
       ${linkifyResourceNames(context, authorizer, cr, diagnosis.message)}
     </p>
-    ${getResourceWarnings(kind, cr).map((message) => html`<p class="lack">${linkifyResourceNames(context, authorizer, cr, message)}</p>`)}
+    ${getResourceWarnings(kind, cr).map((message) => html`<p class="warning">${linkifyResourceNames(context, authorizer, cr, message)}</p>`)}
     ${renderRootCause(diagnosis, summary.namespace)}
     ${pastTransition === undefined ? renderSuggestedAction(diagnosis.advice) : ''}
     <p class="note">
@@ -101,7 +101,7 @@ export async function renderResourcePage(
     <div class="columns">
       <section aria-label="Diagram">
         ${pastTransition === undefined ? renderDownloadLinks(`/api/v1${resourcePath}/graph`, `${summary.kind}-${summary.name}`) : html`<p class="message active">Past state at ${renderTimestamp(pastTransition.at)}, after the transition ${pastTransition.from} → ${pastTransition.to}: ${pastTransition.why}. <a href="${resourcePath}">Show the current state</a></p>`}
-        <div class="picture" id="picture">${unescapedHtml(renderSvg(geometry, overlay))}</div>
+        <div class="diagram-container" id="diagram">${unescapedHtml(renderSvg(geometry, overlay))}</div>
         <h2>Transition history</h2>
         ${renderTransitionHistory(resourcePath, history, seq, geometry)}
       </section>
@@ -122,7 +122,7 @@ export async function renderResourcePage(
       ['Step', 'Status', 'Message'],
       diagnosis.steps.map((step, index) => [
         step.name,
-        `${stepProgressLabel(step.is)}${step.is === 'done' && !step.healthy ? ', but unhealthy' : ''}`,
+        `${stepProgressLabel(step.progress)}${step.progress === 'done' && !step.healthy ? ', but unhealthy' : ''}`,
         step.message === diagnosis.steps[index - 1]?.message ? 'Same as above' : step.message,
       ]),
     )}
@@ -155,10 +155,10 @@ function renderHiddenKindsNote(kinds: readonly string[], namespace: string): Htm
 /** Renders the chain of blocking resources as links, ending with the root cause. */
 function renderRootCause({ cause }: ResourceDiagnosis, namespace: string): Html | '' {
   if (cause === undefined) return '';
-  const { through, health, object } = cause;
-  const links = through.map(({ kind, name }, index) => {
+  const { chain, health, object } = cause;
+  const links = chain.map(({ kind, name }, index) => {
     const link = html`<a href="${resourcePagePath({ kind, namespace, name })}">${kind}/${name}</a>`;
-    return index === through.length - 1 ? html`<strong>${link}</strong>` : html`${link} → `;
+    return index === chain.length - 1 ? html`<strong>${link}</strong>` : html`${link} → `;
   });
   return html`<p id="cause">
     Root cause: ${links}
@@ -188,7 +188,7 @@ function renderDiagnosisPanel(
     ${
       others.length === 0
         ? ''
-        : html`<details id="ways">
+        : html`<details id="transitions">
             <summary>Other transitions from ${diagnosis.state} (${others.length})</summary>
             ${others.map(renderTransition)}
           </details>`

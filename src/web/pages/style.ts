@@ -14,7 +14,7 @@ header.top .live { margin-left: auto; color: var(--line); font-size: 14px; }
 header.top button { font: inherit; color: var(--text); background: var(--box); border: 1px solid var(--line); border-radius: 6px; padding: 2px 10px; cursor: pointer; }
 main { padding: 16px 20px 48px; max-width: 1500px; margin: 0 auto; }
 h1 { font-size: 22px; margin: 4px 0 12px; } h1 .note { font-size: 15px; font-weight: 400; } h2 { font-size: 16px; margin: 24px 0 8px; }
-time { white-space: nowrap; } .note { color: var(--line); } .lack { border-left: 4px solid var(--waiting); padding-left: 10px; } .crumbs { font-size: 14px; }
+time { white-space: nowrap; } .note { color: var(--line); } .warning { border-left: 4px solid var(--waiting); padding-left: 10px; } .crumbs { font-size: 14px; }
 .pill { display: inline-block; padding: 0 8px; border-radius: 10px; border: 1.5px solid currentColor; font-size: 13px; white-space: nowrap; }
 .icon { width: 1em; height: 1em; vertical-align: -0.14em; fill: none; stroke: currentColor; stroke-width: 2; stroke-linecap: round; stroke-linejoin: round; }
 .pill.active { color: var(--active); background: var(--active-tint); } .pill.done { color: var(--done); background: var(--done-tint); }
@@ -30,7 +30,7 @@ code, pre, .mono { font-family: ui-monospace, 'DejaVu Sans Mono', monospace; fon
 .message { font-size: 17px; margin: 0 0 8px; } .message.failed { border-left: 5px solid var(--failed); padding-left: 12px; } .message.waiting { border-left: 5px dashed var(--waiting); padding-left: 12px; } .message.active { border-left: 5px solid var(--active); padding-left: 12px; }
 .columns { display: grid; gap: 24px; grid-template-columns: minmax(0, 1.25fr) minmax(0, 1fr); align-items: start; }
 @media (max-width: 1100px) { .columns { grid-template-columns: minmax(0, 1fr); } }
-.picture { overflow-x: auto; } .picture svg { max-width: 100%; height: auto; }
+.diagram-container { overflow-x: auto; } .diagram-container svg { max-width: 100%; height: auto; }
 .terms { list-style: none; padding: 0; margin: 4px 0; } .terms li { padding: 2px 0 2px 24px; text-indent: -24px; } .yes { color: var(--done); } .no { color: var(--failed); }
 form.filter { display: flex; flex-wrap: wrap; gap: 8px 12px; align-items: end; margin-bottom: 14px; } form label { display: flex; flex-direction: column; font-size: 13px; color: var(--line); }
 input, select, textarea, form button { font: inherit; color: var(--text); background: var(--box); border: 1px solid var(--line); border-radius: 6px; padding: 5px 10px; max-width: 100%; } textarea { width: 100%; font-family: ui-monospace, monospace; font-size: 13px; }
@@ -40,20 +40,20 @@ input, select, textarea, form button { font: inherit; color: var(--text); backgr
 .stages .card { padding: 7px 12px; margin: 0 0 8px; border-left-width: 4px; font-size: 14px; } .stages .card p { margin: 3px 0 0; } .stages .card strong { font-weight: 500; }
 .card.failed { border-left-color: var(--failed); } .card.waiting { border-left: 4px dashed var(--waiting); } .card.active { border-left-color: var(--active); } .card.done { border-left-color: var(--done); } .card.paused { border-left: 4px dotted var(--paused); } .stages .card.later { border-style: dashed; border-left-width: 1px; padding-left: 15px; }
 .segments { display: inline-flex; gap: 3px; margin: 0 8px; } .segments i { width: 22px; height: 10px; border-radius: 3px; border: 1px solid var(--line); } .segments .done { background: var(--done); border-color: var(--done); } .segments .failed, .segments .actionRequired { background: var(--failed); border-color: var(--failed); } .segments .active { background: var(--active); border-color: var(--active); } .segments .waiting { background: var(--waiting-tint); border: 1px dashed var(--waiting); } .segments .paused { background: var(--paused-tint); border: 1px dotted var(--paused); }
-.uses text { text-anchor: start; } .uses .name { font-size: 13px; } .uses .edge { stroke-width: 1.5; } .uses .edge.held { stroke-width: 3; } .uses .done > rect { stroke-width: 1.25; } .uses .state > rect { stroke-width: 1.5; } .uses .awaited > rect { stroke-width: 4; }
-.cloud { border-top: 1px solid color-mix(in srgb, var(--line) 45%, transparent); padding-top: 2px; margin-top: 14px; } .cloud > h2 { font-size: 19px; margin-top: 12px; } h2 .note { font-size: 14px; font-weight: 400; }
+.dependencies text { text-anchor: start; } .dependencies .name { font-size: 13px; } .dependencies .edge { stroke-width: 1.5; } .dependencies .edge.held { stroke-width: 3; } .dependencies .done > rect { stroke-width: 1.25; } .dependencies .state > rect { stroke-width: 1.5; } .dependencies .awaited > rect { stroke-width: 4; }
+.control-plane { border-top: 1px solid color-mix(in srgb, var(--line) 45%, transparent); padding-top: 2px; margin-top: 14px; } .control-plane > h2 { font-size: 19px; margin-top: 12px; } h2 .note { font-size: 14px; font-weight: 400; }
 article.card { border-left-width: 5px; } .card.actionRequired { border-left-color: var(--failed); } .card h3 { font-size: 16px; margin: 0 0 6px; } .card h3 .note { font-size: 14px; font-weight: 400; } .card p { margin: 6px 0; } .card > :last-child { margin-bottom: 0; }
 .cards.kinds { grid-template-columns: repeat(auto-fill, minmax(min(205px, 100%), 1fr)); gap: 10px; } .kinds .card { padding: 8px 12px; }
 .timeline { margin: 12px 0 6px; } .timeline.many { display: grid; grid-template-columns: max-content 1fr; gap: 2px 14px; align-items: center; font-size: 14px; } .timeline.many .ticks { grid-column: 2; }
-.lane { display: block; width: 100%; height: 26px; } .lane .serving { fill: var(--done); } .lane .changing { fill: var(--active); } .lane .paused { fill: var(--paused); } .lane .partly { fill: var(--waiting); } .lane .down { fill: var(--failed); }
-.ticks { display: flex; justify-content: space-between; color: var(--line); font-size: 13px; } .partly { color: var(--waiting); }
+.lane { display: block; width: 100%; height: 26px; } .lane .available { fill: var(--done); } .lane .changing { fill: var(--active); } .lane .paused { fill: var(--paused); } .lane .degraded { fill: var(--waiting); } .lane .unavailable { fill: var(--failed); }
+.ticks { display: flex; justify-content: space-between; color: var(--line); font-size: 13px; } .degraded { color: var(--waiting); }
 [data-png] { display: none; } .scripted [data-png] { display: inline; }
 @media (max-width: 640px) {
 main { padding: 10px 14px 40px; } header.top { padding: 8px 14px; } header.top nav { order: 1; width: 100%; gap: 0 14px; }
 .columns > [aria-label='Diagram'] { order: 1; }
 table, tbody, tr, td { display: block; } thead { position: absolute; left: -9999px; } tr { padding: 8px 0; border-bottom: 1px solid color-mix(in srgb, var(--line) 45%, transparent); } td { border: 0; padding: 1px 0; }
 td[data-head]:not(:first-child)::before { content: attr(data-head) ': '; color: var(--line); } td:empty { display: none; }
-.timeline.many { display: block; } .timeline.many a { display: block; margin-top: 6px; } .ticks span:nth-child(even) { display: none; } .picture svg { max-width: none; }
+.timeline.many { display: block; } .timeline.many a { display: block; margin-top: 6px; } .ticks span:nth-child(even) { display: none; } .diagram-container svg { max-width: none; }
 }
 #stale { display: none; position: sticky; top: 0; background: var(--failed-tint); color: var(--failed); padding: 8px 20px; border-bottom: 2px solid var(--failed); z-index: 1; } body.stale #stale { display: block; }
 @media (prefers-reduced-motion: no-preference) { .fresh { animation: fresh 1.2s; } @keyframes fresh { from { background: var(--active-tint); } } }

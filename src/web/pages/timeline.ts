@@ -25,17 +25,17 @@ export function renderAvailabilityTimeline(cr: KubeObject, now: number, others: 
 }
 
 function isOutage(phase: AvailabilitySpan['phase']): boolean {
-  return phase === 'down' || phase === 'partly';
+  return phase === 'unavailable' || phase === 'degraded';
 }
 
 const width = 1000;
 /** Bar height for each phase, so that the timeline does not rely on color alone. */
 const heights: Readonly<Record<AvailabilitySpan['phase'], number>> = {
-  serving: 6,
+  available: 6,
   changing: 10,
   paused: 10,
-  partly: 16,
-  down: 26,
+  degraded: 16,
+  unavailable: 26,
 };
 
 function renderLane(cr: KubeObject, startMs: number, now: number): Html {
@@ -78,7 +78,7 @@ function laneAriaLabel(
 function describeSpans(spans: readonly AvailabilitySpan[], startMs: number, now: number): string {
   if (spans.every(({ phase }) => phase === 'changing' || phase === 'paused')) return 'No uptime recorded yet.';
   const within = `in the last ${formatDuration(now - startMs)}`;
-  const down = spans.filter(({ phase }) => phase === 'down');
+  const down = spans.filter(({ phase }) => phase === 'unavailable');
   const total = down.reduce((sum, { from, until }) => sum + until - Math.max(from, startMs), 0);
   if (down.length === 0) return `No downtime ${within}.`;
   return `Unavailable for ${formatDuration(total)} ${within}${down.length === 1 ? '' : ` (${down.length} outages)`}.`;
@@ -114,7 +114,7 @@ export function renderOutagePeriod(
   const repeats = count === undefined ? '' : `, ${count} times`;
   if (startTime === undefined) return html`until ${renderTimestamp(endTime)} (start time unknown)`;
   if (endTime === undefined)
-    return html`since ${renderTimestamp(startTime)} (<time datetime="${startTime}" data-lasts>${duration}</time
+    return html`since ${renderTimestamp(startTime)} (<time datetime="${startTime}" data-elapsed>${duration}</time
       >${repeats})`;
   return html`${renderTimestamp(startTime)} – ${renderTimestamp(endTime)} (${duration}${repeats})`;
 }

@@ -36,7 +36,7 @@ const schemaJobs = (): string[] =>
   });
 
 beforeEach(async () => {
-  cloud = await createReadyCluster([['OpenStackControlPlane', 'c', specOf('2025.1')]], { delays: 'real-looking' });
+  cloud = await createReadyCluster([['OpenStackControlPlane', 'c', specOf('2025.1')]], { delays: 'realistic' });
   operator = await cloud.start();
 });
 afterEach(() => {

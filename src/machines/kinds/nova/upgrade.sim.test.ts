@@ -54,7 +54,7 @@ const reportOutdatedCompute = () =>
 
 beforeEach(async () => {
   const spec = { release: '2025.2', ovnNetwork: {}, nova: { virtType: 'fake', computeReplicas: 2 } };
-  cloud = await createReadyCluster([['OpenStackControlPlane', 'c', spec]], { delays: 'real-looking' });
+  cloud = await createReadyCluster([['OpenStackControlPlane', 'c', spec]], { delays: 'realistic' });
   operator = await cloud.start();
 });
 afterEach(() => {

@@ -50,7 +50,7 @@ async function waitForReady(kind = 'OVNNetwork', name = 'ovn'): Promise<void> {
 
 async function start(): Promise<void> {
   const labels = { 'openstack.k8s.io/network': `${namespace}.ovn` };
-  cloud = await createTestCluster({ nodes: ['a', 'b', 'c'].map((name) => ({ name, labels })), delays: 'real-looking' });
+  cloud = await createTestCluster({ nodes: ['a', 'b', 'c'].map((name) => ({ name, labels })), delays: 'realistic' });
   const metadata = { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } };
   await cloud.admin.mergePatch(Builtin.Namespace, { name: namespace }, { metadata });
   operator = await cloud.start({ settings: { ...defaultOperatorConfig, allowPrivileged: true } });
