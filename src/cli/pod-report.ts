@@ -1,6 +1,6 @@
 import type { KubeClient } from '../kube/client.ts';
 import { isApiError } from '../kube/errors.ts';
-import { Builtin, type KubeObject } from '../kube/object.ts';
+import { Builtin, type KubeObject, type ResourceType, type Workload } from '../kube/object.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
 import { listEventsForObject } from '../runtime/controller/list-events.ts';
 import type { ResourceRef } from '../web/root-cause.ts';
@@ -106,8 +106,7 @@ async function findAffectedPod(
   if (kind === 'Pod') return ignoreMissingOrForbidden(client.get<PodFields>(Builtin.Pod, { namespace, name }));
   const type = workloadTypes.find((candidate) => candidate.kind === kind);
   const workload = type && (await ignoreMissingOrForbidden(client.get(type, { namespace, name })));
-  const { selector } = (workload?.['spec'] ?? {}) as { selector?: { matchLabels?: Record<string, string> } };
-  const labels = Object.entries(selector?.matchLabels ?? {}).map((pair) => pair.join('='));
+  const labels = Object.entries(workload?.spec?.selector.matchLabels ?? {}).map((pair) => pair.join('='));
   if (labels.length === 0) return undefined;
   const list = await ignoreMissingOrForbidden(
     client.list<PodFields>(Builtin.Pod, { namespace, labelSelector: labels.join(','), limit: 100 }),
@@ -115,7 +114,7 @@ async function findAffectedPod(
   return list?.items.find((pod) => !isPodReady(pod));
 }
 
-const workloadTypes = [Builtin.StatefulSet, Builtin.Deployment, Builtin.DaemonSet];
+const workloadTypes: readonly ResourceType<Workload>[] = [Builtin.StatefulSet, Builtin.Deployment, Builtin.DaemonSet];
 
 function isPodReady({ metadata, status }: PodFields): boolean {
   const { containerStatuses = [] } = status ?? {};

@@ -6,16 +6,16 @@ import type { KubeObject, ObjectRef, ResourceType } from './object.ts';
  * object before modifying it.
  */
 export interface KubeClient {
-  get<T extends KubeObject>(type: ResourceType, ref: ObjectRef, options?: GetOptions): Promise<T>;
+  get<T extends KubeObject>(type: ResourceType<T>, ref: ObjectRef, options?: GetOptions): Promise<T>;
   /** Returns one page. Pass `metadata.continue` to get the next page. */
-  list<T extends KubeObject>(type: ResourceType, options?: ListOptions): Promise<KubeList<T>>;
+  list<T extends KubeObject>(type: ResourceType<T>, options?: ListOptions): Promise<KubeList<T>>;
   /**
    * Yields the events after `resourceVersion` in order. The iteration ends when the server closes the stream or the
    * signal aborts, and throws on any failure. After an `Expired` error the caller must list again.
    */
-  watch<T extends KubeObject>(type: ResourceType, options: WatchOptions): AsyncIterable<WatchEvent<T>>;
+  watch<T extends KubeObject>(type: ResourceType<T>, options: WatchOptions): AsyncIterable<WatchEvent<T>>;
   /** Creates an object. Fails with `AlreadyExists` if the name is in use. */
-  create<T extends KubeObject>(type: ResourceType, object: T, options?: WriteOptions): Promise<T>;
+  create<T extends KubeObject>(type: ResourceType<T>, object: KubeObject, options?: WriteOptions): Promise<T>;
   /**
    * Performs a forced server-side apply. It creates the object, or takes ownership of exactly the fields that `object`
    * sets and releases the fields that it set earlier.
@@ -24,12 +24,12 @@ export interface KubeClient {
    * resourceVersion causes a `Conflict`, so `resourceVersion: '1'`, which no object has, means "create only". If a UID
    * is given, a missing object or a different UID also causes a `Conflict`. Verified against kube-apiserver 1.36.
    */
-  apply<T extends KubeObject>(type: ResourceType, object: T, options?: WriteOptions): Promise<T>;
+  apply<T extends KubeObject>(type: ResourceType<T>, object: KubeObject, options?: WriteOptions): Promise<T>;
   /** Replaces an object (PUT). Fails with `Conflict` unless `metadata.resourceVersion` is current. */
-  replace<T extends KubeObject>(type: ResourceType, object: T, options?: WriteOptions): Promise<T>;
+  replace<T extends KubeObject>(type: ResourceType<T>, object: KubeObject, options?: WriteOptions): Promise<T>;
   /** JSON merge patch (RFC 7386). Put `metadata.resourceVersion` in the patch to make it conditional. */
   mergePatch<T extends KubeObject>(
-    type: ResourceType,
+    type: ResourceType<T>,
     ref: ObjectRef,
     patch: object,
     options?: WriteOptions,

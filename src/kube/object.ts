@@ -1,4 +1,5 @@
 /** The JSON shapes of Kubernetes objects. This module performs no I/O. */
+import type * as k8s from '@kubernetes/client-node';
 
 export interface OwnerReference {
   apiVersion: string;
@@ -22,7 +23,7 @@ export interface ObjectMeta {
   annotations?: Record<string, string>;
   finalizers?: string[];
   ownerReferences?: OwnerReference[];
-  managedFields?: unknown[];
+  managedFields?: Wire<k8s.V1ManagedFieldsEntry>[];
 }
 
 /** Any Kubernetes API object. Kind-specific fields are untyped. */
@@ -32,6 +33,36 @@ export interface KubeObject {
   metadata: ObjectMeta;
   [field: string]: unknown;
 }
+
+/**
+ * The JSON form of a model of `@kubernetes/client-node`. The models describe deserialized objects, in which timestamps
+ * are `Date`s and fields that are named after a reserved word have a prefix, such as `_from`. The operator does not
+ * deserialize, so it sees RFC 3339 strings and the original field names.
+ */
+export type Wire<Model> = Model extends Date
+  ? string
+  : Model extends readonly (infer Item)[]
+    ? Wire<Item>[]
+    : Model extends object
+      ? { [Field in keyof Model as Field extends `_${infer Name}` ? Name : Field]: Wire<Model[Field]> }
+      : Model;
+
+/** An API object of the given kind, with the fields of its `@kubernetes/client-node` model. */
+export type ApiObject<Kind extends string, Model> = KubeObject & { kind: Kind } & Wire<
+    Omit<Model, 'apiVersion' | 'kind' | 'metadata'>
+  >;
+
+export type Secret = ApiObject<'Secret', k8s.V1Secret>;
+export type Service = ApiObject<'Service', k8s.V1Service>;
+export type Pod = ApiObject<'Pod', k8s.V1Pod>;
+export type PersistentVolumeClaim = ApiObject<'PersistentVolumeClaim', k8s.V1PersistentVolumeClaim>;
+export type Deployment = ApiObject<'Deployment', k8s.V1Deployment>;
+export type StatefulSet = ApiObject<'StatefulSet', k8s.V1StatefulSet>;
+export type DaemonSet = ApiObject<'DaemonSet', k8s.V1DaemonSet>;
+export type Job = ApiObject<'Job', k8s.V1Job>;
+export type Ingress = ApiObject<'Ingress', k8s.V1Ingress>;
+export type Lease = ApiObject<'Lease', k8s.V1Lease>;
+export type Workload = Deployment | StatefulSet | DaemonSet;
 
 /** A status condition, as defined by `metav1.Condition`. */
 export interface Condition {
@@ -43,11 +74,22 @@ export interface Condition {
   observedGeneration?: number;
 }
 
-/** Identifies a Kubernetes resource type. `group` is empty for the core API group. */
-export interface ResourceType {
+/** Associates a kind with `T`, the TypeScript type of its objects. */
+export interface KindRef<T extends KubeObject> {
+  readonly kind: string;
+  /** Never set. It exists so that the compiler can infer `T`. */
+  readonly objectType?: T;
+}
+
+/** Returns the object with its specific type if it is of the given kind. Otherwise returns undefined. */
+export function ofType<T extends KubeObject>({ kind }: KindRef<T>, object: KubeObject | undefined): T | undefined {
+  return object?.kind === kind ? (object as T) : undefined;
+}
+
+/** Identifies a Kubernetes resource type. Reads of it return `T`. `group` is empty for the core API group. */
+export interface ResourceType<T extends KubeObject = KubeObject> extends KindRef<T> {
   readonly group: string;
   readonly version: string;
-  readonly kind: string;
   readonly plural: string;
   readonly namespaced: boolean;
   /** True if the type is defined by a CRD that may not be installed. */
@@ -81,33 +123,65 @@ export function refOf(object: KubeObject): ObjectRef {
   return namespace === undefined ? { name } : { namespace, name };
 }
 
-function builtin(group: string, version: string, kind: string, plural: string, namespaced = true): ResourceType {
+function builtin<T extends KubeObject>(
+  group: string,
+  version: string,
+  kind: T['kind'],
+  plural: string,
+  namespaced = true,
+): ResourceType<T> {
   return { group, version, kind, plural, namespaced };
 }
 
 /** The built-in Kubernetes resource types that the operator reads or writes. */
 export const Builtin = {
-  Namespace: builtin('', 'v1', 'Namespace', 'namespaces', false),
-  Secret: builtin('', 'v1', 'Secret', 'secrets'),
-  ConfigMap: builtin('', 'v1', 'ConfigMap', 'configmaps'),
-  Service: builtin('', 'v1', 'Service', 'services'),
-  ServiceAccount: builtin('', 'v1', 'ServiceAccount', 'serviceaccounts'),
-  Pod: builtin('', 'v1', 'Pod', 'pods'),
-  PersistentVolumeClaim: builtin('', 'v1', 'PersistentVolumeClaim', 'persistentvolumeclaims'),
-  Deployment: builtin('apps', 'v1', 'Deployment', 'deployments'),
-  StatefulSet: builtin('apps', 'v1', 'StatefulSet', 'statefulsets'),
-  ReplicaSet: builtin('apps', 'v1', 'ReplicaSet', 'replicasets'),
-  Job: builtin('batch', 'v1', 'Job', 'jobs'),
-  DaemonSet: builtin('apps', 'v1', 'DaemonSet', 'daemonsets'),
-  StorageClass: builtin('storage.k8s.io', 'v1', 'StorageClass', 'storageclasses', false),
-  Lease: builtin('coordination.k8s.io', 'v1', 'Lease', 'leases'),
-  Event: builtin('events.k8s.io', 'v1', 'Event', 'events'),
-  PodDisruptionBudget: builtin('policy', 'v1', 'PodDisruptionBudget', 'poddisruptionbudgets'),
-  Ingress: builtin('networking.k8s.io', 'v1', 'Ingress', 'ingresses'),
-  NetworkPolicy: builtin('networking.k8s.io', 'v1', 'NetworkPolicy', 'networkpolicies'),
-  EndpointSlice: builtin('discovery.k8s.io', 'v1', 'EndpointSlice', 'endpointslices'),
-  Node: builtin('', 'v1', 'Node', 'nodes', false),
-  CustomResourceDefinition: builtin(
+  Namespace: builtin<ApiObject<'Namespace', k8s.V1Namespace>>('', 'v1', 'Namespace', 'namespaces', false),
+  Secret: builtin<Secret>('', 'v1', 'Secret', 'secrets'),
+  ConfigMap: builtin<ApiObject<'ConfigMap', k8s.V1ConfigMap>>('', 'v1', 'ConfigMap', 'configmaps'),
+  Service: builtin<Service>('', 'v1', 'Service', 'services'),
+  ServiceAccount: builtin<ApiObject<'ServiceAccount', k8s.V1ServiceAccount>>(
+    '',
+    'v1',
+    'ServiceAccount',
+    'serviceaccounts',
+  ),
+  Pod: builtin<Pod>('', 'v1', 'Pod', 'pods'),
+  PersistentVolumeClaim: builtin<PersistentVolumeClaim>('', 'v1', 'PersistentVolumeClaim', 'persistentvolumeclaims'),
+  Deployment: builtin<Deployment>('apps', 'v1', 'Deployment', 'deployments'),
+  StatefulSet: builtin<StatefulSet>('apps', 'v1', 'StatefulSet', 'statefulsets'),
+  ReplicaSet: builtin<ApiObject<'ReplicaSet', k8s.V1ReplicaSet>>('apps', 'v1', 'ReplicaSet', 'replicasets'),
+  Job: builtin<Job>('batch', 'v1', 'Job', 'jobs'),
+  DaemonSet: builtin<DaemonSet>('apps', 'v1', 'DaemonSet', 'daemonsets'),
+  StorageClass: builtin<ApiObject<'StorageClass', k8s.V1StorageClass>>(
+    'storage.k8s.io',
+    'v1',
+    'StorageClass',
+    'storageclasses',
+    false,
+  ),
+  Lease: builtin<Lease>('coordination.k8s.io', 'v1', 'Lease', 'leases'),
+  Event: builtin<ApiObject<'Event', k8s.EventsV1Event>>('events.k8s.io', 'v1', 'Event', 'events'),
+  PodDisruptionBudget: builtin<ApiObject<'PodDisruptionBudget', k8s.V1PodDisruptionBudget>>(
+    'policy',
+    'v1',
+    'PodDisruptionBudget',
+    'poddisruptionbudgets',
+  ),
+  Ingress: builtin<Ingress>('networking.k8s.io', 'v1', 'Ingress', 'ingresses'),
+  NetworkPolicy: builtin<ApiObject<'NetworkPolicy', k8s.V1NetworkPolicy>>(
+    'networking.k8s.io',
+    'v1',
+    'NetworkPolicy',
+    'networkpolicies',
+  ),
+  EndpointSlice: builtin<ApiObject<'EndpointSlice', k8s.V1EndpointSlice>>(
+    'discovery.k8s.io',
+    'v1',
+    'EndpointSlice',
+    'endpointslices',
+  ),
+  Node: builtin<ApiObject<'Node', k8s.V1Node>>('', 'v1', 'Node', 'nodes', false),
+  CustomResourceDefinition: builtin<ApiObject<'CustomResourceDefinition', k8s.V1CustomResourceDefinition>>(
     'apiextensions.k8s.io',
     'v1',
     'CustomResourceDefinition',

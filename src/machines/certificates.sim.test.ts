@@ -13,7 +13,7 @@ import {
 } from '../../test/support/test-cluster.ts';
 import { installStubCrd } from '../../test/support/install-crd.ts';
 import { mentioning } from '../../test/support/messages.ts';
-import { Builtin, Certificate, type KubeObject } from '../kube/object.ts';
+import { Builtin, Certificate, type KubeObject, type ResourceType } from '../kube/object.ts';
 import { defaultOperatorConfig } from './engine/operator-config.ts';
 
 const dayMs = 86_400_000;
@@ -48,7 +48,7 @@ afterEach(() => {
   cloud.world.stop();
 });
 
-const list = (type = Builtin.Pod) => cloud.world.api.store.list(type, 'default');
+const list = (type: ResourceType = Builtin.Pod) => cloud.world.api.store.list(type, 'default');
 const serverPods = () => list().filter(({ metadata }) => metadata.ownerReferences?.[0]?.kind !== 'Job');
 const dataOf = (secret: string): Record<string, string> =>
   Object.fromEntries(

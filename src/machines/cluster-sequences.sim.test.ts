@@ -3,7 +3,7 @@ import { ReplicationModel } from '../../test/support/replication-model.ts';
 import { conditionOf, isReady, namespace, createTestCluster } from '../../test/support/test-cluster.ts';
 import { clusteredSpecByKind } from '../../test/support/clustered-specs.ts';
 import { byTier, firstSeed } from '../../test/support/tier.ts';
-import { Builtin } from '../kube/object.ts';
+import { Builtin, type ResourceType } from '../kube/object.ts';
 import { seededRandom } from '../sandbox/test-fixtures.ts';
 import { Annotation } from './engine/annotations.ts';
 
@@ -32,7 +32,7 @@ describe.each([
       return cloud.apply(kind, 'c', { ...clusteredSpecByKind[kind]!(members), spread: 'Preferred', image });
     };
     const pickMember = () => `${statefulSet}-${pick([0, 0, 0, 1, 2, 3])}`;
-    const remove = async (type: typeof Builtin.Pod, name: string) =>
+    const remove = async (type: ResourceType, name: string) =>
       cloud.get(type, name) && (await cloud.admin.delete(type, { namespace, name }));
     const faults: (() => void)[] = [];
     const repair = () => faults.splice(0).forEach((endFault) => endFault());

@@ -1,9 +1,8 @@
 import { readFile } from 'node:fs/promises';
-import type { V1PodTemplateSpec } from '@kubernetes/client-node';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { isReady, createTestCluster } from '../../test/support/test-cluster.ts';
-import { Builtin } from '../kube/object.ts';
+import { Builtin, type ResourceType, type Workload } from '../kube/object.ts';
 import { parseQuantity } from '../kube/quantity.ts';
 
 interface ContainerRequests {
@@ -21,13 +20,12 @@ async function collectRequests(): Promise<ContainerRequests[]> {
   expect(await cloud.clock.advanceUntil(() => isReady(cloud.cr('OpenStackControlPlane', 'cloud')), 1_200_000)).toBe(
     true,
   );
-  const types = [Builtin.Deployment, Builtin.StatefulSet];
+  const types: ResourceType<Workload>[] = [Builtin.Deployment, Builtin.StatefulSet];
   const workloads = await Promise.all(types.map(async (type) => (await cloud.admin.list(type)).items));
   operator.kill();
   cloud.world.stop();
   return workloads.flat().flatMap(({ metadata, spec }) => {
-    const { template } = spec as { template: V1PodTemplateSpec };
-    return (template.spec?.containers ?? []).map(({ resources }) => ({
+    return (spec?.template.spec?.containers ?? []).map(({ resources }) => ({
       container: metadata.name.replace('cloud-', ''),
       cpu: resources?.requests?.['cpu'] ?? 'nothing',
       memory: resources?.requests?.['memory'] ?? 'nothing',

@@ -1,6 +1,6 @@
 import type { KubeClient } from '../kube/client.ts';
 import { ApiError, isApiError } from '../kube/errors.ts';
-import { apiVersionOf, Builtin, type KubeObject, type ObjectRef } from '../kube/object.ts';
+import { apiVersionOf, Builtin, type ObjectRef, type Lease } from '../kube/object.ts';
 import { sleep, type Clock, type Random } from '../kube/clock.ts';
 import { isNewerResourceVersion } from './cache/store.ts';
 
@@ -51,7 +51,7 @@ export class LeaderElector {
 
   /** The identity of the last observed leader. */
   get holder(): string | undefined {
-    return this.#observed?.lease.spec.holderIdentity || undefined;
+    return this.#observed?.lease.spec?.holderIdentity || undefined;
   }
 
   /** Milliseconds since the last renewal was sent; undefined while not leading. */
@@ -140,7 +140,7 @@ export class LeaderElector {
     const previousSpec = lease?.spec ?? {};
     const isHeldBySelf = previousSpec.holderIdentity === identity;
     return {
-      ...(lease ?? { apiVersion: apiVersionOf(Builtin.Lease), kind: Builtin.Lease.kind, metadata: this.#ref }),
+      ...(lease ?? { apiVersion: apiVersionOf(Builtin.Lease), kind: 'Lease', metadata: this.#ref }),
       spec: {
         ...previousSpec,
         holderIdentity: identity,
@@ -160,7 +160,7 @@ export class LeaderElector {
 
   async #read(signal?: AbortSignal): Promise<Lease | undefined> {
     try {
-      return await this.#options.client.get<Lease>(Builtin.Lease, this.#ref, signal === undefined ? {} : { signal });
+      return await this.#options.client.get(Builtin.Lease, this.#ref, signal === undefined ? {} : { signal });
     } catch (error) {
       if (isApiError(error, 'NotFound')) return undefined;
       throw error;
@@ -174,7 +174,7 @@ export class LeaderElector {
     const cancel = this.#options.clock.after(this.#timing.retryMs, () => limit.abort());
     try {
       const lease = await this.#read(limit.signal);
-      if (lease?.spec.holderIdentity !== this.#options.identity) return;
+      if (lease?.spec?.holderIdentity !== this.#options.identity) return;
       const time = microTime(this.#options.clock.now());
       const spec = { ...lease.spec, holderIdentity: '', leaseDurationSeconds: 1, acquireTime: time, renewTime: time };
       await this.#send({ ...lease, spec }, limit.signal);
@@ -205,16 +205,16 @@ export class LeaderElector {
   }
 
   #isHeldByAnother({ spec }: Lease): boolean {
-    const isHeldBySelf = spec.holderIdentity === this.#options.identity;
+    const isHeldBySelf = spec?.holderIdentity === this.#options.identity;
     const isValidHolder = isHeldBySelf && !(this.#isRolledBack && this.#renewedAt === undefined);
-    return !!spec.holderIdentity && !isValidHolder && this.#msUntilExpiry() > 0;
+    return !!spec?.holderIdentity && !isValidHolder && this.#msUntilExpiry() > 0;
   }
 
   /** Returns the time until the observed Lease expires, based on the duration that its holder set. */
   #msUntilExpiry(): number {
     if (this.#observed === undefined) return 0;
     const { lease, changedAt } = this.#observed;
-    return changedAt + (lease.spec.leaseDurationSeconds ?? 0) * 1_000 - this.#now();
+    return changedAt + (lease.spec?.leaseDurationSeconds ?? 0) * 1_000 - this.#now();
   }
 
   #msUntilNextAttempt(): number {
@@ -270,16 +270,6 @@ const DEFAULT_TIMING: LeaseTiming = { durationMs: 15_000, renewDeadlineMs: 10_00
 
 /** Candidates wait up to this fraction longer than `retryMs`. */
 const JITTER = 0.2;
-
-interface Lease extends KubeObject {
-  spec: {
-    holderIdentity?: string;
-    leaseDurationSeconds?: number;
-    acquireTime?: string;
-    renewTime?: string;
-    leaseTransitions?: number;
-  };
-}
 
 /** Formats a time as metav1.MicroTime. The API server requires exactly six fractional digits. */
 function microTime(ms: number): string {

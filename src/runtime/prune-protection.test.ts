@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { namespace } from '../../test/support/test-cluster.ts';
 import { testObjectRef, startKeystoneStack } from '../../test/support/keystone-stack.ts';
-import { Builtin } from '../kube/object.ts';
+import { Builtin, type KubeObject } from '../kube/object.ts';
 import { Annotation, pruneProtectionAnnotations } from '../machines/engine/annotations.ts';
 
 const kinds = [Builtin.Secret, Builtin.PersistentVolumeClaim, Builtin.Service, Builtin.Deployment, Builtin.ConfigMap];
@@ -23,7 +23,9 @@ it('restores the GitOps prune protection on objects without an owner, and restar
   harness.kill();
   const annotations = Object.fromEntries(Object.keys(pruneProtectionAnnotations).map((name) => [name, null]));
   for (const { type, object } of ownerless())
-    await cluster.admin.mergePatch(type, testObjectRef(object.metadata.name), { metadata: { annotations } });
+    await cluster.admin.mergePatch<KubeObject>(type, testObjectRef(object.metadata.name), {
+      metadata: { annotations },
+    });
   await harness.start();
   await cluster.clock.advance(60_000);
   for (const { object } of ownerless()) {

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { isReady, namespace, withClientOverrides } from '../../test/support/test-cluster.ts';
 import { testObjectRef, startKeystoneStack } from '../../test/support/keystone-stack.ts';
-import { Builtin } from '../kube/object.ts';
+import { Builtin, type KubeObject } from '../kube/object.ts';
 import { Annotation, Label } from '../machines/engine/annotations.ts';
 
 let harness: Awaited<ReturnType<typeof startKeystoneStack>>;
@@ -105,7 +105,7 @@ describe('an action that turns out to be unnecessary', () => {
     { type: Builtin.Secret, name: fernetKeysSecret },
     { type: Builtin.Deployment, name: 'memcached' },
   ])('does not report that $name was recreated when it only lost its label', async ({ type, name }) => {
-    await harness.cluster.admin.mergePatch(type, testObjectRef(name), {
+    await harness.cluster.admin.mergePatch<KubeObject>(type, testObjectRef(name), {
       metadata: { labels: { [Label.managedBy]: null } },
     });
     await settle();

@@ -32,7 +32,9 @@ export async function collectManagedResources(): Promise<KubeObject[]> {
       JSON.stringify([cloud.cr('OpenStackControlPlane', 'cloud'), cloud.cr('Barbican', 'barbican')], undefined, 1),
     );
   const labelSelector = `${Label.managedBy}=${MANAGED_BY}`;
-  const lists = await Promise.all(types.map((type) => cloud.admin.list(Builtin[type], { namespace, labelSelector })));
+  const lists = await Promise.all(
+    types.map((type) => cloud.admin.list<KubeObject>(Builtin[type], { namespace, labelSelector })),
+  );
   operator.kill();
   cloud.world.stop();
   return lists.flatMap(({ items }) => items).map(toManifest);

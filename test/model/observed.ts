@@ -1,10 +1,15 @@
-import { Builtin, type KubeObject } from '../../src/kube/object.ts';
+import { Builtin, type KubeObject, type ResourceType, type ObjectRef } from '../../src/kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from '../../src/machines/engine/annotations.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { emptyCheckpoint, readCheckpoint } from '../../src/machines/engine/checkpoint.ts';
 import { observeCustomResource, createRenderContext, type ObservedState } from '../../src/machines/engine/observe.ts';
 import type { CustomResource } from '../../src/machines/engine/custom-resource.ts';
-import { managedResourceName, type CacheReader, type RenderContext } from '../../src/machines/engine/render-context.ts';
+import {
+  managedResourceName,
+  type CacheReader,
+  type RenderContext,
+  type Cached,
+} from '../../src/machines/engine/render-context.ts';
 import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
 import { readStatusCheckpoint, readStoredStatus } from '../../src/machines/engine/status/stored-status.ts';
 import type { ClusterSnapshot } from '../../src/machines/engine/cluster-snapshot.ts';
@@ -109,11 +114,11 @@ function cacheReaderFor(cluster: ModelCluster, kind: KindDefinition, cr: KubeObj
     (resource) => resource.watches?.(emptyRenderContext(kind, cr)) ?? [],
   );
   return {
-    get: (type, ref) => {
+    get: <T extends KubeObject>(type: ResourceType<T>, ref: ObjectRef) => {
       const found = cluster.get(type, ref.name);
       const isWatched = externalRefs.some((other) => other.type === type && other.ref.name === ref.name);
       const isCached = isWatched || found?.metadata.labels?.[Label.managedBy] === MANAGED_BY;
-      return found === undefined || !isCached ? undefined : transform(type)(found);
+      return found === undefined || !isCached ? undefined : (transform(type)(found) as Cached<T>);
     },
     isExistenceUnknown: () => false,
     namespacePods: () => [],
@@ -121,10 +126,10 @@ function cacheReaderFor(cluster: ModelCluster, kind: KindDefinition, cr: KubeObj
     nodesRunning: () => [],
     diagnosis: () => undefined,
     podsOfDependents: () => [],
-    listLabeled: (type) =>
+    listLabeled: <T extends KubeObject>(type: ResourceType<T>) =>
       cluster
         .list(type, { [Label.name]: kind.declaration.kind.toLowerCase(), [Label.instance]: cr.metadata.name })
-        .map(transform(type)),
+        .map(transform(type)) as Cached<T>[],
     pods: (_, labels) => cluster.list(Builtin.Pod, labels).map(transform(Builtin.Pod)),
   };
 }

@@ -4,7 +4,12 @@ import type { KeyedDigestFn } from '../../src/machines/engine/digest.ts';
 import { emptyCheckpoint, type Checkpoint } from '../../src/machines/engine/checkpoint.ts';
 import { ownershipSignature } from '../../src/machines/engine/signature.ts';
 import { API_GROUP, API_VERSION } from '../../src/machines/engine/custom-resource.ts';
-import type { FailedJobAttempts, RenderContext, OperatorConfig } from '../../src/machines/engine/render-context.ts';
+import type {
+  FailedJobAttempts,
+  RenderContext,
+  OperatorConfig,
+  Cached,
+} from '../../src/machines/engine/render-context.ts';
 import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
 import { createDigestFunction } from '../../src/runtime/digest.ts';
 
@@ -46,6 +51,8 @@ export function createRenderContext<Spec = object>(
   const { kind = 'Keystone', name = 'a', annotations = {}, dependencies = {} } = overrides;
   const objects = (overrides.objects ?? []).map((object) => withDefaultOwnership(object, `${kind}/${name}`));
   const checkpoint = { ...emptyCheckpoint, ...overrides.checkpoint };
+  const listOfType = <T extends KubeObject>(type: ResourceType<T>) =>
+    objects.filter(({ kind }) => kind === type.kind) as Cached<T>[];
   return {
     kind,
     name,
@@ -59,13 +66,13 @@ export function createRenderContext<Spec = object>(
     settings: { ...defaultOperatorConfig, ...overrides.settings },
     now: overrides.now ?? now,
     lookup: {
-      get: (type, ref) => objects.find((object) => object.kind === type.kind && object.metadata.name === ref.name),
+      get: (type, ref) => listOfType(type).find(({ metadata }) => metadata.name === ref.name),
       isExistenceUnknown: (type, ref) => overrides.unreadable?.includes(`${type.kind}/${ref.name}`) === true,
       isServed: () => true,
       nodesRunning: () => [],
       diagnosis: (uid) => overrides.podDiagnoses?.[uid],
       podsOfDependents: () => [],
-      listLabeled: (type) => objects.filter((object) => object.kind === type.kind),
+      listLabeled: listOfType,
       namespacePods: () => objects.filter((object) => object.kind === 'Pod'),
       pods: (_, labels) =>
         objects.filter(

@@ -54,7 +54,9 @@ export async function renderSamples(): Promise<RenderedSamples> {
   const isResynced = () => cluster.get(Builtin.Job, 'neutron-ovn-sync') !== undefined && areReady();
   if (!(await cluster.clock.advanceUntil(isResynced, 600_000))) throw new Error('the OVN sync did not complete');
   const workloads = await Promise.all(
-    [Builtin.Deployment, Builtin.StatefulSet, Builtin.Job].map(async (type) => (await cluster.admin.list(type)).items),
+    [Builtin.Deployment, Builtin.StatefulSet, Builtin.Job].map(
+      async (type) => (await cluster.admin.list<KubeObject>(type)).items,
+    ),
   );
   const secrets = (await cluster.admin.list(Builtin.Secret)).items.map(({ metadata, ...rest }) => {
     const data = Object.entries((rest['data'] ?? {}) as Record<string, string>);

@@ -1,6 +1,5 @@
-import type { V1DeploymentSpec } from '@kubernetes/client-node';
 import { isApiError } from '../../kube/errors.ts';
-import { Builtin, type KubeObject } from '../../kube/object.ts';
+import { Builtin } from '../../kube/object.ts';
 import { version } from '../../version.ts';
 import { ExitCode, type CommandDefinition } from '../command.ts';
 import { defaultOperatorName } from '../operator-health.ts';
@@ -19,7 +18,7 @@ export const versionCommand: CommandDefinition = {
     cli.print(`kubectl-openstack  ${version}\n`);
     try {
       const ref = { namespace: defaultOperatorName, name: defaultOperatorName };
-      const { spec } = await client.get<KubeObject & { spec?: V1DeploymentSpec }>(Builtin.Deployment, ref);
+      const { spec } = await client.get(Builtin.Deployment, ref);
       cli.print(`openstack-operator ${spec?.template.spec?.containers[0]?.image}\n`);
     } catch (error) {
       if (!isApiError(error, 'NotFound', 'Forbidden')) throw error;

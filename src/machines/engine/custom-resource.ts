@@ -3,6 +3,12 @@ import type { KubeObject } from '../../kube/object.ts';
 export const API_GROUP = 'openstack.k8s.io';
 export const API_VERSION = 'v1alpha1';
 
+/** The spec fields that the engine reads from any kind that has them. */
+export interface CommonSpec {
+  readonly deletionPolicy?: string | undefined;
+  readonly image?: string | undefined;
+}
+
 /** A custom resource whose spec has been validated and has all defaults applied. */
 export interface CustomResource<Spec> extends KubeObject {
   spec: Spec;

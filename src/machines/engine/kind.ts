@@ -1,13 +1,14 @@
 import type { z } from 'zod';
+import type { StoredResource } from './status/stored-status.ts';
 import type { ResourceType } from '../../kube/object.ts';
 import type { ManagedResource } from './managed-resource.ts';
 import { tlsPort, type IngressRules, type ResolvedIngressRules } from './ingress-rules.ts';
 import type { CheckpointPatch } from './checkpoint.ts';
-import { API_GROUP, API_VERSION } from './custom-resource.ts';
+import { API_GROUP, API_VERSION, type CommonSpec } from './custom-resource.ts';
 import type { RenderContext } from './render-context.ts';
 
 /** The user-facing API of a kind: its names, fields and printer columns. The CRD is generated from it. */
-export interface CrdDefinition<S extends z.ZodObject> {
+export interface CrdDefinition<S extends z.ZodObject, Status extends z.ZodObject = z.ZodObject> {
   readonly kind: string;
   readonly plural: string;
   readonly shortNames?: readonly string[];
@@ -15,7 +16,7 @@ export interface CrdDefinition<S extends z.ZodObject> {
   readonly description: string;
   readonly spec: S;
   /** Kind-specific fields of the status. */
-  readonly status?: z.ZodObject;
+  readonly status?: Status;
   /** The status fields that only summarize other resources for display. No decision depends on them. */
   readonly aggregatedStatusFields?: readonly string[];
   readonly rules?: readonly CelValidationRule[];
@@ -138,10 +139,15 @@ export interface ReconcileStep<Spec, DependencyName extends string = string> {
 export interface KindDefinition<Spec = unknown> {
   readonly declaration: CrdDefinition<z.ZodObject>;
   readonly plan: ReconcilePlan<Spec>;
-  readonly type: ResourceType;
+  readonly type: ResourceType<StoredResource>;
   readonly stepNames: readonly string[];
   /** The managed resources of all steps, in step order. */
   readonly managedResources: readonly ManagedResource<Spec>[];
+}
+
+/** A kind whose `type` makes reads return the spec and status that its schemas describe. */
+export interface TypedKind<Spec, Status> extends Omit<KindDefinition, 'type'> {
+  readonly type: ResourceType<StoredResource<Spec & CommonSpec, Status>>;
 }
 
 /**
@@ -150,10 +156,14 @@ export interface KindDefinition<Spec = unknown> {
  *
  * @throws Error if the plan is inconsistent. This is a programming error, and it surfaces at import time.
  */
-export function defineKind<S extends z.ZodObject, const DependencyName extends string = never>(
-  declaration: CrdDefinition<S>,
+export function defineKind<
+  S extends z.ZodObject,
+  const DependencyName extends string = never,
+  Status extends z.ZodObject = z.ZodObject,
+>(
+  declaration: CrdDefinition<S, Status>,
   plan: ReconcilePlan<z.output<S>, DependencyName>,
-): KindDefinition {
+): TypedKind<z.input<S>, z.output<Status>> {
   const managedResources = Object.values<ReconcileStep<z.output<S>, DependencyName>>(plan.steps).flatMap(
     (step) => step.resources,
   );
@@ -189,7 +199,7 @@ export function defineKind<S extends z.ZodObject, const DependencyName extends s
     stepNames: names,
     managedResources,
   };
-  return kind as unknown as KindDefinition;
+  return kind as unknown as TypedKind<z.input<S>, z.output<Status>>;
 }
 
 /**

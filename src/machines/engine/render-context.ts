@@ -1,4 +1,5 @@
-import type { KubeObject, ObjectRef, ResourceType } from '../../kube/object.ts';
+import type { V1PodStatus } from '@kubernetes/client-node';
+import type { KubeObject, ObjectRef, ResourceType, Job, Secret, Wire } from '../../kube/object.ts';
 import type { Annotation } from './annotations.ts';
 import type { SecretCertificates } from './certificates.ts';
 import type { KeyedDigestFn } from './digest.ts';
@@ -28,7 +29,7 @@ export function hasMultipleRotationTargets(request: string): boolean {
 }
 
 /** A Secret as the cache stores it. It has a keyed digest of each value instead of the data. */
-export interface CachedSecret extends KubeObject {
+export interface CachedSecret extends KubeObject, Pick<Secret, 'type' | 'immutable'> {
   digests: Readonly<Record<string, string>>;
   /** The time at which a client other than the operator last wrote the data. */
   externallyModifiedAt?: string;
@@ -43,6 +44,32 @@ export interface CachedSecret extends KubeObject {
   /** For each key of an operator-managed Secret that holds certificates: their `certificateID` values. */
   certificateIDs?: Readonly<Record<string, readonly string[]>>;
 }
+
+/** A Pod as the cache stores it. It has no spec, and only the `PodScheduled` and `Ready` conditions. */
+export interface CachedPod extends KubeObject {
+  /** The value of `spec.nodeName`. */
+  nodeName?: string;
+  /** The `image` of a container status is the one from the spec, not the one that the container runtime reports. */
+  status?: Pick<
+    Wire<V1PodStatus>,
+    'phase' | 'reason' | 'message' | 'conditions' | 'containerStatuses' | 'initContainerStatuses'
+  >;
+}
+
+/** A Job as the cache stores it. It has no spec. */
+export interface CachedJob extends KubeObject, Pick<Job, 'status'> {}
+
+/**
+ * The form in which the cache stores an object of type `T`. `cacheTransform` also removes the managed fields and most
+ * third-party labels and annotations from every object, and reduces an oversized one to an `OversizedObject`.
+ */
+export type Cached<T extends KubeObject> = T extends { kind: 'Secret' }
+  ? CachedSecret
+  : T extends { kind: 'Pod' }
+    ? CachedPod
+    : T extends { kind: 'Job' }
+      ? CachedJob
+      : T;
 
 /**
  * The keys that the operator reads from user-provided Secrets. The cache always keeps them, even if a Secret has many
@@ -68,7 +95,7 @@ export interface ResolvedDependency {
 
 /** Read-only access to the cache at one instant. Pure code reads the cluster only through this interface. */
 export interface CacheReader {
-  get(type: ResourceType, ref: ObjectRef): KubeObject | undefined;
+  get<T extends KubeObject>(type: ResourceType<T>, ref: ObjectRef): Cached<T> | undefined;
   /**
    * For an external object that `get` does not return: true if the operator has not read it yet or lacks permission to
    * read it.
@@ -82,15 +109,15 @@ export interface CacheReader {
    */
   diagnosis(uid: string): string | undefined;
   /** Returns the objects of this type that have the labels of this custom resource, regardless of their creator. */
-  listLabeled(type: ResourceType): readonly KubeObject[];
+  listLabeled<T extends KubeObject>(type: ResourceType<T>): readonly Cached<T>[];
   /** Returns the names of the nodes that have a Pod of a component of another resource in the namespace. */
   nodesRunning(resource: Pick<ResolvedDependency, 'kind' | 'name'>, component: string): readonly string[];
   /** Pods of the resources that depend on this one. Their changes trigger no reconcile, and their messages are not redacted. */
-  podsOfDependents(): readonly KubeObject[];
+  podsOfDependents(): readonly CachedPod[];
   /** Returns the Pods that have all of these labels. */
-  pods(namespace: string, labels: Readonly<Record<string, string>>): readonly KubeObject[];
+  pods(namespace: string, labels: Readonly<Record<string, string>>): readonly CachedPod[];
   /** The Pods of all custom resources in the namespace. Their status messages are not redacted, so never quote them. */
-  namespacePods(): readonly KubeObject[];
+  namespacePods(): readonly CachedPod[];
 }
 
 /**

@@ -1,4 +1,3 @@
-import type { V1DeploymentSpec } from '@kubernetes/client-node';
 import { expect, it } from 'vitest';
 import { isReady, createTestCluster } from '../../../test/support/test-cluster.ts';
 import { Builtin } from '../../kube/object.ts';
@@ -28,7 +27,7 @@ it('drains the connections of API Pods without HA mode, but not the pooled conne
 
   const withHook = (type: 'exec' | 'sleep'): string[] =>
     items
-      .filter(({ spec }) => (spec as V1DeploymentSpec).template.spec?.containers[0]?.lifecycle?.preStop?.[type])
+      .filter(({ spec }) => spec?.template.spec?.containers[0]?.lifecycle?.preStop?.[type])
       .map(({ metadata }) => metadata.name)
       .toSorted();
   expect(withHook('exec')).toEqual([

@@ -1,3 +1,4 @@
+import type { Cached } from '../../machines/engine/render-context.ts';
 import type { KubeClient } from '../../kube/client.ts';
 import {
   Builtin,
@@ -94,8 +95,8 @@ export class Caches {
   }
 
   /** Returns an object from the cache of its type, or from its dedicated watch if it is an external object. */
-  get(type: ResourceType, ref: ObjectRef): KubeObject | undefined {
-    return this.#store(type)?.get(ref) ?? this.#external.get(type, ref);
+  get<T extends KubeObject>(type: ResourceType<T>, ref: ObjectRef): Cached<T> | undefined {
+    return (this.#store(type)?.get(ref) ?? this.#external.get(type, ref)) as Cached<T> | undefined;
   }
 
   /** Returns true if no read of this external object has succeeded yet, so it is unknown whether it exists. */
@@ -111,8 +112,8 @@ export class Caches {
   }
 
   /** Returns the objects whose labels assign them to the given custom resource. */
-  listByOwner(type: ResourceType, namespace: string, kind: string, name: string): KubeObject[] {
-    return this.#store(type)?.byIndex('owner', `${namespace}/${kind.toLowerCase()}/${name}`) ?? [];
+  listByOwner<T extends KubeObject>(type: ResourceType<T>, namespace: string, kind: string, name: string): Cached<T>[] {
+    return (this.#store(type)?.byIndex('owner', `${namespace}/${kind.toLowerCase()}/${name}`) ?? []) as Cached<T>[];
   }
 
   /** Returns the objects with the same owner and component labels as `object`, for example the Pods of a Job. */
@@ -123,12 +124,12 @@ export class Caches {
   }
 
   /** Returns all cached objects of a type in a namespace. Only custom resources and Pods have this index. */
-  inNamespace(type: ResourceType, namespace: string): KubeObject[] {
-    return this.#store(type)?.byIndex('namespace', namespace) ?? [];
+  inNamespace<T extends KubeObject>(type: ResourceType<T>, namespace: string): Cached<T>[] {
+    return (this.#store(type)?.byIndex('namespace', namespace) ?? []) as Cached<T>[];
   }
 
-  all(type: ResourceType): KubeObject[] {
-    return this.#store(type)?.list() ?? [];
+  all<T extends KubeObject>(type: ResourceType<T>): Cached<T>[] {
+    return (this.#store(type)?.list() ?? []) as Cached<T>[];
   }
 
   /** Stores the response to a write or a live read, so that later cache reads do not return an older version. */

@@ -17,7 +17,7 @@ import { isNewerResourceVersion, type Store } from './store.ts';
  * nor an error. That happens after an etcd restore, and a restore procedure closes all watches.
  */
 export class Reflector<T extends KubeObject = KubeObject> {
-  readonly type: ResourceType;
+  readonly type: ResourceType<T>;
   /** Resolves after the first complete list. Stays pending if the signal aborts first. */
   readonly synced: Promise<void>;
   readonly #options: ReflectorOptions<T>;
@@ -171,7 +171,7 @@ export class Reflector<T extends KubeObject = KubeObject> {
    * version.
    */
   async #relistIfRegressed(version: string, signal: AbortSignal): Promise<void> {
-    const { metadata } = await this.#options.client.list<T>(this.type, { ...this.#selection(), limit: 1, signal });
+    const { metadata } = await this.#options.client.list(this.type, { ...this.#selection(), limit: 1, signal });
     signal.throwIfAborted();
     this.#recordActivity();
     if (isNewerResourceVersion(version, metadata.resourceVersion)) await this.#list(signal);
@@ -184,7 +184,7 @@ export class Reflector<T extends KubeObject = KubeObject> {
     const each = (item: KubeObject): KubeObject | undefined => store.transform(item as T);
     for (let next: string | undefined; ;) {
       const from = next === undefined ? {} : { continue: next };
-      const page = await client.list<T>(this.type, {
+      const page = await client.list(this.type, {
         ...this.#selection(),
         ...from,
         limit: this.#pages.limit,
@@ -236,7 +236,7 @@ export class Reflector<T extends KubeObject = KubeObject> {
     this.#stats.watches++;
     const watchdog = this.#startWatchdog(signal);
     try {
-      const events = client.watch<T>(this.type, {
+      const events = client.watch(this.type, {
         ...this.#selection(),
         resourceVersion: this.#version!,
         timeoutSeconds: Math.round(300 + 300 * random.fraction()),
@@ -326,7 +326,7 @@ export interface ReflectorOptions<T extends KubeObject> {
   readonly clock: Clock;
   readonly random: Random;
   readonly store: Store<T>;
-  readonly type: ResourceType;
+  readonly type: ResourceType<T>;
   readonly namespace?: string;
   readonly labelSelector?: string;
   readonly fieldSelector?: string;

@@ -45,12 +45,12 @@ export class HttpKubeClient implements KubeClient {
     this.#server = new URL(access.server);
   }
 
-  get<T extends KubeObject>(type: ResourceType, ref: ObjectRef, options: GetOptions = {}): Promise<T> {
+  get<T extends KubeObject>(type: ResourceType<T>, ref: ObjectRef, options: GetOptions = {}): Promise<T> {
     const query = { resourceVersion: options.allowStale === true ? '0' : undefined };
     return this.#requestJson<T>({ verb: 'get', type, ref, query }, options);
   }
 
-  async list<T extends KubeObject>(type: ResourceType, options: ListOptions = {}): Promise<KubeList<T>> {
+  async list<T extends KubeObject>(type: ResourceType<T>, options: ListOptions = {}): Promise<KubeList<T>> {
     const { namespace, labelSelector, fieldSelector, limit, continue: continueToken, transformItem } = options;
     const query = { labelSelector, fieldSelector, limit, continue: continueToken };
     const call: ApiCall = { verb: 'list', type, namespace, query };
@@ -68,7 +68,10 @@ export class HttpKubeClient implements KubeClient {
     return { ...(envelope as KubeList<T>), items, bytes };
   }
 
-  async *watch<T extends KubeObject>(type: ResourceType, options: WatchOptions): AsyncGenerator<WatchEvent<T>, void> {
+  async *watch<T extends KubeObject>(
+    type: ResourceType<T>,
+    options: WatchOptions,
+  ): AsyncGenerator<WatchEvent<T>, void> {
     const { namespace, labelSelector, fieldSelector, resourceVersion, timeoutSeconds } = options;
     const query = {
       watch: true,
@@ -91,22 +94,22 @@ export class HttpKubeClient implements KubeClient {
     }
   }
 
-  create<T extends KubeObject>(type: ResourceType, object: T, options: WriteOptions = {}): Promise<T> {
+  create<T extends KubeObject>(type: ResourceType<T>, object: KubeObject, options: WriteOptions = {}): Promise<T> {
     const query = { fieldValidation: 'Strict' };
     return this.#write<T>({ verb: 'create', type, ref: refOf(object), query, body: object }, options);
   }
 
-  apply<T extends KubeObject>(type: ResourceType, object: T, options: WriteOptions = {}): Promise<T> {
+  apply<T extends KubeObject>(type: ResourceType<T>, object: KubeObject, options: WriteOptions = {}): Promise<T> {
     const query = { fieldValidation: 'Strict', force: true };
     return this.#write<T>({ verb: 'apply', type, ref: refOf(object), query, body: object }, options);
   }
 
-  replace<T extends KubeObject>(type: ResourceType, object: T, options: WriteOptions = {}): Promise<T> {
+  replace<T extends KubeObject>(type: ResourceType<T>, object: KubeObject, options: WriteOptions = {}): Promise<T> {
     return this.#write<T>({ verb: 'replace', type, ref: refOf(object), body: object }, options);
   }
 
   mergePatch<T extends KubeObject>(
-    type: ResourceType,
+    type: ResourceType<T>,
     ref: ObjectRef,
     patch: object,
     options: WriteOptions = {},

@@ -63,7 +63,10 @@ function classifyPodChange(old: KubeObject | undefined, updated: KubeObject): Ch
   return old !== undefined && podFingerprint(old) === podFingerprint(updated) ? 'none' : 'messageOnly';
 }
 
-const rolloutStateByType: ReadonlyMap<ResourceType, (live: KubeObject) => RolloutStatus> = new Map([
+const rolloutStateByType: ReadonlyMap<ResourceType, (live: KubeObject) => RolloutStatus> = new Map<
+  ResourceType,
+  (live: KubeObject) => RolloutStatus
+>([
   [Builtin.Deployment, deploymentRolloutStatus],
   [Builtin.StatefulSet, statefulSetRolloutStatus],
   [Builtin.DaemonSet, daemonSetRolloutStatus],

@@ -455,5 +455,5 @@ function withManagedFields(object: KubeObject, { entries }: ManagedFieldsTracker
   const { managedFields, ...rest } = object.metadata;
   if (entries.length === 0) return managedFields === undefined ? object : { ...object, metadata: rest };
   if (managedFields === entries || isJsonEqual(managedFields, entries)) return object;
-  return { ...object, metadata: { ...rest, managedFields: entries as unknown[] } };
+  return { ...object, metadata: { ...rest, managedFields: entries as object[] } };
 }

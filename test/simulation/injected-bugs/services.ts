@@ -161,7 +161,7 @@ const injections: Readonly<Record<string, BugInjection>> = {
   }),
   'a password is in the text of an Event': injectIntoClient((client) => ({
     create: async (type, object, options) => {
-      if (type !== Builtin.Event) return client.create(type, object, options);
+      if (type.kind !== Builtin.Event.kind) return client.create(type, object, options);
       const secrets = await client.list(Builtin.Secret, { namespace: object.metadata.namespace ?? '' });
       const [data = {}] = secrets.items.map((secret) => (secret['data'] ?? {}) as Record<string, string>);
       const [value = ''] = Object.values(data);

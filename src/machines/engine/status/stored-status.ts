@@ -1,3 +1,4 @@
+import type { CommonSpec } from '../custom-resource.ts';
 import type { Condition, KubeObject } from '../../../kube/object.ts';
 import { readCheckpoint, type Checkpoint } from '../checkpoint.ts';
 import type { PersistedState } from '../machine/next-state.ts';
@@ -38,6 +39,15 @@ export interface CustomResourceStatus {
   readonly outages?: readonly Outage[];
   readonly machine: MachineStatus;
   readonly [field: string]: unknown;
+}
+
+/**
+ * A custom resource as the API server stores it. The spec has not been validated, and the cache drops the large fields
+ * of an oversized spec, so every field is optional.
+ */
+export interface StoredResource<Spec = CommonSpec, Status = unknown> extends KubeObject {
+  spec?: Partial<Spec>;
+  status?: Partial<CustomResourceStatus> & Partial<Status>;
 }
 
 /** The field `status.cause`: the object and the reason that prevent a resource from being Ready. */
