@@ -32,7 +32,7 @@ const { values } = parseArgs({
     /** Additional spec fields as JSON, such as `{"tls": {"enabled": true}}`. */
     spec: { type: 'string', default: '{}' },
     /** Path to the checkout of the operator version to measure. */
-    of: { type: 'string', default: '.' },
+    checkout: { type: 'string', default: '.' },
     /** Additional Node.js flags, such as `--flag=--cpu-prof`. */
     flag: { type: 'string', multiple: true, default: [] },
   },
@@ -57,8 +57,8 @@ const realisticDelays = {
   ...Object.fromEntries(jobs.map((job) => [`${job}.sim/ready-delay`, '0s'])),
 };
 
-buildOperatorBundle(values.of);
-const operator = new OperatorProcess(productionNodeArgs(values.of, ...values.flag));
+buildOperatorBundle(values.checkout);
+const operator = new OperatorProcess(productionNodeArgs(values.checkout, ...values.flag));
 
 await withBenchCluster(
   async (harness) => {
@@ -78,7 +78,7 @@ await withBenchCluster(
       await operator.stop();
     }
   },
-  { name: 'bench-cloud', nodes: 5, of: values.of },
+  { name: 'bench-cloud', nodes: 5, checkout: values.checkout },
 );
 
 /** Restarts the operator to discard its JIT-compiled code, and waits until it has reconciled the existing resources. */

@@ -30,7 +30,7 @@ interface Benchmark {
 
 const benchmarks: Readonly<Record<string, Benchmark>> = {
   api: {
-    args: (folder) => ['bench/cloud.ts', '--runs', '1', '--clouds', values.clouds, '--of', folder],
+    args: (folder) => ['bench/cloud.ts', '--runs', '1', '--clouds', values.clouds, '--checkout', folder],
     metrics: {
       '1 deployment, instant: s': /^instant Jobs and Pods: ([\d.]+) s/m,
       '1 deployment: requests': /^instant Jobs and Pods: .*?; (\d+) requests/m,
@@ -50,7 +50,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
     metrics: { 's until all is Ready': /([\d.]+) s {2}all \d+ resources are Ready/ },
   },
   node: {
-    args: (folder) => ['bench/node.ts', '--of', folder],
+    args: (folder) => ['bench/node.ts', '--checkout', folder],
     metrics: {
       's until the infrastructure is Ready': /^the cloud .*?InfrastructureReady ([\d.]+)/m,
       's until Keystone is Ready': /^the cloud .*?IdentityReady ([\d.]+)/m,

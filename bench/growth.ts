@@ -52,7 +52,7 @@ for (const rev of positionals.length === 0 ? ['HEAD'] : positionals) {
         await operator.stop();
       }
     },
-    { nodes, of: folder },
+    { nodes, checkout: folder },
   );
 }
 

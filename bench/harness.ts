@@ -87,9 +87,9 @@ export async function createAndWaitForReady(
 /** Starts a cluster, calls `run`, and stops the cluster afterwards. */
 export async function withBenchCluster(
   run: (harness: BenchHarness) => Promise<void>,
-  { name = 'bench-bounds', nodes = 2, of = '.' } = {},
+  { name = 'bench-bounds', nodes = 2, checkout = '.' } = {},
 ): Promise<void> {
-  const cluster = startRealCluster(name, { nodes, sourceTree: of });
+  const cluster = startRealCluster(name, { nodes, sourceTree: checkout });
   process.env['TEST_OPERATOR_KUBECONFIG'] = cluster.operatorKubeconfig;
   process.env['TEST_AUDIT_LOG'] = cluster.auditLog;
   const access = await loadKubeConfig({ clock, kubeconfig: cluster.kubeconfig });
@@ -107,7 +107,7 @@ export function startLoadWriter(
   { cluster }: BenchHarness,
   profile: string,
   namespace: string,
-  mode: 'all' | 'ours' | 'others',
+  mode: 'all' | 'watched' | 'unwatched',
 ): LoadWriter {
   const writer = fork(join(import.meta.dirname, 'writer.ts'), [cluster.kubeconfig, profile, namespace, mode]);
   const exited = once(writer, 'exit').then(([code]) => {

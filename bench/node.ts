@@ -2,7 +2,7 @@
  * `node bench/node.ts` measures the time from `kubectl apply` until a control plane is Ready on a real node. It
  * requires root and exclusive use of the node, and it asserts nothing.
  *
- * `--of` is the checkout of the operator version to measure. `--release` is the OpenStack release.
+ * `--checkout` is the checkout of the operator version to measure. `--release` is the OpenStack release.
  */
 import { parseArgs } from 'node:util';
 import { waitForCondition, installOperator, createRestrictedNamespace } from '../test/e2e/support/cluster.ts';
@@ -18,13 +18,13 @@ import {
 import { measureOperatorLatency, formatOperatorLatency } from './operator-latency.ts';
 
 const { values } = parseArgs({
-  options: { of: { type: 'string', default: '.' }, release: { type: 'string', default: '2025.1' } },
+  options: { checkout: { type: 'string', default: '.' }, release: { type: 'string', default: '2025.1' } },
 });
 
-buildOperatorImage(values.of);
+buildOperatorImage(values.checkout);
 startNode([values.release]);
 try {
-  await installOperator(values.of);
+  await installOperator(values.checkout);
   await createRestrictedNamespace(controlPlaneNamespace);
   const manifest = {
     apiVersion: 'openstack.k8s.io/v1alpha1',

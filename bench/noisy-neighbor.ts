@@ -46,8 +46,8 @@ for (const name of Object.keys(loadProfiles)) {
     );
     const ratios: number[] = [];
     for (let pair = 1; pair <= Number(values.pairs); pair++) {
-      const unwatchedSeconds = await measureUnderLoad(harness, operator, name, 'others', pair);
-      const watchedSeconds = await measureUnderLoad(harness, operator, name, 'ours', pair);
+      const unwatchedSeconds = await measureUnderLoad(harness, operator, name, 'unwatched', pair);
+      const watchedSeconds = await measureUnderLoad(harness, operator, name, 'watched', pair);
       ratios.push(watchedSeconds / unwatchedSeconds);
     }
     ratios.sort((a, b) => a - b);
@@ -66,7 +66,7 @@ async function measureUnderLoad(
   harness: BenchHarness,
   operator: MonitoredOperator,
   profile: string,
-  mode: 'ours' | 'others',
+  mode: 'watched' | 'unwatched',
   pair: number,
 ): Promise<number> {
   const namespace = `load-${mode}-${pair}`;

@@ -1,10 +1,10 @@
 /**
- * `node bench/writer.ts KUBECONFIG PROFILE NAMESPACE all|ours|others` writes a load profile from bench/load-profiles.ts into a
+ * `node bench/writer.ts KUBECONFIG PROFILE NAMESPACE all|watched|unwatched` writes a load profile from bench/load-profiles.ts into a
  * namespace. It runs as a separate process, with a lower priority than the measured processes.
  *
  * - `all` creates all objects as fast as the API server accepts them, and exits.
- * - `ours` creates objects at the rate of the profile until the parent process disconnects.
- * - `others` does the same with equivalent objects that the operator does not watch.
+ * - `watched` creates objects at the rate of the profile until the parent process disconnects.
+ * - `unwatched` does the same with equivalent objects that the operator does not watch.
  */
 import { setPriority } from 'node:os';
 import { HttpKubeClient } from '../src/runtime/client/client.ts';
@@ -29,7 +29,7 @@ async function runWorker(): Promise<void> {
   while (process.connected && next < limit) {
     const index = next++;
     const loadObject = build(index, namespace);
-    const { type, object } = mode === 'others' ? toUnwatchedObject(loadObject) : loadObject;
+    const { type, object } = mode === 'unwatched' ? toUnwatchedObject(loadObject) : loadObject;
     if (mode !== 'all') await sleepUntil(startedAt + (index * 1000) / objectsPerSecond);
     if (!process.connected) return;
     await client.create(type, object);

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Usage: deps.sh [cluster|node|images|browser|python|values|release|capture|go]...
+# Usage: deps.sh [cluster|node|images|browser|python|config-escaping|release|capture|go]...
 # Installs the missing Debian packages for the given targets. Defaults to cluster.
 . "$(dirname "$0")/env.sh"
 
@@ -13,7 +13,7 @@ list_packages() {
     go) echo golang-go;;
     release) echo skopeo jq;;
     python) echo python3-venv util-linux;;
-    values) echo mariadb-server-core mariadb-client-core util-linux;;
+    config-escaping) echo mariadb-server-core mariadb-client-core util-linux;;
     *) die "unknown target '$1'";;
   esac
 }

@@ -2,8 +2,8 @@
 # Usage: gateway.sh DOMAIN...
 # Sets up external access to the cluster `node`. Installs the Gateway API CRDs, starts Traefik as the controller, and
 # creates the Gateway `public` in the namespace `gateways`. Prints the path of the CA certificate.
-# Also creates the network namespace `oso-outside`, which can reach only the Gateway. To run a command in it:
-#   ip netns exec oso-outside COMMAND
+# Also creates the network namespace `oso-external`, which can reach only the Gateway. To run a command in it:
+#   ip netns exec oso-external COMMAND
 . "$(dirname "$0")/env.sh"
 require_root
 dir=$(cluster_dir "$node_cluster")
@@ -14,7 +14,7 @@ export KUBECONFIG=$dir/kubeconfigs/admin.kubeconfig
   crds=$(module_dir traefik sigs.k8s.io/gateway-api)/config/crd/standard
   kubectl apply --server-side -f "$crds"
 
-  client_netns=oso-outside; address=10.90.0.1
+  client_netns=oso-external; address=10.90.0.1
   if ! ip netns pids $client_netns 2>/dev/null; then
     ip netns add $client_netns
     ip link add $client_netns type veth peer name eth0 netns $client_netns

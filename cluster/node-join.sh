@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Usage: node-join.sh [--off] NUMBER...
+# Usage: node-join.sh [--power-off] NUMBER...
 # Adds isolated nodes, numbered 2 to 9, to the cluster `node`. Run it again to restart stopped nodes.
-# --off simulates a power failure: it kills all processes on the nodes and keeps their data.
+# --power-off simulates a power failure: it kills all processes on the nodes and keeps their data.
 # To disconnect node 2 from the network, run `ip link set osolan2 down`.
 . "$(dirname "$0")/env.sh"
 require_root
@@ -14,12 +14,12 @@ run_node() {   # runs inside the node's namespaces
   mkdir -p "$node_home/nova"; mount --bind "$node_home/nova" /var/lib/nova; mount --make-shared /var/lib/nova
   [ ! -d /var/lib/kubelet ] || mount -t tmpfs tmpfs /var/lib/kubelet
   rm -rf "${node_home:?}"/{ipam,daemons/run}
-  "$here/node-parts.sh"
+  "$here/node-daemons.sh"
   sleep infinity & wait   # as PID 1, also reap orphaned processes
 }
 case ${1:-} in
   --inside) run_node; exit;;
-  --off) off=true; shift;;
+  --power-off) off=true; shift;;
   *) off=false;;
 esac
 dir=$(cluster_dir "$node_cluster")
@@ -45,7 +45,7 @@ for number in "$@"; do
     find "$home/containerd.new" -maxdepth 2 -name '*.db' -printf '%P\0' | (cd "$node_home/containerd" && xargs -0 cp --parents --remove-destination -t "$home/containerd.new")
     mv "$home/containerd.new" "$home/containerd"
   fi
-  NODE_NUMBER=$number spawn "node$number" "$here/apart.sh" "node$number" "$here/node-join.sh" --inside
+  NODE_NUMBER=$number spawn "node$number" "$here/run-isolated.sh" "node$number" "$here/node-join.sh" --inside
   read -r pid _ <"$dir/run/node$number.pid"
   until child=$(pgrep -P "$pid") && net=$(readlink "/proc/$child/ns/net") && [ "$net" != "$(readlink /proc/self/ns/net)" ]; do sleep 0.05; done
   ip link delete "$lan$number" 2>/dev/null || true

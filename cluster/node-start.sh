@@ -11,11 +11,11 @@ dir=$(cluster_dir "$node_cluster")
 "$here/deps.sh" node
 "$here/build.sh" cluster node
 if $with_images; then "$here/images/build.sh" "$@"; else "$here/images/build.sh" --pause; fi
-if ! is_running "$dir/run/containerd.pid"; then "$here/node-stop.sh" --leftovers; fi
+if ! is_running "$dir/run/containerd.pid"; then "$here/node-stop.sh" --cleanup; fi
 "$here/start.sh" --name "$node_cluster" --for-node
 trap '[ $? = 0 ] || "$here/node-stop.sh" >&2' EXIT
 export KUBECONFIG=$dir/kubeconfigs/admin.kubeconfig
-"$here/node-parts.sh"
+"$here/node-daemons.sh"
 "$here/volumes.sh"
 pids=$(for name in containerd kubelet kube-proxy coredns; do printf '{"%s": %s}\n' "$name" "$(cut -d' ' -f1 "$dir/run/$name.pid")"; done | jq -s add)
 jq --argjson pids "$pids" --arg socket "$containerd_sock" --arg node "$node_name" '.pids += $pids | .node = $node | .containerd = $socket' "$dir/cluster.json" >"$dir/cluster.json.new"

@@ -1,18 +1,18 @@
 #!/usr/bin/env bash
-# Usage: node-stop.sh [--wipe|--leftovers]
+# Usage: node-stop.sh [--wipe|--cleanup]
 # Stops the node's daemons and containers, then the control plane.
 #   --wipe       also deletes the data, the volumes and the bridge
-#   --leftovers  only cleans up after a crashed run (containers, mounts, network namespaces and firewall chains)
+#   --cleanup    only cleans up after a crashed run (containers, mounts, network namespaces and firewall chains)
 . "$(dirname "$0")/env.sh"
 require_root
 mode=${1:-}
-case $mode in '' | --wipe | --leftovers) ;; *) die "unknown option $mode";; esac
+case $mode in '' | --wipe | --cleanup) ;; *) die "unknown option $mode";; esac
 dir=$(cluster_dir "$node_cluster")
 mkdir -p "$dir/run"
-if [ "$mode" != --leftovers ]; then "$here/node-join.sh" --off {2..9}; fi
+if [ "$mode" != --cleanup ]; then "$here/node-join.sh" --power-off {2..9}; fi
 ip link delete "$lan" 2>/dev/null || true
-ip netns delete oso-outside 2>/dev/null || true   # created by gateway.sh
-rm -rf /etc/netns/oso-outside
+ip netns delete oso-external 2>/dev/null || true   # created by gateway.sh
+rm -rf /etc/netns/oso-external
 stop_daemons 15 cert-manager gateway policies kubelet kube-proxy coredns
 # Remove the firewall rules from policies.sh. Otherwise, they would block new Pods that reuse the same IP addresses.
 if iptables -S FORWARD 2>/dev/null | grep -q KUBE-ROUTER; then
@@ -68,7 +68,7 @@ for iptables in iptables ip6tables; do   # chains created by the kubelet
     if "$iptables" -t $table -F $chain; then "$iptables" -t $table -X $chain || true; fi
   done; done
 done 2>/dev/null
-[ "$mode" != --leftovers ] || exit 0
+[ "$mode" != --cleanup ] || exit 0
 if [ "$mode" = --wipe ]; then
   "$here/stop.sh" --name "$node_cluster" --wipe
   rm -rf "$node_home" "$node_home"-[2-9]

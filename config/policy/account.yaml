@@ -62,7 +62,7 @@ spec:
     - name: wasAdoptionAllowed
       expression: variables.before.metadata.?annotations['openstack.k8s.io/allow-adoption-by'].hasValue()
     # Whether the operator manages the object, based on its controller, adoption annotation, label or signature.
-    - name: wasOurs
+    - name: wasManaged
       expression: >-
         variables.wasControlled || variables.wasAdoptionAllowed
         || variables.before.metadata.?labels['app.kubernetes.io/managed-by'].orValue('') == 'openstack-operator'
@@ -83,11 +83,11 @@ spec:
       messageExpression: "variables.target + ': the operator must not modify objects in kube-* namespaces. Use a different namespace for the control plane'"
     - expression: >-
         variables.isResource || variables.isKey || request.operation == 'DELETE'
-        || (request.operation == 'UPDATE' && (variables.wasAdoptionAllowed || !variables.wasOurs))
+        || (request.operation == 'UPDATE' && (variables.wasAdoptionAllowed || !variables.wasManaged))
         || variables.after.metadata.?labels['app.kubernetes.io/managed-by'].orValue('') == 'openstack-operator'
       messageExpression: "variables.target + ': objects that the operator creates or updates must have the label app.kubernetes.io/managed-by=openstack-operator'"
     # The operator can adopt an object only after a user with write access has allowed the adoption.
-    - expression: variables.isResource || variables.isKey || variables.wasOurs
+    - expression: variables.isResource || variables.isKey || variables.wasManaged
       messageExpression: >-
         variables.target + ': the operator must not modify objects that it did not create. To allow adoption,
         annotate the object with openstack.k8s.io/allow-adoption-by'
@@ -95,7 +95,7 @@ spec:
         !variables.isResource
         || (request.operation == 'CREATE' && variables.isControlled)
         || (request.operation == 'DELETE' && variables.wasControlled)
-        || (request.operation == 'UPDATE' && variables.wasOurs && (variables.isControlled || variables.isContentUnchanged))
+        || (request.operation == 'UPDATE' && variables.wasManaged && (variables.isControlled || variables.isContentUnchanged))
         || (variables.isContentUnchanged && variables.isOwnershipUnchanged)
       messageExpression: >-
         variables.target + ': the operator must not create, modify or delete a resource that does not belong to a control plane.
@@ -144,7 +144,7 @@ spec:
     - name: volumes
       expression: variables.pod.?volumes.orValue([])
     # Node agents: DaemonSets in a privileged namespace that run only on nodes that are labeled for that namespace.
-    - name: isNodePart
+    - name: isNodeAgent
       expression: >-
         request.resource.resource == 'daemonsets'
         && namespaceObject.metadata.?labels['pod-security.kubernetes.io/enforce'].orValue('') == 'privileged'
@@ -162,7 +162,7 @@ spec:
         && variables.volumes.all(volume, !volume.?projected.sources.orValue([]).exists(source, has(source.serviceAccountToken)))
       messageExpression: "variables.target + ': OpenStack Pods must use the default ServiceAccount and must not mount a ServiceAccount token'"
     - expression: >-
-        variables.isNodePart || (
+        variables.isNodeAgent || (
         !variables.pod.?hostNetwork.orValue(false) && !variables.pod.?hostPID.orValue(false) && !variables.pod.?hostIPC.orValue(false)
         && variables.volumes.all(volume, !has(volume.hostPath))
         && variables.containers.all(container,

@@ -207,30 +207,30 @@ describe('buildCrd', () => {
     );
 
   it.each([
-    { what: 'string without a bound', shape: { a: z.string().default('') }, data: ['Test.spec.a', 'maxLength'] },
+    { description: 'string without a bound', shape: { a: z.string().default('') }, data: ['Test.spec.a', 'maxLength'] },
     {
-      what: 'list without a bound',
+      description: 'list without a bound',
       shape: { a: z.array(z.boolean()).default([]) },
       data: ['Test.spec.a', 'maxItems'],
     },
-    { what: 'number without a bound', shape: { a: z.number().default(1) }, data: ['Test.spec.a'] },
+    { description: 'number without a bound', shape: { a: z.number().default(1) }, data: ['Test.spec.a'] },
     {
-      what: 'map without a bound',
+      description: 'map without a bound',
       shape: { a: z.record(z.string().max(3), z.boolean()).default({}) },
       data: ['Test.spec.a', 'maxProperties'],
     },
     {
-      what: 'string without a bound in a list',
+      description: 'string without a bound in a list',
       shape: { a: z.array(z.string()).max(2).default([]) },
       data: ['Test.spec.a[]', 'maxLength'],
     },
     {
-      what: 'union',
+      description: 'union',
       shape: { a: z.union([z.boolean(), z.string().max(2)]).default(true) },
       data: ['Test.spec.a'],
     },
     {
-      what: 'look-ahead',
+      description: 'look-ahead',
       shape: {
         a: z
           .string()
@@ -241,7 +241,7 @@ describe('buildCrd', () => {
       data: ['Test.spec.a', 'RE2'],
     },
     {
-      what: 'look-behind',
+      description: 'look-behind',
       shape: {
         a: z
           .string()
@@ -251,7 +251,7 @@ describe('buildCrd', () => {
       },
       data: ['Test.spec.a', 'RE2'],
     },
-  ])('throws for a $what', ({ shape, data }) => {
+  ])('throws for a $description', ({ shape, data }) => {
     expect(messageThrownBy(() => buildCrd(kindWith(shape)))).toEqual(mentioning(...data));
   });
 

@@ -114,8 +114,8 @@ describe('createObject', () => {
   });
 
   it.each([
-    { what: 'the Secret', data: undefined, expectedTerms: ['Secret/s'] },
-    { what: 'its key', data: { other: 'eA==' }, expectedTerms: ['Secret/s', 'password'] },
+    { description: 'the Secret', data: undefined, expectedTerms: ['Secret/s'] },
+    { description: 'its key', data: { other: 'eA==' }, expectedTerms: ['Secret/s', 'password'] },
   ])('writes nothing if $missing is missing', async ({ data, expectedTerms }) => {
     const ctx = createTestEffectContext();
     if (data !== undefined) await ctx.admin.create(Builtin.Secret, buildSecret('s', data));

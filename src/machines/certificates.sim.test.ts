@@ -255,8 +255,8 @@ describe('the certificates of a control plane', () => {
   });
 
   it.each([
-    { what: 'the leaf certificates', downtime: 100 * dayMs },
-    { what: 'the CAs', downtime: 4000 * dayMs },
+    { description: 'the leaf certificates', downtime: 100 * dayMs },
+    { description: 'the CAs', downtime: 4000 * dayMs },
   ])('recovers after the operator was down past the expiry of $description', async ({ downtime }) => {
     await start(manifests);
     const tracker = trackPods();

@@ -71,9 +71,9 @@ describe('an admission policy', () => {
   });
 
   it.each([
-    { how: 'the policy is removed', isMirrored: false },
-    { how: 'the operator is configured to use the mirror', isMirrored: true },
-  ])('no longer stalls the resource once $how', async ({ isMirrored }) => {
+    { description: 'the policy is removed', isMirrored: false },
+    { description: 'the operator is configured to use the mirror', isMirrored: true },
+  ])('no longer stalls the resource once $description', async ({ isMirrored }) => {
     policy = toMirror;
     await start();
     await cloud.apply('Memcached', 'memcached');

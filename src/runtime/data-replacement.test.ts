@@ -89,10 +89,10 @@ describe('a service that is recreated after its dependency was replaced', () => 
   });
 
   it.each([
-    { what: 'emptied', steps: ['empty'] as const },
-    { what: 'emptied and then restored', steps: ['empty', 'restored'] as const },
-    { what: 'restored and then emptied', steps: ['restored', 'empty'] as const },
-  ])('reruns every Job on a MariaDB that was $what', async ({ steps }) => {
+    { description: 'emptied', steps: ['empty'] as const },
+    { description: 'emptied and then restored', steps: ['empty', 'restored'] as const },
+    { description: 'restored and then emptied', steps: ['restored', 'empty'] as const },
+  ])('reruns every Job on a MariaDB that was $description', async ({ steps }) => {
     const harness = await startWithGlance();
     await remove(harness, 'Glance');
     for (const contents of steps) {

@@ -203,27 +203,35 @@ describe('the HTTP API', () => {
 
   it.each([
     {
-      what: 'a different database',
-      of: ['Keystone', 'keystone'],
+      description: 'a different database',
+      target: ['Keystone', 'keystone'],
       spec: { mariadbRef: 'another' },
       field: 'mariadbRef',
     },
-    { what: 'a smaller volume', of: ['MariaDB', 'mariadb'], spec: { storage: { size: '1Gi' } }, field: 'storage.size' },
-  ])('rejects a preview that the API server would reject: $what', async ({ of: [kind, name], spec, field }) => {
-    await startReadyKeystone();
-    const previewRequest = {
-      method: 'POST',
-      headers: { 'Content-Type': 'application/json' },
-      body: JSON.stringify({ spec }),
-    };
-    const { status, body } = await requestPath(`/api/v1/resources/${kind}/default/${name}/whatif`, previewRequest);
-    expect(status).toBe(422);
-    expect(body['detail']).toMatch(mentions('Invalid value', field));
-    const page = await requestPath(
-      `/resources/${kind}/default/${name}/whatif?spec=${encodeURIComponent(JSON.stringify(spec))}`,
-    );
-    expect(pageMessageText(page.text, 'failed')).toMatch(mentions('Invalid value', field));
-  });
+    {
+      description: 'a smaller volume',
+      target: ['MariaDB', 'mariadb'],
+      spec: { storage: { size: '1Gi' } },
+      field: 'storage.size',
+    },
+  ])(
+    'rejects a preview that the API server would reject: $description',
+    async ({ target: [kind, name], spec, field }) => {
+      await startReadyKeystone();
+      const previewRequest = {
+        method: 'POST',
+        headers: { 'Content-Type': 'application/json' },
+        body: JSON.stringify({ spec }),
+      };
+      const { status, body } = await requestPath(`/api/v1/resources/${kind}/default/${name}/whatif`, previewRequest);
+      expect(status).toBe(422);
+      expect(body['detail']).toMatch(mentions('Invalid value', field));
+      const page = await requestPath(
+        `/resources/${kind}/default/${name}/whatif?spec=${encodeURIComponent(JSON.stringify(spec))}`,
+      );
+      expect(pageMessageText(page.text, 'failed')).toMatch(mentions('Invalid value', field));
+    },
+  );
 
   it.each([
     ['assumed step progress', { steps: { Deployed: 'failed' } }, 200, 'DBSynced'],

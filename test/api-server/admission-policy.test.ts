@@ -18,7 +18,7 @@ const deniedBy = (part: string, file = 'account'): RegExp =>
   celMessagePattern(findCelRule(readPolicyRules(`config/policy/${file}.yaml`), part));
 
 const missingLabel = deniedBy("labels['app.kubernetes.io/managed-by']");
-const unownedObject = deniedBy('variables.isKey || variables.wasOurs');
+const unownedObject = deniedBy('variables.isKey || variables.wasManaged');
 const userResource = deniedBy('!variables.isResource');
 const noServiceAccount = deniedBy('serviceAccountName');
 const operatorNamespace = deniedBy('request.userInfo.username');
@@ -112,7 +112,7 @@ describe("the admission policy for the operator's ServiceAccount", () => {
     expect(await create(operator, manifest)).toBe('allowed');
   });
 
-  const onlyNodeAgents = deniedBy('variables.isNodePart');
+  const onlyNodeAgents = deniedBy('variables.isNodeAgent');
   const systemNamespace = deniedBy("startsWith('kube-')");
   const tokenSecret = { type: 'kubernetes.io/service-account-token' };
   const defaultAccountMetadata = { annotations: { 'kubernetes.io/service-account.name': 'default' } };

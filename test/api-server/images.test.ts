@@ -1,7 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { isApiError } from '../../src/kube/errors.ts';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { conditionOf, ScenarioContext, resourceTypeOf } from '../scenarios/harness.ts';
+import { ScenarioContext, resourceTypeOf } from '../scenarios/harness.ts';
+import { conditionOf } from '../support/test-cluster.ts';
 import { allowImages } from './allowed-images.ts';
 import { startApiServerHarness } from './harness.ts';
 import { kubectl } from './kubectl.ts';

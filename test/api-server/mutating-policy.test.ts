@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { valueAtPath, conditionOf, ScenarioContext } from '../scenarios/harness.ts';
+import { valueAtPath, ScenarioContext } from '../scenarios/harness.ts';
+import { conditionOf } from '../support/test-cluster.ts';
 import { startApiServerHarness } from './harness.ts';
 import { applyAll, kubectl } from './kubectl.ts';
 

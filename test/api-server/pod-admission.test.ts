@@ -1,7 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { isApiError } from '../../src/kube/errors.ts';
 import { Builtin } from '../../src/kube/object.ts';
-import { conditionOf, ScenarioContext } from '../scenarios/harness.ts';
+import { ScenarioContext } from '../scenarios/harness.ts';
+import { conditionOf } from '../support/test-cluster.ts';
 import { startApiServerHarness } from './harness.ts';
 import { applyAll, deleteAll } from './kubectl.ts';
 

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { conditionOf, keystoneJobNames, ScenarioContext } from '../scenarios/harness.ts';
+import { keystoneJobNames, ScenarioContext } from '../scenarios/harness.ts';
+import { conditionOf } from '../support/test-cluster.ts';
 import { byTier } from '../support/tier.ts';
 import { startApiServerHarness } from './harness.ts';
 import { readOperatorRequests } from './operator.ts';

@@ -109,29 +109,29 @@ describe('the catalog entry of a service', () => {
   // detects-mutation: catalog-errors-ignored
   it.each([
     {
-      what: 'the admin password is wrong',
+      description: 'the admin password is wrong',
       adminSecretValue: 'x',
       injectFault: () => {},
       data: ['requires authentication'],
     },
     {
-      what: 'the service project is missing',
+      description: 'the service project is missing',
       injectFault: () => keystone.projects.pop(),
       data: ['project', 'service'],
     },
-    { what: 'a role is missing', injectFault: () => keystone.roles.splice(0), data: ['role', 'service'] },
+    { description: 'a role is missing', injectFault: () => keystone.roles.splice(0), data: ['role', 'service'] },
     {
-      what: 'another resource owns the entry',
+      description: 'another resource owns the entry',
       injectFault: () =>
         keystone.services.push({ id: 's', type: 'placement', description: 'openstack-operator: A ns/other' }),
       data: ['placement', 'A ns/other'],
     },
     {
-      what: 'two services have the same type',
+      description: 'two services have the same type',
       injectFault: () => ['1', '2'].map((id) => keystone.services.push({ id, type: 'placement' })),
       data: ['type=placement', '2'],
     },
-  ])('fails when $what', async ({ adminSecretValue, injectFault, data }) => {
+  ])('fails when $description', async ({ adminSecretValue, injectFault, data }) => {
     injectFault();
     const { code, stderr } = await runJob(buildFixture('pw', adminSecretValue), 'endpoint-create');
     expect(code, stderr).toBe(1);

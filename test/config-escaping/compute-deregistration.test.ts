@@ -74,7 +74,7 @@ async function runDeregisterJob(...hosts: string[]) {
     NOVA_URL: `http://127.0.0.1:${port}/v2.1`,
     HOSTS: hosts.join(' '),
   });
-  return { ...result, said: readFileSync(join(folder, 'termination-log'), 'utf8') };
+  return { ...result, terminationMessage: readFileSync(join(folder, 'termination-log'), 'utf8') };
 }
 
 const remainingHosts = (): string[] => services.map(({ host }) => host);
@@ -85,7 +85,11 @@ describe('the Job that deregisters Nova compute services', () => {
       { id: '1', host: 'one', states: ['down'] },
       { id: '2', host: 'two', states: ['up', 'up', 'down'] },
     ];
-    expect(await runDeregisterJob('two', 'never-there')).toMatchObject({ code: 0, stderr: '', said: 'none' });
+    expect(await runDeregisterJob('two', 'never-there')).toMatchObject({
+      code: 0,
+      stderr: '',
+      terminationMessage: 'none',
+    });
     expect(remainingHosts()).toEqual(['one']);
   });
 
@@ -98,7 +102,7 @@ describe('the Job that deregisters Nova compute services', () => {
     expect(await runDeregisterJob('one', 'two.example', 'three')).toMatchObject({
       code: 0,
       stderr: '',
-      said: 'one=servers,two.example=up',
+      terminationMessage: 'one=servers,two.example=up',
     });
     expect(remainingHosts()).toEqual(['one', 'two.example']);
   });

@@ -12,8 +12,8 @@ import { renderConfigFiles, renderJobContainer, type ResourceFixture } from './r
  * MariaDB client. The service reads it from keystone.conf with oslo.config and logs in with SQLAlchemy and PyMySQL.
  */
 interface LoginResult {
-  readonly right: unknown;
-  readonly wrong: unknown;
+  readonly validPassword: unknown;
+  readonly invalidPassword: unknown;
 }
 
 const encodable = hostileValues.filter((row) => !isRejectedByEncoding(row, 'sql'));
@@ -35,8 +35,8 @@ beforeAll(async () => {
 });
 afterAll(() => server.stop());
 
-it.each(encodable.map(({ description }, index) => ({ what: description, index })))(
-  '$what: gives access to only its own database',
+it.each(encodable.map(({ description }, index) => ({ description, index })))(
+  '$description: gives access to only its own database',
   ({ index }) => {
     expectLogin(index);
   },
@@ -47,7 +47,7 @@ it(`gives each of ${randomAsciiPasswords.length} random passwords access to only
 });
 
 it('rejects a password with one extra character', () => {
-  for (const { wrong } of logins) expect(wrong).toMatch(/^\(1045, "Access denied for user/);
+  for (const { invalidPassword } of logins) expect(invalidPassword).toMatch(/^\(1045, "Access denied for user/);
 });
 
 it('creates only the requested users and databases', async () => {
@@ -64,9 +64,9 @@ it('accepts the new password and rejects the old one after a rotation', async ()
     'database.sql',
   );
   const before = await tryLogins(values.slice(0, 40), 'old');
-  expect(before.filter(({ right }) => typeof right !== 'string')).toEqual([]);
+  expect(before.filter(({ validPassword }) => typeof validPassword !== 'string')).toEqual([]);
   const after = await tryLogins(rotated);
-  for (const [index, { right }] of after.entries()) expect(right).toEqual(expectedSession(index));
+  for (const [index, { validPassword }] of after.entries()) expect(validPassword).toEqual(expectedSession(index));
 });
 
 it('drops only the requested database and user', async () => {
@@ -119,7 +119,7 @@ async function tryLogins(passwords: readonly string[], suffix = ''): Promise<Log
 }
 
 function expectLogin(index: number): void {
-  expect(logins[index]?.right, JSON.stringify(values[index])).toEqual(expectedSession(index));
+  expect(logins[index]?.validPassword, JSON.stringify(values[index])).toEqual(expectedSession(index));
 }
 
 function expectedSession(index: number): object {

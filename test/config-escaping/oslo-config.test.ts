@@ -17,12 +17,12 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 it.each([
   {
-    what: 'a plain value',
+    description: 'a plain value',
     sections: (value: string) => iniTemplate({ DEFAULT: { x: value } }),
     options: [['DEFAULT', 'x']],
   },
   {
-    what: 'the password of a service user',
+    description: 'the password of a service user',
     sections: () => iniTemplate({ keystone_authtoken: { before: 1, password: secret, after: true } }),
     options: [
       ['keystone_authtoken', 'password'],
@@ -32,7 +32,7 @@ it.each([
     neighborValues: ['1', 'true'],
   },
   {
-    what: 'a transport_url from a Secret',
+    description: 'a transport_url from a Secret',
     sections: () => iniTemplate({ DEFAULT: { transport_url: secret }, other: { x: 'y' } }),
     options: [
       ['DEFAULT', 'transport_url'],
@@ -40,7 +40,7 @@ it.each([
     ],
     neighborValues: ['y'],
   },
-])('$what and the adjacent options are read unchanged', async ({ sections, options, neighborValues = [] }) => {
+])('$description and the adjacent options are read unchanged', async ({ sections, options, neighborValues = [] }) => {
   const files = values.map((value, index) => [
     writeConfigFile(
       `${index}.conf`,
@@ -98,18 +98,18 @@ it('extraConfig supports the longest and most unusual section and option names t
 
 it.each([
   {
-    what: 'section names are case-insensitive',
+    description: 'section names are case-insensitive',
     section: 'Fernet_Tokens',
     key: 'x_y',
     read: ['fernet_tokens', 'x_y'],
   },
   {
-    what: 'the last value of a repeated option wins',
+    description: 'the last value of a repeated option wins',
     section: 'Token',
     key: 'provider',
     read: ['token', 'provider'],
   },
-])('$what in oslo.config, as extraConfig validation assumes', async ({ section, key, read }) => {
+])('$description in oslo.config, as extraConfig validation assumes', async ({ section, key, read }) => {
   const path = writeConfigFile('capitals.conf', `[token]\nprovider = fernet\n[${section}]\n${key} = theirs\n`);
   expect(await parseWithPython<unknown>('option', [[path, [read]]])).toEqual([['theirs']]);
 });

@@ -37,7 +37,7 @@ def try_read_options(path, options):
 def check_login(path):
     """Connects to the database as a service does, first with the configured password and then with a wrong password."""
     url = make_url(read_options(path, ["database", "connection"])[0])
-    return {"right": query_current_user(url), "wrong": query_current_user(url.set(password=f"{url.password}x"))}
+    return {"validPassword": query_current_user(url), "invalidPassword": query_current_user(url.set(password=f"{url.password}x"))}
 
 
 def parse_url(text):

@@ -12,26 +12,26 @@ import { hostileValues } from './hostile-values.ts';
  * one.
  */
 const rows = hostileValues.flatMap(({ description, value, rejected }) =>
-  (rejected?.as ?? []).map((as) => ({ what: description, value, as })),
+  (rejected?.as ?? []).map((as) => ({ description, value, as })),
 );
 
 it.each(rows.filter(({ value }) => value.isWellFormed()))(
-  'the $encoding encoding rejects $what',
+  'the $encoding encoding rejects $description',
   async ({ value, as }) => {
     await expectRejected(as, Buffer.from(value));
   },
 );
 
 it.each([
-  { what: 'an unpaired surrogate', bytes: Buffer.from([0xed, 0xa0, 0xbd]) },
-  { what: 'Latin-1', bytes: Buffer.from('pässwort', 'latin1') },
-  { what: 'binary data', bytes: Buffer.from([0x00, 0xff, 0xfe, 0x80]) },
-])('every encoding rejects $what in a Secret', async ({ bytes }) => {
+  { description: 'an unpaired surrogate', bytes: Buffer.from([0xed, 0xa0, 0xbd]) },
+  { description: 'Latin-1', bytes: Buffer.from('pässwort', 'latin1') },
+  { description: 'binary data', bytes: Buffer.from([0x00, 0xff, 0xfe, 0x80]) },
+])('every encoding rejects $description in a Secret', async ({ bytes }) => {
   for (const as of ['url', 'ini', 'sql', 'option', 'json'] as const) await expectRejected(as, bytes);
 });
 
 it.each(hostileValues.filter(({ rejected }) => rejected?.as.includes('ini')))(
-  'extraConfig rejects $what as a value',
+  'extraConfig rejects $description as a value',
   ({ value }) => {
     const extraConfig = [{ file: 'keystone.conf', section: 'DEFAULT', key: 'x', value }];
     // The API server never returns an unpaired surrogate, because it replaces invalid Unicode in JSON.

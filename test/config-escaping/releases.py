@@ -43,11 +43,11 @@ nova = find_source("nova.objects.service").read_text()
 json.dump(
     {
         "missing": [application for application in query["applications"] if not has_application(application)]
-        + [program for program in query["programs"] if program not in scripts]
+        + [program for program in query["commands"] if program not in scripts]
         + [file for file in query["etc"] if not Path(sys.prefix, "etc", file).is_file()],
-        "written": [[package, sorted(parse_option_keys(text))] for package, text in query["files"]],
+        "optionKeys": [[package, sorted(parse_option_keys(text))] for package, text in query["files"]],
         "python": re.search(r"[0-9.]+", metadata("nova")["Requires-Python"])[0],
-        "oldest": re.search(r"^OLDEST_SUPPORTED_SERVICE_VERSION = '(\w+)'", nova, re.M)[1],
+        "oldestSupportedRelease": re.search(r"^OLDEST_SUPPORTED_SERVICE_VERSION = '(\w+)'", nova, re.M)[1],
     },
     sys.stdout,
 )

@@ -46,9 +46,9 @@ const versionByCodename: Readonly<Record<string, string>> = { Caracal: '2024.1',
 interface ReleaseReport {
   readonly missing: readonly string[];
   /** For each generated configuration file, the package that reads it and the options that it sets. */
-  readonly written: readonly (readonly [string, readonly OsloOptionName[]])[];
+  readonly optionKeys: readonly (readonly [string, readonly OsloOptionName[]])[];
   readonly python: string;
-  readonly oldest: string;
+  readonly oldestSupportedRelease: string;
 }
 
 let renderedObjects: RenderedSamples;
@@ -71,7 +71,7 @@ describe.each(Object.entries(supportedReleases))('OpenStack %s', (name, release)
     const known = new Map<string, Set<string>>();
     for (const service of new Set(Object.values(packageByConfigFile)))
       known.set(service, qualifiedNames(await listPackageOptions(name, service)));
-    const unknown = report.written.flatMap(([service, options]) =>
+    const unknown = report.optionKeys.flatMap(([service, options]) =>
       options.map((option) => option.join('/')).filter((option) => known.get(service)?.has(option) !== true),
     );
     expect([...new Set(unknown)].toSorted()).toEqual(unlistedOptions.map(([option]) => option).toSorted());
@@ -79,7 +79,7 @@ describe.each(Object.entries(supportedReleases))('OpenStack %s', (name, release)
 
   it('matches the Python version and the oldest compute release in the release table', () => {
     expect(report.python).toBe(release.minPythonVersion);
-    expect(versionByCodename[report.oldest]).toBe(release.oldestComputeRelease);
+    expect(versionByCodename[report.oldestSupportedRelease]).toBe(release.oldestComputeRelease);
   });
 });
 
@@ -101,7 +101,7 @@ function buildQuery() {
   );
   expect(new Set(files.map(([reader]) => reader))).toEqual(new Set(Object.values(packageByConfigFile)));
   return {
-    programs: [...new Set(programs)].filter((program) => !kollaPrograms.has(program)),
+    commands: [...new Set(programs)].filter((program) => !kollaPrograms.has(program)),
     applications,
     files,
     etc: requiredEtcFiles,

@@ -24,8 +24,8 @@ beforeAll(async () => {
 });
 afterAll(() => server.stop());
 
-it.each(encodable.map(({ description, value }, index) => ({ what: description, value, index })))(
-  '$what: logs in',
+it.each(encodable.map(({ description, value }, index) => ({ description, value, index })))(
+  '$description: logs in',
   async ({ value, index }) => {
     expect(await login(index, value)).toBe(`r${index}@%\n`);
   },

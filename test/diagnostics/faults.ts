@@ -5,7 +5,7 @@ export interface FaultTestCase {
   /** Selects the affected Pods, in the form `INSTANCE-COMPONENT`. */
   readonly component: string;
   /** Set if the fault affects only new Pods. The test triggers it by deleting the Pods or by changing the image. */
-  readonly trigger?: 'another Pod' | 'another image';
+  readonly trigger?: 'delete-pods' | 'change-image';
   /** The kind of the affected custom resource. */
   readonly kind: string;
   /** `Kind/name` of the causing object, or a prefix of it. */
@@ -56,7 +56,7 @@ export const faultTestCases: readonly FaultTestCase[] = [
   {
     fault: 'image-missing:COMPONENT',
     component: 'cloud-placement-api',
-    trigger: 'another Pod',
+    trigger: 'delete-pods',
     kind: 'Placement',
     object: 'Pod/cloud-placement-api-',
     reason: 'ImagePullBackOff',
@@ -65,7 +65,7 @@ export const faultTestCases: readonly FaultTestCase[] = [
   {
     fault: 'cordon',
     component: 'cloud-mariadb-server',
-    trigger: 'another Pod',
+    trigger: 'delete-pods',
     kind: 'MariaDB',
     object: 'Pod/cloud-mariadb-0',
     reason: 'Unschedulable',
@@ -89,7 +89,7 @@ export const faultTestCases: readonly FaultTestCase[] = [
   {
     fault: 'quota-exceeded',
     component: 'cloud-keystone-api',
-    trigger: 'another Pod',
+    trigger: 'delete-pods',
     kind: 'Keystone',
     object: 'Deployment/cloud-keystone-api',
     reason: 'FailedCreate',
@@ -98,7 +98,7 @@ export const faultTestCases: readonly FaultTestCase[] = [
   {
     fault: 'webhook-dead',
     component: 'cloud-memcached-server',
-    trigger: 'another Pod',
+    trigger: 'delete-pods',
     kind: 'Memcached',
     object: 'Deployment/cloud-memcached',
     reason: 'FailedCreate',
@@ -107,7 +107,7 @@ export const faultTestCases: readonly FaultTestCase[] = [
   {
     fault: 'job-fail:cloud-placement-db-sync',
     component: 'cloud-placement-api',
-    trigger: 'another image',
+    trigger: 'change-image',
     kind: 'Placement',
     object: 'Job/cloud-placement-db-sync',
     reason: 'JobFailed',
@@ -116,7 +116,7 @@ export const faultTestCases: readonly FaultTestCase[] = [
   {
     fault: 'job-hang:cloud-glance-db-sync',
     component: 'cloud-glance-api',
-    trigger: 'another image',
+    trigger: 'change-image',
     kind: 'Glance',
     object: 'Job/cloud-glance-db-sync',
     reason: 'JobSlow',

@@ -148,9 +148,9 @@ export async function injectFault({ cloud }: DiagnosticsHarness, faultCase: Faul
   const { [faultName]: begin = () => (world.faults.inject(faultName), () => void world.faults.clear(faultName)) } =
     manualFaults(world);
   const end = begin();
-  if (faultCase.trigger === 'another Pod') {
+  if (faultCase.trigger === 'delete-pods') {
     for (const { metadata } of pods) await admin.delete(Builtin.Pod, metadata);
-  } else if (faultCase.trigger === 'another image') {
+  } else if (faultCase.trigger === 'change-image') {
     const section = faultCase.kind.toLowerCase();
     const spec = cloud.get(Builtin.Deployment, `cloud-${section}-api`)?.['spec'] as { template: { spec: PodSpec } };
     const image = `${spec.template.spec.containers[0]?.image}-2`;

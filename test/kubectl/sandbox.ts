@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { apiVersionOf, type KubeObject } from '../../src/kube/object.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { conditionOf } from '../scenarios/harness.ts';
+import { conditionOf } from '../support/test-cluster.ts';
 import { toolCacheDir } from '../support/tools.ts';
 
 export const kubectlPath = process.env['KUBECTL'] ?? join(toolCacheDir, 'bin', 'kubectl');

@@ -33,8 +33,7 @@ export const acceptedScanFindings: readonly AcceptedFinding[] = [
   {
     checks: ['pod-networkpolicy', 'CKV2_K8S_6'],
     objects: ['*'],
-    reason:
-      'Only the owner of a control plane knows which clients need access. The owner can write a policy that selects the Pod labels.',
+    reason: 'NetworkPolicies are optional (spec.networkPolicy), and the scan does not include them.',
   },
   {
     checks: ['container-resources: CPU limit is not set', 'CKV_K8S_11'],
@@ -86,7 +85,7 @@ export const acceptedScanFindings: readonly AcceptedFinding[] = [
   {
     checks: ['deployment-has-poddisruptionbudget'],
     objects: replicated,
-    reason: 'Not implemented yet. An administrator who drains several nodes must wait for readiness after each one.',
+    reason: 'The scan does not include the PodDisruptionBudgets that the operator creates.',
   },
   {
     checks: ['deployment-replicas'],

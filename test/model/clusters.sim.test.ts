@@ -4,6 +4,10 @@ import { assertModelPasses, getKindByName } from './suite.ts';
 
 describe('the operator follows the paths of the state machine for a cluster with three members', () => {
   it.each(['MariaDB', 'RabbitMQ', 'OVNNetwork'])('%s', (name) =>
-    assertModelPasses(getKindByName(name), { members: true, arrowsOnly: true, every: byTier({ gate: 5, nightly: 1 }) }),
+    assertModelPasses(getKindByName(name), {
+      members: true,
+      transitionsOnly: true,
+      every: byTier({ gate: 5, nightly: 1 }),
+    }),
   );
 });

@@ -79,7 +79,7 @@ describe('the model test of a new kind', () => {
       transition: 'Ready → Cold',
     },
   ])('fails if the reviewed list $problem', async ({ unreachable, transition }) => {
-    const report = await runModelTest(kettle, { ...options, arrowsOnly: true, every: 100, unreachable });
+    const report = await runModelTest(kettle, { ...options, transitionsOnly: true, every: 100, unreachable });
     expect(report.coverageErrors).toEqual([expect.stringContaining(transition)]);
   });
 });

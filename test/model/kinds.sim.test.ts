@@ -19,7 +19,7 @@ const gateStride: Readonly<Record<string, number>> = {
 describe('the operator follows the paths of the state machine', () => {
   for (const kind of kinds) {
     const stride = gateStride[kind.declaration.kind];
-    const run = stride === undefined ? {} : { arrowsOnly: true, every: isNightly ? 1 : stride };
+    const run = stride === undefined ? {} : { transitionsOnly: true, every: isNightly ? 1 : stride };
     it(kind.declaration.kind, () => assertModelPasses(kind, run));
   }
 });

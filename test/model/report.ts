@@ -51,7 +51,7 @@ export interface ModelOptions {
    * Covers every transition and input change, but not every fault that can cause a change. Use it for kinds with many
    * dependencies.
    */
-  readonly arrowsOnly?: boolean;
+  readonly transitionsOnly?: boolean;
   /** Additional spec fields for the custom resource under test. */
   readonly spec?: object;
   /** Replays one in this many paths. Defaults to 1. Transitions on the other paths need not be taken. */
@@ -65,7 +65,7 @@ export interface ModelOptions {
  * test is derived entirely from the kind's definition.
  */
 export async function runModelTest(kind: KindDefinition, options: ModelOptions): Promise<ModelReport> {
-  const { kinds, open, concurrency = 1, arrowsOnly = false, spec = {}, every = 1 } = options;
+  const { kinds, open, concurrency = 1, transitionsOnly = false, spec = {}, every = 1 } = options;
   const { unreachable = reviewedUnreachableTransitions[kind.declaration.kind] ?? [] } = options;
   const involved = [...requiredKinds(kind, kinds), defineReferrerKind(kind)];
   const faultCatalog = buildFaultCatalog(kind, kinds);
@@ -86,7 +86,7 @@ export async function runModelTest(kind: KindDefinition, options: ModelOptions):
   const covered = transitionsTakenIn(replays);
   const used = new Set(replays.flatMap((item) => item.injectedFaults));
   const usable = faultCatalog.faults.filter((fault) => model.pathTo(fault.change, fault.timing) !== undefined);
-  const unused = arrowsOnly ? [] : usable.filter((fault) => !used.has(fault));
+  const unused = transitionsOnly ? [] : usable.filter((fault) => !used.has(fault));
   await replayAll(
     unused.flatMap((preferredFault) => {
       const path = model.pathTo(preferredFault.change, preferredFault.timing);

@@ -1,7 +1,7 @@
 /**
  * Replays the model tests of some kinds, and updates visualizations/coverage.json. See docs/contributing/model-testing.md.
  *
- * Usage: npx node test/model/run.ts [KIND...] [--arrows] [--every N] [--members] [--real] [--verbose] [--write]
+ * Usage: npx node test/model/run.ts [KIND...] [--transitions] [--every N] [--members] [--real] [--verbose] [--write]
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ const { values, positionals } = parseArgs({
   options: {
     every: { type: 'string', default: '1' },
     verbose: { type: 'boolean', default: false },
-    arrows: { type: 'boolean', default: false },
+    transitions: { type: 'boolean', default: false },
     members: { type: 'boolean', default: false },
     real: { type: 'boolean', default: false },
     write: { type: 'boolean', default: false },
@@ -51,7 +51,13 @@ let passed = 0;
 let failed = 0;
 for (const kind of selected) {
   const spec = values.members ? threeMemberSpec(kind) : {};
-  const report = await runModelTest(kind, { kinds, ...clusterOptions, arrowsOnly: values.arrows, every, spec });
+  const report = await runModelTest(kind, {
+    kinds,
+    ...clusterOptions,
+    transitionsOnly: values.transitions,
+    every,
+    spec,
+  });
   const printList = (title: string, lines: readonly string[]) =>
     lines.forEach((line) => console.log(`  ${title}: ${line}`));
   console.log(

@@ -185,7 +185,7 @@ export function faultsAfterCompletion({
         case 'generate':
           return [
             defineFault('lost', `${describeManagedResource(resource)} is deleted`, async (target) => {
-              // The Secret becomes irreplaceable only when its PVC exists, and the PVC is created slightly later.
+              // The Secret becomes irreplaceable only when its PVC exists, and that PVC can belong to the next step.
               for (const claim of claimsUpTo(kind, kind.stepNames.indexOf(step) + 1))
                 await waitForCreation(target, claim);
               if (isIrreplaceable(target, resource))

@@ -5,7 +5,7 @@ import { openSandboxCluster } from './cluster.ts';
 import { runModelTest, type ModelOptions } from './report.ts';
 import { threeMemberSpec } from './specs.ts';
 
-export interface ModelRunOptions extends Pick<ModelOptions, 'arrowsOnly' | 'every'> {
+export interface ModelRunOptions extends Pick<ModelOptions, 'transitionsOnly' | 'every'> {
   /** Tests the kind as a cluster with three members. */
   readonly members?: boolean;
   /** Opens a namespace on a real API server. Defaults to the sandbox. */
@@ -21,16 +21,16 @@ export function getKindByName(name: string): KindDefinition {
 
 /** Runs the model test of a kind. A failure includes the replay command. */
 export async function assertModelPasses(kind: KindDefinition, run: ModelRunOptions): Promise<void> {
-  const { arrowsOnly = false, every = 1, members = false, real } = run;
+  const { transitionsOnly = false, every = 1, members = false, real } = run;
   const clusterOptions = real === undefined ? { open: openSandboxCluster } : { open: real, concurrency: 6 };
   const report = await runModelTest(kind, {
     kinds,
     ...clusterOptions,
-    arrowsOnly,
+    transitionsOnly,
     every,
     spec: members ? threeMemberSpec(kind) : {},
   });
-  const flags = Object.entries({ '--arrows': arrowsOnly, '--members': members, '--real': real !== undefined })
+  const flags = Object.entries({ '--transitions': transitionsOnly, '--members': members, '--real': real !== undefined })
     .filter(([, isSet]) => isSet)
     .map(([flag]) => flag);
   const replayCommand = ['npx node test/model/run.ts', kind.declaration.kind, '--every', every, ...flags].join(' ');

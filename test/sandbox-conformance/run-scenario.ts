@@ -9,7 +9,7 @@ export interface HttpExchange {
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: unknown;
   readonly compared?: string;
-  readonly refused?: string;
+  readonly unsupportedReason?: string;
   readonly response: RecordedResponse;
 }
 
@@ -63,7 +63,7 @@ export async function runConformanceScenario(
       ...(Object.keys(call.headers).length === 0 ? {} : { headers: call.headers }),
       ...(call.body === undefined ? {} : { body: call.body }),
       ...(call.projection === undefined ? {} : { compared: call.projection.name }),
-      ...(call.refused === undefined ? {} : { refused: call.refused }),
+      ...(call.unsupportedReason === undefined ? {} : { unsupportedReason: call.unsupportedReason }),
       response: {
         ...recordHead(response),
         ...(comparedBody === undefined ? {} : { body: normalizer.normalize(comparedBody) }),

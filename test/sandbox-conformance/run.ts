@@ -48,10 +48,10 @@ if (command === 'check') {
 }
 process.exit(failed === 0 ? 0 : 1);
 
-function printResult({ suite, requests, failures, refused }: ConformanceResult): void {
+function printResult({ suite, requests, failures, unsupported }: ConformanceResult): void {
   const differences = failures.reduce((sum, failure) => sum + failure.differences.length, 0);
   console.log(`${suite}: ${requests} requests, ${differences} differences`);
-  for (const line of refused) console.log(`  intentionally unsupported: ${line}`);
+  for (const line of unsupported) console.log(`  intentionally unsupported: ${line}`);
   for (const { scenario, step, request, differences } of failures) {
     console.log(`  ${scenario}, step ${step}: ${request}`);
     for (const { path, expected, got } of differences) {

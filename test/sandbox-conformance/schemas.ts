@@ -141,7 +141,7 @@ export const testCrdSchemas: Readonly<Record<string, { readonly schema: object; 
           },
           'x-kubernetes-validations': [
             { rule: '!has(self.low) || !has(self.high) || self.low <= self.high', message: 'low must be at most high' },
-            { rule: '!has(oldSelf.low) || has(self.low)', message: 'low cannot be taken away' },
+            { rule: '!has(oldSelf.low) || has(self.low)', message: 'low cannot be removed' },
           ],
         },
         status: {

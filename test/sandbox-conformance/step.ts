@@ -30,7 +30,7 @@ export interface RequestStep {
   /** Selects the part of the response to compare, when the whole response cannot be identical. */
   readonly projection?: ResponseProjection;
   /** The reason that the sandbox rejects this request instead of approximating the real behavior. */
-  readonly refused?: string;
+  readonly unsupportedReason?: string;
 }
 
 /** An expected status code, an expected value at a path in the body, or an expected number of list items. */
@@ -63,7 +63,9 @@ export interface CollectWatchStep {
   readonly events: number | 'all';
 }
 
-export type RequestStepOptions = Partial<Pick<RequestStep, 'headers' | 'as' | 'until' | 'projection' | 'refused'>>;
+export type RequestStepOptions = Partial<
+  Pick<RequestStep, 'headers' | 'as' | 'until' | 'projection' | 'unsupportedReason'>
+>;
 
 export const JSON_CONTENT_TYPE = 'application/json';
 export const APPLY_PATCH = 'application/apply-patch+yaml';

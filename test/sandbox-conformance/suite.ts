@@ -19,7 +19,7 @@ export interface ConformanceResult {
   readonly requests: number;
   readonly failures: readonly ConformanceFailure[];
   /** Requests that the sandbox intentionally rejects, each with the reason. */
-  readonly refused: readonly string[];
+  readonly unsupported: readonly string[];
 }
 
 /** Runs every scenario of a suite and returns the responses of the server. */
@@ -32,7 +32,7 @@ export async function recordTranscript(
 }
 
 /**
- * Runs a suite and compares the responses with a transcript. If `expectRejections` is true, steps marked `refused` must
+ * Runs a suite and compares the responses with a transcript. If `expectRejections` is true, steps with an `unsupportedReason` must
  * be rejected as unsupported instead of matching the transcript.
  */
 export async function checkConformance(
@@ -43,7 +43,7 @@ export async function checkConformance(
 ): Promise<ConformanceResult> {
   const actualTranscript = await recordTranscript(target, suite);
   const failures: ConformanceFailure[] = [];
-  const refused: string[] = [];
+  const unsupported: string[] = [];
   let requests = 0;
   for (const { name } of suite.scenarios) {
     const expected = transcript[name] ?? [];
@@ -52,16 +52,16 @@ export async function checkConformance(
       requests++;
       const [expectedExchange, actualExchange] = [expected[step], actual[step]];
       const request = (actualExchange ?? expectedExchange)!.request;
-      if (expectRejections && actualExchange?.refused !== undefined)
-        refused.push(`${request}: ${actualExchange.refused}`);
+      if (expectRejections && actualExchange?.unsupportedReason !== undefined)
+        unsupported.push(`${request}: ${actualExchange.unsupportedReason}`);
       const differences =
-        expectRejections && actualExchange?.refused !== undefined
+        expectRejections && actualExchange?.unsupportedReason !== undefined
           ? checkRejected(actualExchange)
           : diffExchanges(expectedExchange, actualExchange);
       if (differences.length > 0) failures.push({ scenario: name, step: step + 1, request, differences });
     }
   }
-  return { suite: suite.name, requests, failures, refused };
+  return { suite: suite.name, requests, failures, unsupported };
 }
 
 /** Calls `run` while the CRDs that the scenarios need are installed. */
@@ -89,7 +89,7 @@ function diffExchanges(
   return [{ path: 'exchange', expected: expectedExchange?.response.status, got: actualExchange?.response.status }];
 }
 
-function serializeRequest({ response: _response, refused: _refused, ...request }: HttpExchange): string {
+function serializeRequest({ response: _response, unsupportedReason: _reason, ...request }: HttpExchange): string {
   return JSON.stringify(request);
 }
 

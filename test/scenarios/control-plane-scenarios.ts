@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { kinds } from '../../src/machines/index.ts';
-import { valueAtPath, conditionOf, createReadyScenario, ScenarioContext, type ScenarioHarness } from './harness.ts';
+import { valueAtPath, createReadyScenario, ScenarioContext, type ScenarioHarness } from './harness.ts';
+import { conditionOf } from '../support/test-cluster.ts';
 import {
   minimalControlPlaneSpec,
   resourcesByPhase,

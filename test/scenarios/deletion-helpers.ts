@@ -5,7 +5,8 @@ import { isApiError } from '../../src/kube/errors.ts';
 import { Builtin, refOf, qualifiedResourceName, type ObjectRef } from '../../src/kube/object.ts';
 import { buildCrd } from '../../src/codegen/crd.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { conditionOf, ScenarioContext, type ScenarioHarness } from './harness.ts';
+import { ScenarioContext, type ScenarioHarness } from './harness.ts';
+import { conditionOf } from '../support/test-cluster.ts';
 
 /** Runs `kubectl openstack teardown --yes` and expects it to succeed. */
 export async function runTeardownCommand(ctx: ScenarioContext, ...scopeArgs: readonly string[]): Promise<void> {

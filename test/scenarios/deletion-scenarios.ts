@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Builtin } from '../../src/kube/object.ts';
-import { conditionOf, createReadyScenario, ScenarioContext, type ScenarioHarness } from './harness.ts';
+import { createReadyScenario, ScenarioContext, type ScenarioHarness } from './harness.ts';
+import { conditionOf } from '../support/test-cluster.ts';
 import {
   applyOperatorCrds,
   deleteOperatorCrds,

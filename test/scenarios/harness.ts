@@ -3,7 +3,7 @@ import { isApiError } from '../../src/kube/errors.ts';
 import { apiVersionOf, Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import type { Clock } from '../../src/kube/clock.ts';
 import { kinds } from '../../src/machines/index.ts';
-import type { ResourceManifest } from '../support/test-cluster.ts';
+import { conditionOf, type ResourceManifest } from '../support/test-cluster.ts';
 
 /** A fault that applies to the Pods of one component until it is cleared. */
 export interface PodFaultSpec {
@@ -195,20 +195,6 @@ export async function createReadyScenario(
   for (const [kind, name, spec = {}] of resources) await ctx.create(kind, name, { spec });
   for (const [kind, name] of resources) await ctx.waitForReady(kind, name, 300);
   return ctx;
-}
-
-interface StatusCondition {
-  type: string;
-  status: string;
-  reason: string;
-  message: string;
-  lastTransitionTime: string;
-  observedGeneration?: number;
-}
-
-export function conditionOf(object: KubeObject | undefined, type: string): StatusCondition | undefined {
-  const status = (object?.['status'] ?? {}) as { conditions?: StatusCondition[] };
-  return status.conditions?.find((condition) => condition.type === type);
 }
 
 /** Returns the value at a dot-separated path such as `spec.replicas`, or undefined if the path does not exist. */

@@ -3,10 +3,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { parse } from 'yaml';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { keystoneStack } from '../support/test-cluster.ts';
+import { conditionOf, keystoneStack } from '../support/test-cluster.ts';
 import {
   valueAtPath,
-  conditionOf,
   keystoneJobNames,
   createReadyScenario,
   ScenarioContext,

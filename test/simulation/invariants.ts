@@ -43,7 +43,7 @@ import type { InvariantChecker, InvariantContext } from './invariant-context.ts'
  * A cluster scales up only after its first Pod runs in clustered mode.
  * - I18 (releases): The services of a control plane change their release one at a time, in order.
  *
- * Liveness (L1, L3, L5), the final state and the object counts are checked at the end of a run.
+ * Liveness (L1, L3), the final state and the object counts are checked at the end of a run.
  */
 export function createInvariantCheckers(ctx: InvariantContext, log: readonly string[]) {
   const trafficChecker = createWriteRateChecker(ctx);

@@ -180,14 +180,19 @@ export function isReady(cr: KubeObject | undefined): boolean {
   return conditionOf(cr, 'Ready')?.status === 'True';
 }
 
-export function conditionOf(object: KubeObject | undefined, type: string) {
-  const conditions = ((object?.['status'] as Record<string, unknown> | undefined)?.['conditions'] ?? []) as {
-    type: string;
-    status: string;
-    reason: string;
-    message: string;
-  }[];
-  return conditions.find((condition) => condition.type === type);
+interface StatusCondition {
+  type: string;
+  status: string;
+  reason: string;
+  message: string;
+  lastTransitionTime: string;
+  observedGeneration?: number;
+}
+
+/** Returns the status condition of the given type, or undefined if the object has none. */
+export function conditionOf(object: KubeObject | undefined, type: string): StatusCondition | undefined {
+  const status = (object?.['status'] ?? {}) as { conditions?: StatusCondition[] };
+  return status.conditions?.find((condition) => condition.type === type);
 }
 
 /** Patches a CRD to accept any spec. This simulates a CRD that is newer than the operator. */

@@ -213,7 +213,7 @@ export async function serveWebUi(
   epoch: string,
   access: RequestAuthenticator,
   dryRun = unavailableDryRun,
-  signsIn = false,
+  requiresSignIn = false,
 ): Promise<{ http: HttpServer; pages: { close: () => void } }> {
   let pages = { close: (): void => {} };
   const http = await startHealthAndMetricsServer({
@@ -230,7 +230,7 @@ export async function serveWebUi(
         dryRunFor: () => dryRun,
         epoch,
         folder,
-        requiresSignIn: signsIn,
+        requiresSignIn,
       })),
   });
   return { http, pages };

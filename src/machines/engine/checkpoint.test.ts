@@ -106,15 +106,15 @@ describe('serializeCheckpoint', () => {
 
 describe('readCheckpoint', () => {
   it.each([
-    { what: 'missing input', annotation: undefined, statusCopy: undefined },
-    { what: 'invalid JSON', annotation: '{"jobs":', statusCopy: 'text' },
-    { what: 'JSON that is not an object', annotation: '[1]', statusCopy: null },
+    { description: 'missing input', annotation: undefined, statusCopy: undefined },
+    { description: 'invalid JSON', annotation: '{"jobs":', statusCopy: 'text' },
+    { description: 'JSON that is not an object', annotation: '[1]', statusCopy: null },
     {
-      what: 'values of the wrong type',
+      description: 'values of the wrong type',
       annotation: '{"jobs":[],"dataID":7,"handledRequests":"x"}',
       statusCopy: { jobs: 3, digests: [1] },
     },
-  ])('returns an empty checkpoint for $what', ({ annotation, statusCopy }) => {
+  ])('returns an empty checkpoint for $description', ({ annotation, statusCopy }) => {
     expect(readCheckpoint(annotation, statusCopy)).toEqual(emptyCheckpoint);
   });
 

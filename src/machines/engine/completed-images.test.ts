@@ -45,13 +45,16 @@ describe('a completed image in the status', () => {
   });
 
   it.each([
-    { what: 'without a signature', cr: resource(completed) },
+    { description: 'without a signature', cr: resource(completed) },
     {
-      what: 'with a signature from another key',
+      description: 'with a signature from another key',
       cr: resource(completed, signCompletedImages(digestWithOtherKey, resource({}), completed)),
     },
-    { what: 'with the signature of another checkpoint', cr: resource({ api: `${disallowedImage}-other` }, signature) },
-  ])('is not trusted $what', ({ cr }) => {
+    {
+      description: 'with the signature of another checkpoint',
+      cr: resource({ api: `${disallowedImage}-other` }, signature),
+    },
+  ])('is not trusted $description', ({ cr }) => {
     expect(trustedImages(cr)).toEqual({});
   });
 

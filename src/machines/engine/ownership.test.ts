@@ -68,25 +68,28 @@ describe('an existing object without a controller', () => {
   });
 
   it.each([
-    { what: 'with only the guessable owner annotation', annotations: ownerAnnotationOnly },
-    { what: 'with the signature of another name', annotations: ownershipAnnotationsFor(Builtin.Secret, 'a-other') },
+    { description: 'with only the guessable owner annotation', annotations: ownerAnnotationOnly },
     {
-      what: 'with the signature of another kind of object',
+      description: 'with the signature of another name',
+      annotations: ownershipAnnotationsFor(Builtin.Secret, 'a-other'),
+    },
+    {
+      description: 'with the signature of another kind of object',
       annotations: ownershipAnnotationsFor(Builtin.Service, 'a-pw'),
     },
     {
-      what: 'with the signature of another resource',
+      description: 'with the signature of another resource',
       annotations: ownershipAnnotationsFor(Builtin.Secret, 'a-pw', 'Keystone/b'),
     },
     {
-      what: 'with a forged signature',
+      description: 'with a forged signature',
       annotations: { ...ownerAnnotationOnly, [Annotation.signature]: '00000000:0000' },
     },
     {
-      what: 'with the signature of another operator',
+      description: 'with the signature of another operator',
       annotations: { ...ownerAnnotationOnly, [Annotation.signature]: digestWithOtherKey('x') },
     },
-  ])('is a name conflict $what', ({ annotations }) => {
+  ])('is a name conflict $description', ({ annotations }) => {
     expect(conflictReason(secret(annotations))).toBe('NameConflict');
   });
 
@@ -158,9 +161,9 @@ describe('an existing object with a controller', () => {
   });
 
   it.each([
-    { what: 'by another resource', metadata: owner('other', 'Glance'), reason: 'NameConflict' },
-    { what: 'by an earlier resource of this name', metadata: owner('older'), reason: 'Terminating' },
-  ])('is not owned when it is controlled $what, regardless of its annotations', ({ metadata, reason }) => {
+    { description: 'by another resource', metadata: owner('other', 'Glance'), reason: 'NameConflict' },
+    { description: 'by an earlier resource of this name', metadata: owner('older'), reason: 'Terminating' },
+  ])('is not owned when it is controlled $description, regardless of its annotations', ({ metadata, reason }) => {
     const adopt = { annotations: { [Annotation.adopt]: 'Secret/a-pw=uid-of-a-pw' } };
     const annotations = { ...signedAnnotations, [Annotation.allowAdoptionBy]: 'Keystone/a' };
     expect(conflictReason(secret(annotations, metadata), adopt)).toBe(reason);

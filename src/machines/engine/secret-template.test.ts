@@ -164,27 +164,27 @@ describe('a secret value', () => {
     {
       value: 'pässwort',
       encoding: 'sql',
-      says: 'is not ASCII',
+      expectedError: 'is not ASCII',
       symptom: 'fails the login because PyMySQL sends Latin-1',
     },
     {
       value: '😀',
       encoding: 'option',
-      says: 'is not ASCII',
+      expectedError: 'is not ASCII',
       symptom: 'fails the login because SQL uses another charset',
     },
-    { value: '', encoding: 'sql', says: 'is empty', symptom: 'disables authentication' },
-    { value: '', encoding: 'option', says: 'is empty', symptom: 'disables authentication' },
+    { value: '', encoding: 'sql', expectedError: 'is empty', symptom: 'disables authentication' },
+    { value: '', encoding: 'option', expectedError: 'is empty', symptom: 'disables authentication' },
     {
       value: 'x'.repeat(1025),
       encoding: 'option',
-      says: 'is too long',
+      expectedError: 'is too long',
       symptom: 'turns the remainder into another option',
     },
     {
       value: 'x\ud83d',
       encoding: 'url',
-      says: 'has a lone surrogate',
+      expectedError: 'has a lone surrogate',
       symptom: 'causes a URIError that is retried forever',
     },
   ] as const)('is rejected as $encoding if it $problem, which otherwise $symptom', ({ value, encoding }) => {

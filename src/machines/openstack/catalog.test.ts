@@ -20,10 +20,10 @@ describe('catalog registration Job', () => {
     { objects: [password], missing: 'a-config' },
   ])('is not created while Secret/$missing does not exist', ({ objects, missing }) => {
     const { action, reason, involvedObject } = registrationJob.observe(createRenderContext({ objects }));
-    expect({ due: action, reason, by: involvedObject }).toEqual({
-      due: undefined,
+    expect({ action, reason, involvedObject }).toEqual({
+      action: undefined,
       reason: 'Waiting',
-      by: { kind: 'Secret', name: missing },
+      involvedObject: { kind: 'Secret', name: missing },
     });
   });
 

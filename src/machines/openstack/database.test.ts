@@ -208,10 +208,10 @@ describe('checkpointPatchForAcceptedData', () => {
   };
 
   it.each([
-    { what: 'nothing was accepted', status: { dataID: 'd2' } },
-    { what: 'other data was accepted', status: { dataID: 'd2', acceptedData: 'd3=restored' } },
-    { what: 'data with a longer name was accepted', status: { dataID: 'd2', acceptedData: 'd22=restored' } },
-    { what: 'MariaDB reports no data ID', status: { acceptedData: 'd2=empty' } },
+    { description: 'nothing was accepted', status: { dataID: 'd2' } },
+    { description: 'other data was accepted', status: { dataID: 'd2', acceptedData: 'd3=restored' } },
+    { description: 'data with a longer name was accepted', status: { dataID: 'd2', acceptedData: 'd22=restored' } },
+    { description: 'MariaDB reports no data ID', status: { acceptedData: 'd2=empty' } },
   ])('changes nothing if $description', ({ status }) => {
     expect(patchedCheckpoint(status)).toEqual(baseCheckpoint);
   });
@@ -314,13 +314,17 @@ describe('the db-drop Job', () => {
   const config = buildLiveObject(Builtin.Secret, 'a-config', { digests: {} });
 
   it.each([
-    { what: 'the database was never created', overrides: withMariadbStatus({ dataID: 'd1' }), emitsEvent: false },
     {
-      what: 'the namespace is being deleted',
+      description: 'the database was never created',
+      overrides: withMariadbStatus({ dataID: 'd1' }),
+      emitsEvent: false,
+    },
+    {
+      description: 'the namespace is being deleted',
       overrides: { ...withMariadbStatus({ dataID: 'd1' }), checkpoint: createdCheckpoint, namespaceTerminating: true },
       emitsEvent: true,
     },
-    { what: 'MariaDB/mariadb no longer exists', overrides: { checkpoint: createdCheckpoint }, emitsEvent: true },
+    { description: 'MariaDB/mariadb no longer exists', overrides: { checkpoint: createdCheckpoint }, emitsEvent: true },
   ])('is skipped if $description (Event: $emitsEvent)', ({ overrides, emitsEvent }) => {
     const observation = databaseDropJob<Spec>().observe(createScope({ ...overrides, objects: [config] }));
     expect(observation).toMatchObject({

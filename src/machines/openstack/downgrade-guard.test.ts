@@ -148,10 +148,10 @@ describe.each([
 });
 
 it.each([
-  { what: 'with the same minor version', image: `${registry}/mariadb-server:11.4.1` },
-  { what: 'with a newer version', image: `${registry}/mariadb-server:11.8.2` },
-  { what: 'without a version in its tag', image: `${registry}/mariadb-server:mine` },
-  { what: 'tagged with an OpenStack release', image: `${registry}/mariadb-server:2025.1-x` },
+  { description: 'with the same minor version', image: `${registry}/mariadb-server:11.4.1` },
+  { description: 'with a newer version', image: `${registry}/mariadb-server:11.8.2` },
+  { description: 'without a version in its tag', image: `${registry}/mariadb-server:mine` },
+  { description: 'tagged with an OpenStack release', image: `${registry}/mariadb-server:2025.1-x` },
 ])('an image $description is rolled out', async ({ image }) => {
   await cloud.apply('MariaDB', 'a', { image: `${registry}/mariadb-server:11.4.9` });
   expect(await cloud.clock.advanceUntil(() => isResourceReady('MariaDB'), 600_000)).toBe(true);

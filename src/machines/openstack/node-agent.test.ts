@@ -39,19 +39,19 @@ describe('privileged node agent', () => {
 
   it.each([
     {
-      what: 'the operator does not allow privileged Pods',
+      description: 'the operator does not allow privileged Pods',
       context: createRenderContext({ objects: [privileged] }),
       reason: 'PrivilegedDisabled',
       expectedMentions: ['DaemonSet/a-switch', '--allow-privileged', 'clouds.allowPrivileged'],
     },
     {
-      what: 'the namespace has no Pod Security label',
+      description: 'the namespace has no Pod Security label',
       context: scope(namespace()),
       reason: 'NamespaceNotPrivileged',
       expectedMentions: ['DaemonSet/a-switch', 'Namespace/ns', 'pod-security.kubernetes.io/enforce=privileged'],
     },
     {
-      what: 'the namespace enforces a stricter level',
+      description: 'the namespace enforces a stricter level',
       context: scope(namespace({ 'pod-security.kubernetes.io/enforce': 'baseline' })),
       reason: 'NamespaceNotPrivileged',
       expectedMentions: [
@@ -62,7 +62,7 @@ describe('privileged node agent', () => {
       ],
     },
     {
-      what: 'the node label value would be too long',
+      description: 'the node label value would be too long',
       context: createRenderContext({ ...allowed, objects: [privileged], name: 'a'.repeat(61) }),
       reason: 'LabelTooLong',
       expectedMentions: [`DaemonSet/${'a'.repeat(61)}-switch`, `openstack.k8s.io/network=ns.${'a'.repeat(61)}`, '63'],

@@ -24,38 +24,42 @@ describe('desiredRelease', () => {
   const deployedImages = { api: 'mirror/keystone:2025.1-ubuntu-noble' };
 
   it.each([
-    { what: 'the default for a new resource', expected: defaultRelease },
+    { description: 'the default for a new resource', expected: defaultRelease },
     {
-      what: 'spec.release if it is set',
+      description: 'spec.release if it is set',
       spec: { release: '2025.2' },
-      record: { release: '2025.1' },
+      checkpoint: { release: '2025.1' },
       expected: '2025.2',
     },
     {
-      what: 'the release in the tag of spec.image',
+      description: 'the release in the tag of spec.image',
       spec: { image: 'k:2026.2-x' },
-      record: { release: '2025.1' },
+      checkpoint: { release: '2025.1' },
       expected: '2026.2',
     },
     {
-      what: 'the schema release if the image has no tag',
+      description: 'the schema release if the image has no tag',
       spec: { image: 'k@sha256:00' },
-      record: { release: '2025.2', completed: deployedImages },
+      checkpoint: { release: '2025.2', completed: deployedImages },
       expected: '2025.2',
     },
-    { what: 'the release of the deployed images', record: { completed: deployedImages }, expected: '2025.1' },
     {
-      what: 'the release of the deployed images after the data was replaced',
-      record: { release: '', completed: deployedImages },
+      description: 'the release of the deployed images',
+      checkpoint: { completed: deployedImages },
       expected: '2025.1',
     },
     {
-      what: 'the default if the deployed image has no release in its tag',
-      record: { completed: { api: 'k:latest' } },
+      description: 'the release of the deployed images after the data was replaced',
+      checkpoint: { release: '', completed: deployedImages },
+      expected: '2025.1',
+    },
+    {
+      description: 'the default if the deployed image has no release in its tag',
+      checkpoint: { completed: { api: 'k:latest' } },
       expected: defaultRelease,
     },
-  ])('returns $description', ({ spec = {}, record = {}, expected }) => {
-    expect(desiredRelease(createRenderContext({ spec, checkpoint: record }))).toBe(expected);
+  ])('returns $description', ({ spec = {}, checkpoint = {}, expected }) => {
+    expect(desiredRelease(createRenderContext({ spec, checkpoint }))).toBe(expected);
   });
 });
 

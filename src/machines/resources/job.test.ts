@@ -205,26 +205,31 @@ describe('a Job that succeeded', () => {
   });
 
   it.each([
-    { what: 'deleted', objects: [] },
-    { what: 'still present', objects: [buildLiveSyncJob('new', finishedJobStatus('Complete'))] },
-  ])('is not run again once it is recorded, when it is $what', ({ objects }) => {
+    { description: 'deleted', objects: [] },
+    { description: 'still present', objects: [buildLiveSyncJob('new', finishedJobStatus('Complete'))] },
+  ])('is not run again once it is recorded, when it is $description', ({ objects }) => {
     const observation = observeSyncJob({ checkpoint: completedJobCheckpoint, objects });
     expect(observation).toMatchObject({ health: 'ready', completed: true });
     expect(observation.action).toBeUndefined();
   });
 
   it.each([
-    { what: 'has not started', status: {}, pods: [], due: 'delete' },
-    { what: 'cannot start', status: {}, pods: [imagePullBackOffPod], due: 'delete' },
-    { what: 'runs', status: {}, pods: [runningJobPod], due: undefined },
+    { description: 'has not started', status: {}, pods: [], expectedVerb: 'delete' },
+    { description: 'cannot start', status: {}, pods: [imagePullBackOffPod], expectedVerb: 'delete' },
+    { description: 'runs', status: {}, pods: [runningJobPod], expectedVerb: undefined },
     {
-      what: 'has succeeded',
+      description: 'has succeeded',
       status: finishedJobStatus('Complete'),
       pods: [terminatedJobPod('Succeeded')],
-      due: 'delete',
+      expectedVerb: 'delete',
     },
-    { what: 'has failed', status: finishedJobStatus('Failed'), pods: [terminatedJobPod('Failed')], due: 'delete' },
-  ])('is invalidated when a Job with intermediate inputs $what', ({ status, pods, due }) => {
+    {
+      description: 'has failed',
+      status: finishedJobStatus('Failed'),
+      pods: [terminatedJobPod('Failed')],
+      expectedVerb: 'delete',
+    },
+  ])('is invalidated when a Job with intermediate inputs $description', ({ status, pods, expectedVerb }) => {
     const objects = [buildLiveSyncJob('between', status), ...pods];
     const first = observeSyncJob({ checkpoint: completedJobCheckpoint, objects });
     // The invalidation is saved in the checkpoint before any action is taken.
@@ -233,7 +238,7 @@ describe('a Job that succeeded', () => {
     expect(first.action).toBeUndefined();
     const second = observeSyncJob({ checkpoint: { jobs }, objects });
     expect(second.completed).toBe(false);
-    expect(second.action?.verb).toBe(due);
+    expect(second.action?.verb).toBe(expectedVerb);
     const third = observeSyncJob({ checkpoint: { jobs } });
     expect(third).toMatchObject({ health: 'lost', reason: 'NotRun' });
     expect(third.action?.verb).toBe('create');
@@ -268,8 +273,8 @@ describe('a Job that succeeded', () => {
     const objects = [
       buildLiveObject(Builtin.Job, 'a-sync', { ...action.object, status: finishedJobStatus('Complete') }),
     ];
-    const record = { jobs: { sync: { image: 'new', database: 'now' } } };
-    expect(moved.observe(jobRenderContext({ spec: { image: 'now' }, checkpoint: record, objects }))).toMatchObject({
+    const checkpoint = { jobs: { sync: { image: 'new', database: 'now' } } };
+    expect(moved.observe(jobRenderContext({ spec: { image: 'now' }, checkpoint, objects }))).toMatchObject({
       health: 'ready',
       completed: true,
     });
@@ -285,8 +290,8 @@ describe('a Job that succeeded', () => {
 
   it('runs again for a new password even if the digest key was lost after the last run', () => {
     const completedJob = buildLiveSyncJob('new', finishedJobStatus('Complete'));
-    const record = { jobs: { sync: { image: 'new', password: digestWithOtherKey('the one before') } } };
-    const observation = observeSyncJob({ checkpoint: record, objects: [completedJob], digest: digestWithOtherKey });
+    const checkpoint = { jobs: { sync: { image: 'new', password: digestWithOtherKey('the one before') } } };
+    const observation = observeSyncJob({ checkpoint, objects: [completedJob], digest: digestWithOtherKey });
     expect(observation).toMatchObject({
       health: 'lost',
       reason: 'KeyChanged',
@@ -311,12 +316,12 @@ describe('a Job whose inputs changed', () => {
   });
 
   it.each([
-    { what: 'finished', objects: [buildLiveSyncJob('old', finishedJobStatus('Complete'))], record: before },
-    { what: 'failed', objects: [buildLiveSyncJob('old', finishedJobStatus('Failed'))], record: {} },
-    { what: 'never started', objects: [buildLiveSyncJob('old'), imagePullBackOffPod], record: {} },
-    { what: 'has no Pod', objects: [buildLiveSyncJob('old')], record: {} },
-  ])('is replaced immediately when the old Job $what', ({ objects, record }) => {
-    expect(observeSyncJob({ objects, checkpoint: record }).action).toMatchObject({
+    { description: 'finished', objects: [buildLiveSyncJob('old', finishedJobStatus('Complete'))], checkpoint: before },
+    { description: 'failed', objects: [buildLiveSyncJob('old', finishedJobStatus('Failed'))], checkpoint: {} },
+    { description: 'never started', objects: [buildLiveSyncJob('old'), imagePullBackOffPod], checkpoint: {} },
+    { description: 'has no Pod', objects: [buildLiveSyncJob('old')], checkpoint: {} },
+  ])('is replaced immediately when the old Job $description', ({ objects, checkpoint }) => {
+    expect(observeSyncJob({ objects, checkpoint }).action).toMatchObject({
       verb: 'delete',
       uid: 'uid-of-job',
       propagation: 'Foreground',
@@ -342,12 +347,12 @@ describe('a Job whose inputs changed', () => {
 
 describe('a Job that another client controls', () => {
   it.each([
-    { what: 'unowned', metadata: { ownerReferences: [], annotations: {} } },
+    { description: 'unowned', metadata: { ownerReferences: [], annotations: {} } },
     {
-      what: 'owned by another resource',
+      description: 'owned by another resource',
       metadata: { ownerReferences: [{ apiVersion: 'x', kind: 'Glance', name: 'a', uid: 'other', controller: true }] },
     },
-  ])('is left unchanged when it is $what', ({ metadata }) => {
+  ])('is left unchanged when it is $description', ({ metadata }) => {
     const { metadata: own, ...rest } = buildLiveSyncJob('new', finishedJobStatus('Complete'));
     const observation = observeSyncJob({ objects: [{ ...rest, metadata: { ...own, ...metadata } }] });
     expect(observation).toMatchObject({ health: 'failed', completed: false, stalled: true, reason: 'NameConflict' });

@@ -77,13 +77,13 @@ describe('a generated Secret', () => {
 
   it.each([
     {
-      what: 'a changed value',
+      description: 'a changed value',
       live: { password: digest('v2') },
       expectedEvents: [{ reason: 'SecretChanged', message: mentioning('Secret/a-pw', 'password') }],
     },
-    { what: 'the recorded value', live: { password: digest('v1') }, expectedEvents: [] },
+    { description: 'the recorded value', live: { password: digest('v1') }, expectedEvents: [] },
     {
-      what: 'a digest computed with a different HMAC key',
+      description: 'a digest computed with a different HMAC key',
       live: { password: digestWithOtherKey('v2') },
       expectedEvents: [],
     },
@@ -279,16 +279,16 @@ describe('a user-provided Secret', () => {
   const own = { spec: { own: 'mine' } };
 
   it.each([
-    { what: 'not referenced', overrides: {}, is: 'ready', reason: 'NotNeeded' },
-    { what: 'missing', overrides: own, is: 'blocked', reason: 'SecretNotFound' },
+    { description: 'not referenced', overrides: {}, is: 'ready', reason: 'NotNeeded' },
+    { description: 'missing', overrides: own, is: 'blocked', reason: 'SecretNotFound' },
     {
-      what: 'without its key',
+      description: 'without its key',
       overrides: { ...own, objects: [buildLiveObject(Builtin.Secret, 'mine', { digests: { other: 'x' } })] },
       is: 'blocked',
       reason: 'SecretKeyNotFound',
     },
     {
-      what: 'present with a trailing newline in its value',
+      description: 'present with a trailing newline in its value',
       overrides: {
         ...own,
         objects: [buildLiveObject(Builtin.Secret, 'mine', { digests: { password: 'x' }, invalidKeys: ['password'] })],
@@ -297,7 +297,7 @@ describe('a user-provided Secret', () => {
       reason: 'SecretInvalid',
     },
     {
-      what: 'present',
+      description: 'present',
       overrides: { ...own, objects: [buildLiveObject(Builtin.Secret, 'mine', { digests: { password: 'x' } })] },
       is: 'ready',
       reason: 'Exists',
@@ -360,17 +360,17 @@ describe('a configuration Secret', () => {
 
   it.each([
     {
-      what: 'a password in it changed',
+      description: 'a password in it changed',
       objects: () => [liveSecret({}, { password: digest('v2') }), rendered()],
       cause: 'desiredState',
     },
     {
-      what: 'another client edited a file',
+      description: 'another client edited a file',
       objects: () => [liveSecret(), rendered({ digests: { 'a.conf': digest('edited') } })],
       cause: undefined,
     },
     {
-      what: 'another client removed a file',
+      description: 'another client removed a file',
       objects: () => [liveSecret(), rendered({ digests: {} })],
       cause: undefined,
     },

@@ -26,12 +26,15 @@ describe('a StatefulSet', () => {
 
   // detects-mutation: observed-generation-ignored
   it.each([
-    { what: 'the status is empty', status: {} },
-    { what: 'the latest generation is not observed', status: { ...current, observedGeneration: 1 } },
-    { what: 'a replica is not ready', status: { ...current, readyReplicas: 0 } },
-    { what: 'a surplus replica remains', status: { ...current, replicas: 2 } },
-    { what: 'a replica has the old revision', status: { ...current, currentRevision: 'r1', updatedReplicas: 0 } },
-  ])('is not complete when $what', ({ status }) => {
+    { description: 'the status is empty', status: {} },
+    { description: 'the latest generation is not observed', status: { ...current, observedGeneration: 1 } },
+    { description: 'a replica is not ready', status: { ...current, readyReplicas: 0 } },
+    { description: 'a surplus replica remains', status: { ...current, replicas: 2 } },
+    {
+      description: 'a replica has the old revision',
+      status: { ...current, currentRevision: 'r1', updatedReplicas: 0 },
+    },
+  ])('is not complete when $description', ({ status }) => {
     const observation = statefulSetFixture.observe(
       workloadRenderContext({ objects: [buildLiveWorkload(statefulSetFixture, {}, status)] }),
     );

@@ -107,20 +107,20 @@ describe('a PVC', () => {
   });
 
   it.each([
-    { size: '10Gi', due: undefined },
-    { size: '10240Mi', due: undefined },
-    { size: '5Gi', due: undefined },
+    { size: '10Gi', action: undefined },
+    { size: '10240Mi', action: undefined },
+    { size: '5Gi', action: undefined },
     {
       size: '20Gi',
-      due: {
+      action: {
         verb: 'patch',
         patch: { metadata: { uid: 'u1' }, spec: { resources: { requests: { storage: '20Gi' } } } },
       },
     },
-  ])('of 10Gi has the action $action.verb if the spec requests $size', ({ size, due }) => {
+  ])('of 10Gi has the action $action.verb if the spec requests $size', ({ size, action }) => {
     const observation = observe({ objects: [claim()], spec: { size } });
-    if (due === undefined) expect(observation.action).toBeUndefined();
-    else expect(observation.action).toMatchObject(due);
+    if (action === undefined) expect(observation.action).toBeUndefined();
+    else expect(observation.action).toMatchObject(action);
   });
 
   it('has its labels restored', () => {
@@ -159,11 +159,11 @@ describe('a terminating PVC', () => {
 });
 
 describe('a replaced PVC', () => {
-  const record = { dataID: 'u1' };
+  const checkpoint = { dataID: 'u1' };
   const objects = [claim('u2')];
 
   it('is rejected and not recorded until the user confirms it', () => {
-    const observation = observe({ checkpoint: record, objects });
+    const observation = observe({ checkpoint, objects });
     expect(observation).toMatchObject({ health: 'failed', completed: false, stalled: true, reason: 'DataReplaced' });
     expect(observation.message).toEqual(mentioning('accept-data', 'u2=restored'));
     expect(observation.checkpointPatch).toBeUndefined();
@@ -172,7 +172,7 @@ describe('a replaced PVC', () => {
 
   it.each(['u2=restored', 'u2=empty'])('is accepted once for accept-data=%s', (value) => {
     const annotations = { [Annotation.acceptData]: value };
-    const observation = observe({ checkpoint: record, objects, annotations });
+    const observation = observe({ checkpoint, objects, annotations });
     expect(observation).toMatchObject({
       health: 'ready',
       completed: true,
@@ -191,7 +191,7 @@ describe('a replaced PVC', () => {
   it.each(['u1=restored', 'u3=empty', 'u2', 'u2=', 'u2=yes', 'restored', 'u2=empty '])(
     'is not accepted for accept-data=%j',
     (value) => {
-      expect(observe({ checkpoint: record, objects, annotations: { [Annotation.acceptData]: value } }).reason).toBe(
+      expect(observe({ checkpoint, objects, annotations: { [Annotation.acceptData]: value } }).reason).toBe(
         'DataReplaced',
       );
     },

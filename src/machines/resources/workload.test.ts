@@ -60,17 +60,17 @@ describe('a Deployment', () => {
   });
 
   it.each([
-    { what: 'the status is empty', status: {} },
-    { what: 'the latest generation is not observed', status: { ...readyWorkloadStatus, observedGeneration: 1 } },
+    { description: 'the status is empty', status: {} },
+    { description: 'the latest generation is not observed', status: { ...readyWorkloadStatus, observedGeneration: 1 } },
     {
-      what: 'a replica is not available',
+      description: 'a replica is not available',
       status: { ...readyWorkloadStatus, availableReplicas: 0 },
       reason: 'Degraded',
     },
-    { what: 'an old replica is left', status: { ...readyWorkloadStatus, replicas: 2 } },
-    { what: 'a replica has the old template', status: { ...readyWorkloadStatus, updatedReplicas: 0 } },
+    { description: 'an old replica is left', status: { ...readyWorkloadStatus, replicas: 2 } },
+    { description: 'a replica has the old template', status: { ...readyWorkloadStatus, updatedReplicas: 0 } },
   ])(
-    'is progressing when $what, and completed only if it was rolled out before',
+    'is progressing when $description, and completed only if it was rolled out before',
     ({ status, reason = 'RollingOut' }) => {
       const objects = [buildLiveWorkload(deploymentFixture, {}, status)];
       expect(deploymentFixture.observe(workloadRenderContext({ objects }))).toMatchObject({
@@ -164,9 +164,13 @@ describe('a Deployment', () => {
   });
 
   it.each([
-    { what: 'the crash if the container has not been ready since', unreadySeconds: 1, reason: 'CrashLoopBackOff' },
-    { what: 'the current state if the container has been ready since', unreadySeconds: 60, reason: 'Degraded' },
-  ])('after one container crash, reports $what', ({ unreadySeconds, reason }) => {
+    {
+      description: 'the crash if the container has not been ready since',
+      unreadySeconds: 1,
+      reason: 'CrashLoopBackOff',
+    },
+    { description: 'the current state if the container has been ready since', unreadySeconds: 60, reason: 'Degraded' },
+  ])('after one container crash, reports $description', ({ unreadySeconds, reason }) => {
     const at = (seconds: number) => new Date(now + (seconds - 65) * 1000).toISOString();
     const conditions = [{ type: 'Ready', status: 'False', lastTransitionTime: at(unreadySeconds) }];
     const state = { running: { startedAt: at(0) } };
@@ -204,10 +208,10 @@ describe('a Deployment', () => {
   });
 
   it.each([
-    { what: 'nothing', spec: {} },
-    { what: 'an empty list', spec: { tolerations: [] } },
-    { what: 'a fraction of a core', spec: { cpu: '0.7' }, stored: '700m' },
-  ])('is not applied again when the spec sets $what', (row) => {
+    { description: 'nothing', spec: {} },
+    { description: 'an empty list', spec: { tolerations: [] } },
+    { description: 'a fraction of a core', spec: { cpu: '0.7' }, stored: '700m' },
+  ])('is not applied again when the spec sets $description', (row) => {
     const liveObject = buildLiveWorkload(deploymentFixture, row.spec, readyWorkloadStatus);
     const text = JSON.stringify(liveObject).replaceAll('"0.7"', `"${row.stored}"`);
     expect(
@@ -382,33 +386,33 @@ describe('a DaemonSet', () => {
   };
 
   it.each([
-    { what: 'one Pod on each node', status: rolledOut, is: 'ready', counts: [2, 2] },
+    { description: 'one Pod on each node', status: rolledOut, is: 'ready', counts: [2, 2] },
     {
-      what: 'a node without a ready Pod',
+      description: 'a node without a ready Pod',
       status: { ...rolledOut, numberAvailable: 1 },
       is: 'progressing',
       counts: [1, 2],
     },
     {
-      what: 'a node with an outdated Pod',
+      description: 'a node with an outdated Pod',
       status: { ...rolledOut, updatedNumberScheduled: 1 },
       is: 'progressing',
       counts: [1, 2],
     },
     {
-      what: 'an unobserved generation',
+      description: 'an unobserved generation',
       status: { ...rolledOut, observedGeneration: 1 },
       is: 'progressing',
       counts: [],
     },
     {
-      what: 'no eligible node',
+      description: 'no eligible node',
       status: { observedGeneration: 2 },
       is: 'ready',
       counts: [],
       data: ['openstack.k8s.io/network=ns.a'],
     },
-  ])('with $what is $health', ({ status, is, counts, data = [] }) => {
+  ])('with $description is $health', ({ status, is, counts, data = [] }) => {
     const observation = daemonSetUnderTest.observe(
       workloadRenderContext({ objects: [buildLiveWorkload(daemonSetUnderTest, {}, status)] }),
     );

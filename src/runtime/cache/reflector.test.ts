@@ -187,10 +187,10 @@ describe('Reflector', () => {
 
 describe('Reflector, after a possible etcd restore', () => {
   it.each([
-    { what: 'fails', script: [5_000, new ApiError('Network', 'reset')] satisfies WatchScript, at: 5_000 },
-    { what: 'stays idle', script: ['open'] satisfies WatchScript, at: 90_000 },
+    { description: 'fails', script: [5_000, new ApiError('Network', 'reset')] satisfies WatchScript, at: 5_000 },
+    { description: 'stays idle', script: ['open'] satisfies WatchScript, at: 90_000 },
   ])(
-    'relists after a watch that $what, because a watch from a future version never delivers events',
+    'relists after a watch that $description, because a watch from a future version never delivers events',
     async (testCase) => {
       void createReflector([page(10, [pod('undone', 9)]), page(4, [pod('a', 3)])], [testCase.script, ['open']]).start(
         abort.signal,

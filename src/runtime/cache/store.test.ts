@@ -105,15 +105,15 @@ describe('Store, reading its own writes', () => {
   });
 
   it.each([
-    { what: 'an older event', arrive: (store: Store) => store.observe(secret('a', 15)) },
-    { what: 'an older deletion', arrive: (store: Store) => store.observeDeleted(secret('a', 15)) },
+    { description: 'an older event', arrive: (store: Store) => store.observe(secret('a', 15)) },
+    { description: 'an older deletion', arrive: (store: Store) => store.observeDeleted(secret('a', 15)) },
     {
-      what: 'the deletion of its predecessor',
+      description: 'the deletion of its predecessor',
       arrive: (s: Store) => s.observeDeleted(secret('a', 15, { uid: 'before' })),
     },
-    { what: 'an older bookmark', arrive: (store: Store) => store.advanceWatchVersion('19') },
-    { what: 'the response to an older write', arrive: (store: Store) => store.upsert(secret('a', 19)) },
-  ])('keeps a write when $what arrives afterwards', ({ arrive }) => {
+    { description: 'an older bookmark', arrive: (store: Store) => store.advanceWatchVersion('19') },
+    { description: 'the response to an older write', arrive: (store: Store) => store.upsert(secret('a', 19)) },
+  ])('keeps a write when $description arrives afterwards', ({ arrive }) => {
     const store = storeWith(secret('a', 5));
     store.upsert(secret('a', 20));
     arrive(store);
@@ -121,9 +121,9 @@ describe('Store, reading its own writes', () => {
   });
 
   it.each([
-    { what: 'with an older version of it', objects: [secret('a', 5)] },
-    { what: 'without it', objects: [] },
-  ])('keeps a write when a list that started earlier arrives $what', ({ objects }) => {
+    { description: 'with an older version of it', objects: [secret('a', 5)] },
+    { description: 'without it', objects: [] },
+  ])('keeps a write when a list that started earlier arrives $description', ({ objects }) => {
     const store = storeWith(secret('a', 5));
     const listing = store.beginListing();
     store.upsert(secret('a', 20));
@@ -133,17 +133,25 @@ describe('Store, reading its own writes', () => {
   });
 
   it.each([
-    { what: 'a newer event', arrive: (store: Store) => store.observe(secret('a', 21)), expected: '21' },
-    { what: 'a newer deletion', arrive: (s: Store) => s.observeDeleted(secret('a', 21)), expected: undefined },
-    { what: 'a list of the same version without it', arrive: (store: Store) => relist(store, 20), expected: undefined },
-    { what: 'a newer list', arrive: (s: Store) => relist(s, 30, secret('a', 25)), expected: '25' },
+    { description: 'a newer event', arrive: (store: Store) => store.observe(secret('a', 21)), expected: '21' },
+    { description: 'a newer deletion', arrive: (s: Store) => s.observeDeleted(secret('a', 21)), expected: undefined },
     {
-      what: 'a successor of the same name',
+      description: 'a list of the same version without it',
+      arrive: (store: Store) => relist(store, 20),
+      expected: undefined,
+    },
+    { description: 'a newer list', arrive: (s: Store) => relist(s, 30, secret('a', 25)), expected: '25' },
+    {
+      description: 'a successor of the same name',
       arrive: (s: Store) => s.observe(secret('a', 22, { uid: 'other' })),
       expected: '22',
     },
-    { what: 'a newer event of another object', arrive: (s: Store) => s.observe(secret('b', 21)), expected: undefined },
-  ])('replaces or drops a write when $what arrives', ({ arrive, expected }) => {
+    {
+      description: 'a newer event of another object',
+      arrive: (s: Store) => s.observe(secret('b', 21)),
+      expected: undefined,
+    },
+  ])('replaces or drops a write when $description arrives', ({ arrive, expected }) => {
     const store = storeWith(secret('a', 5));
     store.upsert(secret('a', 20));
     arrive(store);

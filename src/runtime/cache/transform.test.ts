@@ -165,17 +165,17 @@ describe('cacheTransform bounds the size of oversized input', () => {
   const spec = { template: { metadata: { annotations: manyEntries(10, large.slice(0, 20_000)) } } };
   const owner = { apiVersion: 'v1', kind: 'ConfigMap', name: 'c', uid: 'c' };
   it.each([
-    { what: 'foreign annotations', of: { metadata: { annotations: { note: large } } } },
-    { what: 'foreign labels', of: { metadata: { labels: manyEntries(10_000, 'x') } } },
-    { what: 'operator annotations', of: { metadata: { annotations: { [Annotation.retry]: large } } } },
-    { what: 'owners', of: { metadata: { ownerReferences: Array.from({ length: 9000 }, () => owner) } } },
-    { what: 'finalizers', of: { metadata: { finalizers: Object.keys(manyEntries(9000, '')) } } },
-    { what: 'keys of a Secret', type: Builtin.Secret, of: { data: manyEntries(20_000, 'eA==') } },
-    { what: 'Secrets that a Pod reads', type: Builtin.Pod, of: { spec: { volumes: secretVolumes(9000) } } },
-    { what: 'a Pod template', type: Builtin.Deployment, of: { spec } },
-  ])('$what', ({ type, of }) => {
+    { description: 'foreign annotations', content: { metadata: { annotations: { note: large } } } },
+    { description: 'foreign labels', content: { metadata: { labels: manyEntries(10_000, 'x') } } },
+    { description: 'operator annotations', content: { metadata: { annotations: { [Annotation.retry]: large } } } },
+    { description: 'owners', content: { metadata: { ownerReferences: Array.from({ length: 9000 }, () => owner) } } },
+    { description: 'finalizers', content: { metadata: { finalizers: Object.keys(manyEntries(9000, '')) } } },
+    { description: 'keys of a Secret', type: Builtin.Secret, content: { data: manyEntries(20_000, 'eA==') } },
+    { description: 'Secrets that a Pod reads', type: Builtin.Pod, content: { spec: { volumes: secretVolumes(9000) } } },
+    { description: 'a Pod template', type: Builtin.Deployment, content: { spec } },
+  ])('$description', ({ type, content }) => {
     const types = type === undefined ? [Builtin.Service, keystoneType] : [type];
-    const cached = types.map((each) => transform(each)(buildObject(each, 'o', of)));
+    const cached = types.map((each) => transform(each)(buildObject(each, 'o', content)));
     for (const each of cached) expect(JSON.stringify(each).length).toBeLessThan(17_000);
   });
 
@@ -222,23 +222,27 @@ describe('possiblyOwnedFilter', () => {
   ];
   it.each([
     {
-      what: 'accepts an object that a custom resource controls',
+      description: 'accepts an object that a custom resource controls',
       metadata: { ownerReferences: controlledBy(`${API_GROUP}/v1alpha1`) },
       kept: true,
     },
-    { what: 'accepts an object with a valid signature', metadata: signedMetadata('Keystone/k', signature), kept: true },
     {
-      what: 'rejects an object with another controller',
+      description: 'accepts an object with a valid signature',
+      metadata: signedMetadata('Keystone/k', signature),
+      kept: true,
+    },
+    {
+      description: 'rejects an object with another controller',
       metadata: { ownerReferences: controlledBy('apps/v1') },
       kept: false,
     },
     {
-      what: 'rejects a signature for another owner',
+      description: 'rejects a signature for another owner',
       metadata: signedMetadata('Keystone/other', signature),
       kept: false,
     },
-    { what: 'rejects an object that only has the label', metadata: {}, kept: false },
-  ])('$what', ({ metadata, kept }) => {
+    { description: 'rejects an object that only has the label', metadata: {}, kept: false },
+  ])('$description', ({ metadata, kept }) => {
     expect(isPossiblyOwned(buildObject(Builtin.Deployment, 'd', { metadata }))).toBe(kept);
   });
 

@@ -213,21 +213,21 @@ describe('HttpKubeClient, failures', () => {
     {
       message:
         'secrets "x" is forbidden: exceeded quota: few, requested: secrets=1, used: secrets=5, limited: secrets=5',
-      says: 'exceeded quota: few, requested: secrets=1, used: secrets=5, limited: secrets=5',
+      expectedDetail: 'exceeded quota: few, requested: secrets=1, used: secrets=5, limited: secrets=5',
     },
     {
       message: 'Internal error occurred: failed calling webhook "w.example.com": failed to call webhook: "hunter2"',
-      says: 'failed calling webhook "w.example.com"',
+      expectedDetail: 'failed calling webhook "w.example.com"',
     },
     {
       message: 'admission webhook "w.example.com" denied the request: password hunter2 is weak',
-      says: 'admission webhook "w.example.com" denied the request',
+      expectedDetail: 'admission webhook "w.example.com" denied the request',
     },
-  ])('reports the quota or webhook that rejected a Secret: $says', async ({ message, says }) => {
+  ])('reports the quota or webhook that rejected a Secret: $expectedDetail', async ({ message, expectedDetail }) => {
     api.handler = (_request, response) => sendJson(response, 403, { kind: 'Status', reason: 'Forbidden', message });
     const object = { apiVersion: 'v1', kind: 'Secret', metadata: stubObjectRef };
     const error = await captureApiError(api.clientFor().apply(Builtin.Secret, object));
-    expect(error.message).toBe(`apply secrets openstack/keystone: 403 Forbidden ${says}`);
+    expect(error.message).toBe(`apply secrets openstack/keystone: 403 Forbidden ${expectedDetail}`);
   });
 
   it.each([{ code: 200 }, { code: 403 }, { code: 502 }])(

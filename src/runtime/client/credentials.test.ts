@@ -20,16 +20,16 @@ const authorization = async (credentials: KubeCredentials) => (await credentials
 const base64 = (text: string) => Buffer.from(text).toString('base64');
 
 describe('KubeCredentials', () => {
-  it.each<{ what: string; user: KubeconfigUser; headers: Record<string, string> }>([
-    { what: 'a token', user: { token: 't' }, headers: { Authorization: 'Bearer t' } },
-    { what: 'a password', user: { username: 'a', password: 'b' }, headers: { Authorization: 'Basic YTpi' } },
+  it.each<{ description: string; user: KubeconfigUser; headers: Record<string, string> }>([
+    { description: 'a token', user: { token: 't' }, headers: { Authorization: 'Bearer t' } },
+    { description: 'a password', user: { username: 'a', password: 'b' }, headers: { Authorization: 'Basic YTpi' } },
     {
-      what: 'impersonation',
+      description: 'impersonation',
       user: { token: 't', as: 'x' },
       headers: { Authorization: 'Bearer t', 'Impersonate-User': 'x' },
     },
-    { what: 'an anonymous user', user: {}, headers: {} },
-  ])('returns the headers for $what', async ({ user, headers }) => {
+    { description: 'an anonymous user', user: {}, headers: {} },
+  ])('returns the headers for $description', async ({ user, headers }) => {
     expect(await new KubeCredentials({ server }, user, clock).get()).toEqual({ headers, tls: {} });
   });
 

@@ -82,11 +82,16 @@ describe('loadKubeConfig', () => {
   });
 
   it.each([
-    { what: 'the context', from: 'current-context: one', to: 'current-context: absent', facts: ['context', 'absent'] },
-    { what: 'the cluster', from: 'cluster: c,', to: 'cluster: gone,', facts: ['cluster', 'gone'] },
-    { what: 'the user', from: 'user: u', to: 'user: unlisted', facts: ['user', 'unlisted'] },
-    { what: 'any context', from: 'current-context: one', to: '', facts: ['current-context'] },
-  ])('names the file and the missing entry: $what', async ({ from, to, facts }) => {
+    {
+      description: 'the context',
+      from: 'current-context: one',
+      to: 'current-context: absent',
+      facts: ['context', 'absent'],
+    },
+    { description: 'the cluster', from: 'cluster: c,', to: 'cluster: gone,', facts: ['cluster', 'gone'] },
+    { description: 'the user', from: 'user: u', to: 'user: unlisted', facts: ['user', 'unlisted'] },
+    { description: 'any context', from: 'current-context: one', to: '', facts: ['current-context'] },
+  ])('names the file and the missing entry: $description', async ({ from, to, facts }) => {
     const file = await write('config', kubeconfig.replace(from, to));
     await expect(loadKubeConfig({ clock, kubeconfig: file, env: {} })).rejects.toThrow(mentions(file, ...facts));
   });

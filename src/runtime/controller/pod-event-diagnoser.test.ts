@@ -47,7 +47,7 @@ describe('PodEventDiagnoser', () => {
 
   it.each([
     {
-      what: 'the most recently observed rejection, even if it repeats an older Event',
+      description: 'the most recently observed rejection, even if it repeats an older Event',
       events: [
         { reason: 'FailedCreate', note: 'a', series: { lastObservedTime: '2030-01-01T00:00:00Z' } },
         { reason: 'FailedCreate', note: 'b' },
@@ -55,15 +55,15 @@ describe('PodEventDiagnoser', () => {
       expected: 'a',
     },
     {
-      what: 'nothing after a Pod was created',
+      description: 'nothing after a Pod was created',
       events: [
         { reason: 'FailedCreate', note: 'a' },
         { reason: 'SuccessfulCreate', note: 'made' },
       ],
       expected: undefined,
     },
-    { what: 'nothing for unrelated Events', events: [{ reason: 'Scheduled', note: 'a' }], expected: undefined },
-  ])('reports $what', async ({ events, expected }) => {
+    { description: 'nothing for unrelated Events', events: [{ reason: 'Scheduled', note: 'a' }], expected: undefined },
+  ])('reports $description', async ({ events, expected }) => {
     const { clock, diagnoser } = setUpDiagnoser(...events);
     await diagnoser.refresh('k', pending, signal);
     await clock.advance(5_000);

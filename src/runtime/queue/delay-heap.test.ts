@@ -4,19 +4,19 @@ import { DelayHeap } from './delay-heap.ts';
 
 describe('DelayHeap', () => {
   it('returns each key once, in order, at its earliest time and with its latest value', () => {
-    const put = fc.record({ key: fc.constantFrom(...'abcdefgh'), due: fc.nat(20), value: fc.nat() });
+    const put = fc.record({ key: fc.constantFrom(...'abcdefgh'), dueAt: fc.nat(20), value: fc.nat() });
     fc.assert(
       fc.property(fc.array(put, { maxLength: 60 }), (puts) => {
         const heap = new DelayHeap<number>();
-        const model = new Map<string, { due: number; value: number }>();
-        for (const { key, due, value } of puts) {
-          heap.put(key, due, value);
-          model.set(key, { due: Math.min(due, model.get(key)?.due ?? due), value });
+        const model = new Map<string, { dueAt: number; value: number }>();
+        for (const { key, dueAt, value } of puts) {
+          heap.put(key, dueAt, value);
+          model.set(key, { dueAt: Math.min(dueAt, model.get(key)?.dueAt ?? dueAt), value });
         }
         for (let now = 0; now <= 20; now++) {
-          const due = [...model].filter(([, item]) => item.due === now);
-          expect(new Map(heap.takeDue(now))).toEqual(new Map(due.map(([key, item]) => [key, item.value])));
-          const later = [...model.values()].map((item) => item.due).filter((time) => time > now);
+          const dueAt = [...model].filter(([, item]) => item.dueAt === now);
+          expect(new Map(heap.takeDue(now))).toEqual(new Map(dueAt.map(([key, item]) => [key, item.value])));
+          const later = [...model.values()].map((item) => item.dueAt).filter((time) => time > now);
           expect(heap.nextDue()).toBe(later.length === 0 ? undefined : Math.min(...later));
         }
       }),

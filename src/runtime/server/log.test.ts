@@ -34,13 +34,16 @@ describe('the logger', () => {
   });
 
   it.each([
-    { what: 'a Secret', fields: { secret: { kind: 'Secret', data: { password: 'hunter2' } } } },
-    { what: 'the data itself', fields: { data: { password: 'hunter2' } } },
-    { what: 'stringData', fields: { object: { stringData: { a: 'hunter2' } } } },
-    { what: 'a password', fields: { a: { b: { password: 'hunter2' } } } },
-    { what: 'headers', fields: { request: { headers: { authorization: 'hunter2' } } } },
-    { what: 'headers of a nested request', fields: { err: { request: { headers: { Authorization: 'hunter2' } } } } },
-  ])('redacts $what', ({ fields }) => {
+    { description: 'a Secret', fields: { secret: { kind: 'Secret', data: { password: 'hunter2' } } } },
+    { description: 'the data itself', fields: { data: { password: 'hunter2' } } },
+    { description: 'stringData', fields: { object: { stringData: { a: 'hunter2' } } } },
+    { description: 'a password', fields: { a: { b: { password: 'hunter2' } } } },
+    { description: 'headers', fields: { request: { headers: { authorization: 'hunter2' } } } },
+    {
+      description: 'headers of a nested request',
+      fields: { err: { request: { headers: { Authorization: 'hunter2' } } } },
+    },
+  ])('redacts $description', ({ fields }) => {
     log().info(fields, 'look');
     expect(lines.join('')).not.toContain('hunter2');
     expect(lines.join('')).toContain('***');

@@ -167,31 +167,31 @@ describe('writes', () => {
 
   it.each([
     {
-      what: 'a Job template',
+      description: 'a Job template',
       initial: buildJob('a'),
       patch: { spec: { template: { spec: { hostNetwork: true } } } },
       message: 'field is immutable',
     },
     {
-      what: 'a Job’s completions',
+      description: 'a Job’s completions',
       initial: buildJob('a'),
       patch: { spec: { completions: 2 } },
       message: 'field is immutable',
     },
     {
-      what: 'a Deployment selector',
+      description: 'a Deployment selector',
       initial: buildDeployment('a'),
       patch: { spec: { selector: { matchLabels: { app: 'b' } } } },
       message: 'immutable',
     },
     {
-      what: 'a StatefulSet’s service',
+      description: 'a StatefulSet’s service',
       initial: buildStatefulSet('a'),
       patch: { spec: { serviceName: 'b' } },
       message: 'updates to statefulset spec for fields other than',
     },
     {
-      what: 'an immutable Secret',
+      description: 'an immutable Secret',
       initial: { ...buildSecret('a'), immutable: true },
       patch: { data: { password: 'eA==' } },
       message: 'immutable',

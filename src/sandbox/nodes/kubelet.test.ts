@@ -53,25 +53,25 @@ describe('kubelet', () => {
   const secretKeyRef = { name: 'thing', key: 'password' };
   it.each([
     {
-      what: 'env from a Secret',
+      description: 'env from a Secret',
       container: { env: [{ name: 'A', valueFrom: { secretKeyRef } }] },
       errorMessage: 'secret "thing" not found',
       missingObject: buildSecret('thing'),
     },
     {
-      what: 'env from a ConfigMap',
+      description: 'env from a ConfigMap',
       container: { env: [{ name: 'A', valueFrom: { configMapKeyRef: secretKeyRef } }] },
       errorMessage: 'configmap "thing" not found',
       missingObject: config({ password: 'x' }),
     },
     {
-      what: 'envFrom a Secret',
+      description: 'envFrom a Secret',
       container: { envFrom: [{ secretRef: { name: 'thing' } }] },
       errorMessage: 'secret "thing" not found',
       missingObject: buildSecret('thing'),
     },
     {
-      what: 'envFrom a ConfigMap',
+      description: 'envFrom a ConfigMap',
       container: { envFrom: [{ configMapRef: { name: 'thing' } }] },
       errorMessage: 'configmap "thing" not found',
       missingObject: config({}),
@@ -93,19 +93,19 @@ describe('kubelet', () => {
 
   it.each([
     {
-      what: 'a Secret volume',
+      description: 'a Secret volume',
       source: { secret: { secretName: 'thing' } },
       errorMessage: 'secret "thing" not found',
       missingObject: buildSecret('thing'),
     },
     {
-      what: 'a ConfigMap volume',
+      description: 'a ConfigMap volume',
       source: { configMap: { name: 'thing' } },
       errorMessage: 'configmap "thing" not found',
       missingObject: config({}),
     },
     {
-      what: 'a projected volume',
+      description: 'a projected volume',
       source: { projected: { sources: [{ secret: { name: 'thing' } }] } },
       errorMessage: 'secret "thing" not found',
       missingObject: buildSecret('thing'),

@@ -110,9 +110,9 @@ describe('sign-in', () => {
   });
 
   it.each([
-    { what: 'after eight hours', expire: () => clock.advance(8 * 3_600_000) },
-    { what: 'when the token expires', expire: () => void (isExpired = true) },
-  ])('is required again $what, with an explanation on the page', async ({ expire }) => {
+    { description: 'after eight hours', expire: () => clock.advance(8 * 3_600_000) },
+    { description: 'when the token expires', expire: () => void (isExpired = true) },
+  ])('is required again $description, with an explanation on the page', async ({ expire }) => {
     const cookie = await signIn();
     expect((await get('/', cookie)).status).toBe(200);
     expect((await get('/sign-in', cookie)).text).not.toContain(errorClass);

@@ -19,7 +19,7 @@ import { rerunJobPod, controlPlaneNamespace, controlPlaneName } from '../support
 import { patchControlPlaneSpec } from '../support/control-plane.ts';
 import { setOperatorAnnotation, deployControlPlaneWithTraffic, tagKollaImages, listUids } from './harness.ts';
 
-const glanceChecks = ['glance', 'image bytes'] as const;
+const glanceChecks = ['glance', 'image download'] as const;
 /** Maps each service that has a database to the API checks that may fail while the service is down. */
 const checksByService: Readonly<Record<string, readonly ApiCheckName[]>> = {
   keystone: readOnlyApiChecks,

@@ -1,7 +1,7 @@
 """Connects to each TLS port of a control plane with the library that its clients use.
 
 Makes five attempts per server: valid CA, wrong CA, no TLS, expired CA and wrong host name. Prints one row per server.
-The caller prepends a definition of `given`, which has the host, ports, CA certificate and CA key of each server.
+The caller prepends a definition of `servers`, which has the host, ports, CA certificate and CA key of each server.
 """
 import datetime
 import json
@@ -27,7 +27,7 @@ def write_temp_file(text):
 
 def reissue_ca(server, key, days):
     """Reissues the CA certificate with the given key and an expiry in `days` days. Returns the path of the file."""
-    original, now = x509.load_pem_x509_certificate(server["authority"].encode()), datetime.datetime.now()
+    original, now = x509.load_pem_x509_certificate(server["caCertificate"].encode()), datetime.datetime.now()
     validity = now - datetime.timedelta(2), now + datetime.timedelta(days)
     builder = x509.CertificateBuilder(original.issuer, original.subject, key.public_key(), 1, *validity, list(original.extensions))
     digest = None if isinstance(key, ed25519.Ed25519PrivateKey) else hashes.SHA256()
@@ -61,23 +61,23 @@ def ovsdb(server, host, port, ca_file):
 
 def try_connect(server, *options):
     try:
-        globals()[server["by"]](server, *options)
-        return "let"
+        globals()[server["protocol"]](server, *options)
+        return "accepted"
     except (OSError, pymysql.OperationalError):
-        return "refused"
+        return "rejected"
 
 
 def check_server(server):
-    host, port, ca_file = server["host"], server["port"], write_temp_file(server["authority"])
+    host, port, ca_file = server["host"], server["port"], write_temp_file(server["caCertificate"])
     ca_key = serialization.load_pem_private_key(server["key"].encode(), None)
     return " ".join([
         # The valid case also uses a reissued CA, so that the expired case differs only in the expiry date.
         try_connect(server, host, port, reissue_ca(server, ca_key, 1)),
         try_connect(server, host, port, reissue_ca(server, ed25519.Ed25519PrivateKey.generate(), 1)),
-        try_connect(server, host, server.get("plain", port), None),
+        try_connect(server, host, server.get("plaintextPort", port), None),
         try_connect(server, host, port, reissue_ca(server, ca_key, -1)),
         try_connect(server, socket.gethostbyname(host), port, ca_file),
     ])
 
 
-print(json.dumps({name: check_server(server) for name, server in given.items()}))
+print(json.dumps({name: check_server(server) for name, server in servers.items()}))

@@ -14,15 +14,15 @@ const apiPorts = {
 };
 
 /**
- * Maps each server to the expected results of five connection attempts, where `let` means accepted. In order, the
+ * Maps each server to the expected results of five connection attempts. In order, the
  * client uses the correct CA, a different CA, no TLS, an expired CA, and a different host name.
  */
 export const expectedTlsResults = {
-  ...Object.fromEntries(Object.keys(apiPorts).map((api) => [api, 'let refused refused refused refused'])),
-  mariadb: 'let refused let refused refused',
-  rabbitmq: 'let refused let refused let',
-  'ovn-nb-db': 'let refused refused refused let',
-  'ovn-sb-db': 'let refused refused refused let',
+  ...Object.fromEntries(Object.keys(apiPorts).map((api) => [api, 'accepted rejected rejected rejected rejected'])),
+  mariadb: 'accepted rejected accepted rejected rejected',
+  rabbitmq: 'accepted rejected accepted rejected accepted',
+  'ovn-nb-db': 'accepted rejected rejected rejected accepted',
+  'ovn-sb-db': 'accepted rejected rejected rejected accepted',
 };
 
 /**
@@ -33,21 +33,21 @@ export async function probeTlsPorts(caSecretName: string): Promise<unknown> {
   const apiCa = await readSecretData(caSecretName);
   const broker = await readSecretData(`${controlPlaneName}-rabbitmq-credentials`);
   const { password } = await readSecretData(`${controlPlaneName}-neutron-db-password`);
-  const apiOptions = { by: 'http', authority: apiCa['tls.crt'], key: apiCa['tls.key'] };
-  const ovnOptions = { by: 'ovsdb', ...(await readTlsMaterial('ovn-transport')) };
+  const apiOptions = { protocol: 'http', caCertificate: apiCa['tls.crt'], key: apiCa['tls.key'] };
+  const ovnOptions = { protocol: 'ovsdb', ...(await readTlsMaterial('ovn-transport')) };
   const servers = {
     ...Object.fromEntries(Object.entries(apiPorts).map(([api, port]) => [api, { ...apiOptions, port: tlsPort(port) }])),
     mariadb: {
-      by: 'sql',
+      protocol: 'sql',
       port: 3306,
       user: `${controlPlaneName}_neutron__neutron`,
       password,
       ...(await readTlsMaterial('mariadb-tls')),
     },
     rabbitmq: {
-      by: 'broker',
+      protocol: 'broker',
       port: 5671,
-      plain: 5672,
+      plaintextPort: 5672,
       user: broker['username'],
       password: broker['password'],
       ...(await readTlsMaterial('rabbitmq-tls')),
@@ -70,7 +70,7 @@ export async function probeTlsPorts(caSecretName: string): Promise<unknown> {
     'python3',
     '-',
   ];
-  return JSON.parse(await kubectl(python, `given = ${JSON.stringify(Object.fromEntries(entries))}\n${program}`));
+  return JSON.parse(await kubectl(python, `servers = ${JSON.stringify(Object.fromEntries(entries))}\n${program}`));
 }
 
 async function readTlsMaterial(secret: string) {
@@ -78,7 +78,7 @@ async function readTlsMaterial(secret: string) {
     await readSecretData(`${controlPlaneName}-${secret}`),
     await readSecretData(`${controlPlaneName}-${secret}-ca`),
   ];
-  return { authority: ca['tls.crt'], key: ca['tls.key'], certificate: leaf['tls.crt'], leafKey: leaf['tls.key'] };
+  return { caCertificate: ca['tls.crt'], key: ca['tls.key'], certificate: leaf['tls.crt'], leafKey: leaf['tls.key'] };
 }
 
 async function readSecretData(secret: string): Promise<Record<string, string>> {

@@ -69,7 +69,7 @@ async function changeRelease(
       }
     },
     // The Glance volume can be mounted by only one Pod, so Glance is down during its rollout.
-    mayFail: ['glance', 'image bytes'],
+    mayFail: ['glance', 'image download'],
     reruns,
     timeoutSeconds: 400,
   });

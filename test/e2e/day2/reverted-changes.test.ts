@@ -13,7 +13,7 @@ import { useDeploymentFixture } from '../support/fixture.ts';
 import { applyObject, getObject, kubectl, listObjects, waitFor } from '../support/kubectl.ts';
 import { runOpenStackScript, keystoneImage, issueAdminToken } from '../support/openstack.ts';
 
-const namespace = 'taken-back';
+const namespace = 'reverted-changes';
 const keystone = 'keystone/keystone';
 const [firstPassword, secondPassword] = ['the-first-password', 'the-second-password'];
 

@@ -168,7 +168,7 @@ async function disruptWithGatewayTraffic(disruption: Disruption): Promise<void> 
   const stopRequests = new AbortController();
   const failed: string[] = [];
   let count = 0;
-  const curl = ['netns', 'exec', 'oso-outside', 'curl', '-sSf', '-m', '60', '--cacert', gatewayCaFile];
+  const curl = ['netns', 'exec', 'oso-external', 'curl', '-sSf', '-m', '60', '--cacert', gatewayCaFile];
   const requestLoops = replicatedApis.map(async (api) => {
     for (; !stopRequests.signal.aborted; count++) {
       await promisify(execFile)('ip', [...curl, `https://${api}.${domain}/`]).catch(({ stderr }: { stderr: string }) =>
@@ -178,7 +178,7 @@ async function disruptWithGatewayTraffic(disruption: Disruption): Promise<void> 
     }
   });
   try {
-    await expectRecoveryFrom({ ...disruption, mayFail: ['glance', 'image bytes'], timeoutSeconds: 400 });
+    await expectRecoveryFrom({ ...disruption, mayFail: ['glance', 'image download'], timeoutSeconds: 400 });
   } finally {
     stopRequests.abort();
     await Promise.all(requestLoops);

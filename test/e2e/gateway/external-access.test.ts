@@ -27,7 +27,7 @@ const exposeOnDomains = (domains: readonly string[]): Promise<string> =>
 async function runOutsideCluster(script: string): Promise<string> {
   const { stdout } = await promisify(execFile)(
     'ip',
-    ['netns', 'exec', 'oso-outside', 'bash', '-euo', 'pipefail', '-c', script],
+    ['netns', 'exec', 'oso-external', 'bash', '-euo', 'pipefail', '-c', script],
     { env: { ...process.env, ...env }, cwd: folder, maxBuffer: 64 * 1024 * 1024 },
   );
   return stdout.trim();

@@ -84,7 +84,7 @@ describe('A control plane with a real hypervisor', () => {
     const url = (await runScript('openstack console url show one -f value -c url')).at(-1) ?? '';
     expect(new URL(url).origin).toBe(`https://novnc.${domain}`);
     const env = { ...process.env, NODE_EXTRA_CA_CERTS: gatewayCaFile };
-    const screenCommand = ['netns', 'exec', 'oso-outside', process.execPath, 'test/e2e/guest/screen.ts'];
+    const screenCommand = ['netns', 'exec', 'oso-external', process.execPath, 'test/e2e/guest/screen.ts'];
     const openConsole = (input: string) =>
       execFileSync('ip', screenCommand, { input, env, encoding: 'utf8', stdio: 'pipe' });
     expect(openConsole(url)).toMatch(/^\d+x\d+ QEMU \(instance-\w+\)\n$/);

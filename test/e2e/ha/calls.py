@@ -31,5 +31,5 @@ while time.monotonic() < deadline:
         failed.append(str(error))
     longest = max(longest, time.monotonic() - start)
     time.sleep(0.05)
-print(json.dumps({'answered': succeeded, 'failed': len(failed), 'longest': round(longest, 1)}), flush=True)
+print(json.dumps({'succeeded': succeeded, 'failed': len(failed), 'longestCallSeconds': round(longest, 1)}), flush=True)
 os._exit(0)

@@ -91,8 +91,8 @@ async function expectRenewalWithoutOutage(description: string, targets: readonly
   );
   const [failovers, glance] = [await memberTerminations(start), findApiOutages(results).get('glance')];
   expect(failovers.length).toBeGreaterThanOrEqual(3);
-  const unexpectedFailures = results.filter(({ ok, at, took, service }) => {
-    const overlaps = (from: number, to: number): boolean => at + took >= from && at <= to;
+  const unexpectedFailures = results.filter(({ ok, at, durationMs, service }) => {
+    const overlaps = (from: number, to: number): boolean => at + durationMs >= from && at <= to;
     // Glance has one Pod, and Nova needs it to create an instance.
     const needsGlance = service === 'server' && glance !== undefined && overlaps(glance.from, glance.to);
     const isFailover = failovers.some((time) => overlaps(time, time + failoverWindowSeconds * 1000));

@@ -40,7 +40,7 @@ it('denies a compute service access to the messages for the conductor and to the
     '-',
   ];
   expect((await kubectl(python, computeAccessScript)).trim().split('\n')).toEqual([
-    'its own: let',
+    'its own: allowed',
     'the queue: AccessRefused',
     'the topic: AccessRefused',
     'elsewhere: NotAllowed',
@@ -124,7 +124,7 @@ def bind(channel, key):
     channel.queue_declare("reply_test", exclusive=True)
     channel.queue_bind("reply_test", "nova", key)
 
-for what, vhost, do in [
+for description, vhost, action in [
     ("its own", "/", lambda channel: bind(channel, "compute.test")),
     ("the queue", "/", lambda channel: channel.basic_get("conductor")),
     ("the topic", "/", lambda channel: bind(channel, "conductor")),
@@ -132,8 +132,8 @@ for what, vhost, do in [
 ]:
     try:
         with amqp.Connection(host, user, password, virtual_host=vhost, ssl={"ca_certs": "/etc/openstack/messaging.crt"}) as connection:
-            do(connection.channel())
-        print(what + ": let")
+            action(connection.channel())
+        print(description + ": allowed")
     except amqp.AMQPError as error:
-        print(f"{what}: {type(error).__name__}")
+        print(f"{description}: {type(error).__name__}")
 `;

@@ -136,7 +136,7 @@ it('stays available when any node loses power for five minutes, including the no
   const powerFailure = (node: number) => ({
     description: `node${node}${node === leaderNode ? ', which runs the operator leader,' : ''} has no power`,
     durationSeconds: 300,
-    inject: () => runNodeJoinScript('--off', node),
+    inject: () => runNodeJoinScript('--power-off', node),
     revert: () => runNodeJoinScript(node),
   });
   await expectFaultsTolerated(nodeFailoverSeconds, [powerFailure(leaderNode)]);
@@ -174,7 +174,7 @@ it('stays available while each node is drained', async () => {
 it('recovers automatically after all nodes lose power simultaneously', async () => {
   const before = await readPersistentState();
   const start = Date.now();
-  runNodeJoinScript('--off', ...workerNodeNumbers);
+  runNodeJoinScript('--power-off', ...workerNodeNumbers);
   runNodeJoinScript(...workerNodeNumbers);
   const readyAt = await waitForStableReady(900);
   addReportRow(`no node had power: Ready again after ${formatElapsedSeconds(start, readyAt)} s`);

@@ -53,9 +53,9 @@ it('scales down to one broker that still serves RPC calls', async () => {
 });
 
 interface RpcStats {
-  readonly answered: number;
+  readonly succeeded: number;
   readonly failed: number;
-  readonly longest: number;
+  readonly longestCallSeconds: number;
 }
 
 async function injectFaultDuringCalls(injectFault: () => Promise<unknown>): Promise<void> {

@@ -115,7 +115,7 @@ describe('The minimal control plane', () => {
         await waitFor('the upgrade of Nova to start', 600, async () => (await releaseOf('nova')) === next, 2000);
       },
       // Glance stores images on a ReadWriteOnce volume, so its only Pod stops before the next one starts.
-      mayFail: ['glance', 'image bytes'],
+      mayFail: ['glance', 'image download'],
       reruns: [...services.map((service) => `${service}-db-sync`), 'nova-compute-versions', 'nova-online-migrations'],
       timeoutSeconds: 400,
     });

@@ -16,7 +16,7 @@ let rowsBeforeScaling: number;
 
 useDeploymentFixture([galeraNamespace], async () => {
   await deploySingleMariaDB();
-  rowsBeforeScaling = (await runWithWriteLoad()).answered;
+  rowsBeforeScaling = (await runWithWriteLoad()).acknowledged;
   await scaleToGaleraCluster();
 });
 

@@ -54,7 +54,7 @@ export const checksAffectedByWorkload = {
   },
   apis: {
     'keystone api': readOnlyApiChecks,
-    'glance api': ['glance', 'image bytes'],
+    'glance api': ['glance', 'image download'],
     'placement api': ['placement'],
     'neutron server': ['neutron'],
     'nova api': ['nova'],
@@ -92,7 +92,7 @@ export async function expectRecoveryFrom({
   const results = await readApiCheckResults(controlPlaneNamespace, start);
   const outagesByCheck = findApiOutages(results);
   reportRows.push(
-    `${formatReportRow(description, start, readyAt, outagesByCheck)}; slowest response ${Math.max(...results.map(({ took }) => took / 1000)).toFixed(1)} s`,
+    `${formatReportRow(description, start, readyAt, outagesByCheck)}; slowest response ${Math.max(...results.map(({ durationMs }) => durationMs / 1000)).toFixed(1)} s`,
   );
   console.log(reportRows.at(-1));
   const unexpectedOutages = [...outagesByCheck].filter(

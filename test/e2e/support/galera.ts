@@ -12,14 +12,14 @@ export const galeraNamespace = 'galera';
 export const galeraMemberPods = [0, 1, 2].map((ordinal) => `m-${ordinal}`);
 
 /**
- * The JSON that `writes.py` prints. `answered` counts acknowledged rows, and `silence` is the longest pause between
+ * The JSON that `writes.py` prints. `acknowledged` counts committed rows, and `longestPauseSeconds` is the longest pause between
  * commits in seconds.
  */
 interface WriteLoadStats {
-  readonly answered: number;
+  readonly acknowledged: number;
   readonly lost: number;
   readonly failed: number;
-  readonly silence: number;
+  readonly longestPauseSeconds: number;
 }
 
 /** Deploys the operator, a single MariaDB server, and a client Pod for the write load. */

@@ -5,7 +5,7 @@ import { applyObject, readClusterInfo, getObject, kubectl, listObjects } from '.
 import { runOpenStackScript, runPodToCompletion, type PodRunResult } from './openstack.ts';
 
 /** The namespace of the control plane under test. */
-export const controlPlaneNamespace = 'whole-cloud';
+export const controlPlaneNamespace = 'control-plane';
 export const controlPlaneName = 'cloud';
 export const controlPlaneRef = `openstackcontrolplane/${controlPlaneName}`;
 

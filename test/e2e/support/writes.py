@@ -57,4 +57,4 @@ with connect_with_retries() as connection, connection.cursor() as cursor:
     cursor.execute('SELECT worker, number FROM written.rows')
     stored = set(cursor.fetchall())
 lost = [row for row in acknowledged if row not in stored]
-print(json.dumps({'answered': len(acknowledged), 'lost': len(lost), 'failed': len(errors), 'silence': round(max(pauses), 1)}), flush=True)
+print(json.dumps({'acknowledged': len(acknowledged), 'lost': len(lost), 'failed': len(errors), 'longestPauseSeconds': round(max(pauses), 1)}), flush=True)

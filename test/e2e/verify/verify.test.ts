@@ -70,11 +70,11 @@ describe('kubectl openstack verify', () => {
 
   it.each([
     {
-      what: 'its Pod is deleted',
+      description: 'its Pod is deleted',
       interrupt: (pod: string) => kubectl(['delete', 'pod', '-n', controlPlaneNamespace, pod]),
     },
-    { what: 'the CLI process is killed', interrupt: () => Promise.resolve(running.child.kill('SIGKILL')) },
-  ])('leaves no OpenStack resources behind when $what during a run', async ({ interrupt }) => {
+    { description: 'the CLI process is killed', interrupt: () => Promise.resolve(running.child.kill('SIGKILL')) },
+  ])('leaves no OpenStack resources behind when $description during a run', async ({ interrupt }) => {
     running = startVerify();
     const pod = await waitFor('the network step', 60, async () => {
       const selectors = ['-l', 'app.kubernetes.io/name=openstack-verify', '--field-selector=status.phase=Running'];

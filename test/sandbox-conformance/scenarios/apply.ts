@@ -18,7 +18,7 @@ export const serverSideApplySuite: ConformanceSuite = {
   name: 'apply',
   scenarios: [
     {
-      name: 'it creates, and changes nothing the second time',
+      name: 'apply creates an object and is idempotent',
       steps: [
         apply(
           'a',
@@ -70,7 +70,7 @@ export const serverSideApplySuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'a conflict with who wrote by update',
+      name: 'a conflict with a manager that used update',
       steps: [
         post(coreApiPath('configmaps?fieldManager=u'), configMapObject('x', { data: { k: '1', m: '1' } })),
         apply('a', coreApiPath('configmaps/x'), configMapObject('x', { data: { k: '2' } })),
@@ -83,7 +83,7 @@ export const serverSideApplySuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'what is left out of the next configuration goes, unless another has it',
+      name: 'an omitted field is removed unless another manager owns it',
       steps: [
         apply('a', coreApiPath('configmaps/x'), configMapObject('x', { data: { k: '1', m: '1', n: '1' } })),
         apply('b', coreApiPath('configmaps/x'), configMapObject('x', { data: { m: '1' } })),
@@ -95,7 +95,7 @@ export const serverSideApplySuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'a manager that gives up a map another shares',
+      name: 'a manager releases a shared map',
       steps: [
         apply(
           'a',
@@ -110,7 +110,7 @@ export const serverSideApplySuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'what an apply must say',
+      name: 'required fields of an apply request',
       steps: [
         patch(APPLY_PATCH, coreApiPath('configmaps/x'), configMapObject('x')),
         patch(APPLY_PATCH, coreApiPath('configmaps/x?fieldManager='), configMapObject('x')),
@@ -137,7 +137,7 @@ export const serverSideApplySuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'types that do not fit',
+      name: 'mismatched types',
       steps: [
         apply('a', coreApiPath('configmaps/x'), configMapObject('x', { data: { k: 1 } })),
         apply('a', coreApiPath('configmaps/x'), configMapObject('x', { data: 'text' })),
@@ -168,7 +168,7 @@ export const serverSideApplySuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'yaml is the body as it is meant',
+      name: 'apply accepts a YAML body',
       steps: [
         apply(
           'a',
@@ -222,7 +222,7 @@ export const serverSideApplySuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'dry run shows and stores nothing',
+      name: 'a dry-run apply returns the object without storing it',
       steps: [
         apply('a', coreApiPath('configmaps/x'), configMapObject('x', { data: { k: '1' } }), 'dryRun=All'),
         get(coreApiPath('configmaps/x')),
@@ -233,7 +233,7 @@ export const serverSideApplySuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'the manager of an update has a name of its own or of its program',
+      name: 'the manager of an update defaults to the user agent',
       steps: [
         post(coreApiPath('configmaps'), configMapObject('x', { data: { k: '1' } }), {
           headers: { 'User-Agent': 'some-program/1.2 (linux)' },
@@ -246,7 +246,7 @@ export const serverSideApplySuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'managedFields can be given by an update',
+      name: 'an update can set managedFields',
       steps: [
         apply('a', coreApiPath('configmaps/x'), configMapObject('x', { data: { k: '1' } }), '', { as: 'x' }),
         patch(MERGE_PATCH, coreApiPath('configmaps/x?fieldManager=u'), { metadata: { managedFields: null } }),
@@ -274,7 +274,7 @@ export const serverSideApplySuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'custom resources: defaults are nobody’s, the generation counts the spec',
+      name: 'custom resources: defaults have no manager, and spec changes increment the generation',
       steps: [
         apply('a', testGroupPath('widgets/x'), widgetObject('x')),
         apply('a', testGroupPath('widgets/x'), widgetObject('x', { spec: { size: 4 } })),

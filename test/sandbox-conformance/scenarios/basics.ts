@@ -59,7 +59,7 @@ export const basicCrudSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'what does not exist is not found',
+      name: 'a missing object returns NotFound',
       steps: [
         get('/api/v1/namespaces/{ns}/nothings'),
         get('/apis/nothing.example.com/v1/things'),
@@ -89,7 +89,7 @@ export const basicCrudSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'a wrong type of content',
+      name: 'an unsupported content type',
       steps: [
         post(coreApiPath('configmaps'), 'hello', { headers: { 'Content-Type': 'text/plain' } }),
         patch('application/json', coreApiPath('configmaps/a'), {}),
@@ -102,7 +102,7 @@ export const basicCrudSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'a body that cannot be read',
+      name: 'a malformed body',
       steps: [
         post(coreApiPath('configmaps'), '{"apiVersion":'),
         post(coreApiPath('configmaps'), ''),
@@ -146,7 +146,7 @@ export const basicCrudSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'fields nobody knows',
+      name: 'unknown fields',
       steps: [
         post(coreApiPath('configmaps?fieldValidation=Strict'), configMapObject('a', { bogus: 1 })),
         post(coreApiPath('configmaps?fieldValidation=Warn'), configMapObject('b', { bogus: 1 })),
@@ -259,7 +259,7 @@ export const basicCrudSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'a lease and a secret keep their own rules',
+      name: 'validation rules of Leases and Secrets',
       steps: [
         post(leasesPath(), leaseObject('a', { spec: { holderIdentity: 'me', leaseDurationSeconds: 15 } })),
         post(leasesPath(), leaseObject('b', { spec: { leaseDurationSeconds: 0 } })),

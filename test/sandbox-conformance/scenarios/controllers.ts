@@ -31,7 +31,7 @@ export const builtinControllersSuite: ConformanceSuite = {
   name: 'controllers',
   scenarios: [
     {
-      name: 'a DaemonSet that no node may have',
+      name: 'a DaemonSet that matches no node',
       steps: [
         post(appsApiPath('daemonsets?dryRun=All'), daemonSet({})),
         post(appsApiPath('daemonsets'), daemonSet({}), { projection: withoutWriteMetadata }),
@@ -57,7 +57,7 @@ export const builtinControllersSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'the slices of Services without Pods',
+      name: 'EndpointSlices of Services without Pods',
       steps: [
         post(
           coreApiPath('services'),

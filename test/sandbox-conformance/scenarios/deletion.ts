@@ -45,7 +45,7 @@ export const deletionSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'what a delete may say',
+      name: 'delete options',
       steps: [
         post(coreApiPath('configmaps'), configMapObject('a')),
         remove(coreApiPath('configmaps/a'), deleteOptions({ propagationPolicy: 'Sideways' })),
@@ -59,7 +59,7 @@ export const deletionSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'a finalizer holds it',
+      name: 'a finalizer blocks deletion',
       steps: [
         post(coreApiPath('configmaps'), configMapObject('a', { metadata: { finalizers: ['example.com/f'] } }), {
           as: 'a',
@@ -90,7 +90,7 @@ export const deletionSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'an update may not delete, nor bring back',
+      name: 'an update cannot set or clear deletionTimestamp',
       steps: [
         post(
           coreApiPath('configmaps'),
@@ -147,7 +147,7 @@ export const deletionSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'in the background what is owned goes after its owner',
+      name: 'background deletion removes dependents after the owner',
       steps: [
         post(coreApiPath('configmaps'), configMapObject('one'), { as: 'one' }),
         post(coreApiPath('secrets'), secretObject('child', { metadata: ownedBy('one') })),
@@ -164,7 +164,7 @@ export const deletionSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'in the foreground an owner waits for those that block it',
+      name: 'foreground deletion waits for blocking dependents',
       steps: [
         post(coreApiPath('configmaps'), configMapObject('one'), { as: 'one' }),
         post(
@@ -187,7 +187,7 @@ export const deletionSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'orphans stay without their owner',
+      name: 'orphan deletion keeps dependents',
       steps: [
         post(coreApiPath('configmaps'), configMapObject('one'), { as: 'one' }),
         post(coreApiPath('secrets'), secretObject('child', { metadata: ownedBy('one') })),
@@ -199,7 +199,7 @@ export const deletionSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'an owner that never was takes its dependent along',
+      name: 'an object with a nonexistent owner is garbage collected',
       steps: [
         post(
           coreApiPath('secrets'),
@@ -232,7 +232,7 @@ export const deletionSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'two controllers cannot be',
+      name: 'two controller references are rejected',
       steps: [
         post(
           coreApiPath('secrets'),
@@ -252,7 +252,7 @@ export const deletionSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'a namespace goes with all it holds',
+      name: 'deleting a namespace deletes its objects',
       steps: [
         get(NAMESPACE_PATH),
         post(coreApiPath('configmaps'), configMapObject('a')),

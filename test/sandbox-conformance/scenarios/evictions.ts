@@ -25,13 +25,13 @@ const syncFailed = { at: ['status', 'conditions', 0, 'reason'], is: 'SyncFailed'
 /** No node matches this selector, so the Pod stays Pending. */
 const unschedulable = { nodeSelector: { nothing: 'has-this' } };
 
-const ignoreBody: ResponseProjection = { name: 'that it is done', select: () => undefined };
+const ignoreBody: ResponseProjection = { name: 'the status code only', select: () => undefined };
 const statusOnly: ResponseProjection = {
   name: 'the status',
   select: (object: { status: object }) => object.status,
 };
 const disruptionTarget: ResponseProjection = {
-  name: 'why it goes',
+  name: 'the deletion timestamp and DisruptionTarget message',
   select: ({ metadata, status }: EvictedPod) => [
     metadata.deletionTimestamp,
     status.conditions.find(({ type }) => type === 'DisruptionTarget')?.message,
@@ -46,7 +46,7 @@ export const evictionSuite: ConformanceSuite = {
   name: 'evictions',
   scenarios: [
     {
-      name: 'discovery tells of them',
+      name: 'discovery lists the eviction subresource',
       steps: [
         get('/api/v1', {
           projection: {
@@ -68,7 +68,7 @@ export const evictionSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'a budget lets one go, and no more',
+      name: 'a PodDisruptionBudget allows exactly one eviction',
       steps: [
         post(pdbPath(), pdb('x', { minAvailable: 1 })),
         post(coreApiPath('pods'), pod('a'), { projection: ignoreBody }),
@@ -87,7 +87,7 @@ export const evictionSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'shares are of what a workload is to have',
+      name: 'percentages refer to the desired replica count',
       steps: [
         post(appsApiPath('deployments'), deploymentObject('x', [{ name: 'main', image: 'i:1' }], { replicas: 3 }), {
           projection: ignoreBody,
@@ -104,7 +104,7 @@ export const evictionSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'of what has no number nobody knows how many may go',
+      name: 'Pods whose controller has no replica count',
       steps: [
         post(coreApiPath('configmaps'), configMapObject('owner'), { as: 'owner', projection: ignoreBody }),
         post(coreApiPath('pods'), pod('a', {}, {}, { ownerReferences: [controllerReference('owner')] }), {
@@ -162,7 +162,7 @@ export const evictionSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'Pods that have not begun, are over, or go already',
+      name: 'pending, completed and terminating Pods',
       steps: [
         post(pdbPath(), pdb('all', { minAvailable: 9, selector: {} }), { projection: ignoreBody }),
         post(pdbPath(), pdb('none', { minAvailable: 9, selector: null }), { projection: ignoreBody }),
@@ -187,10 +187,10 @@ export const evictionSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'what is no eviction',
+      name: 'invalid eviction requests',
       steps: [
         post(coreApiPath('pods'), pod('a', {}, unschedulable), { projection: ignoreBody }),
-        evict('nobody'),
+        evict('missing'),
         post(coreApiPath('pods/a/eviction'), buildKubeObject('policy/v1', 'Eviction', 'b')),
         post(
           coreApiPath('pods/a/eviction'),

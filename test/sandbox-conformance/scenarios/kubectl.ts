@@ -16,7 +16,7 @@ export const kubectlSuite: ConformanceSuite = {
   name: 'kubectl',
   scenarios: [
     {
-      name: 'a person at work',
+      name: 'a recorded kubectl session',
       steps: recorded.map(({ method, path, headers, body, as }) => requestStep(method, path, body, { headers, as })),
     },
   ],

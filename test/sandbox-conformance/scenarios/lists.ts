@@ -120,7 +120,7 @@ export const listRequestsSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'lists by metadata alone, and as a Table',
+      name: 'metadata-only lists and Table lists',
       steps: [
         post(
           coreApiPath('configmaps'),
@@ -152,7 +152,7 @@ export const listRequestsSuite: ConformanceSuite = {
         get(coreApiPath('configmaps/a?pretty=true')),
         get(coreApiPath('configmaps/a'), {
           headers: { Accept: 'application/yaml' },
-          refused: 'the sandbox answers in JSON only; no client of ours asks for YAML',
+          unsupportedReason: 'the sandbox responds only in JSON, because no client in this project requests YAML',
         }),
       ],
     },

@@ -16,7 +16,7 @@ export const networkingSuite: ConformanceSuite = {
   name: 'network',
   scenarios: [
     {
-      name: 'a NetworkPolicy, with what the server fills in',
+      name: 'a NetworkPolicy with server defaults',
       steps: [
         post(networkingPath('networkpolicies'), policy('none')),
         post(
@@ -63,7 +63,7 @@ export const networkingSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'Services that lead in from outside',
+      name: 'externally reachable Services',
       steps: [
         post(
           coreApiPath('services'),

@@ -187,7 +187,7 @@ export const fieldOwnershipSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'two managers in one list of parts',
+      name: 'two managers of one keyed list',
       steps: [
         apply(
           'a',
@@ -305,7 +305,7 @@ export const fieldOwnershipSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'the status has a door of its own',
+      name: 'the status subresource has separate field ownership',
       steps: [
         apply('a', testGroupPath('widgets/x'), widgetObject('x', { spec: { size: 2 }, status: { ready: 1 } })),
         apply(
@@ -349,7 +349,7 @@ export const fieldOwnershipSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'updates take and lose fields',
+      name: 'updates acquire and release field ownership',
       steps: [
         post(coreApiPath('configmaps?fieldManager=u'), configMapObject('x', { data: { a: '1', b: '1' } })),
         put(coreApiPath('configmaps/x?fieldManager=v'), configMapObject('x', { data: { a: '2', c: '1' } })),

@@ -138,7 +138,7 @@ export const crdValidationSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'the status is written apart',
+      name: 'the status is written through its subresource',
       steps: [
         post(testGroupPath('widgets'), widgetObject('x', { status: { ready: 1 } }), { as: 'x' }),
         patch(MERGE_PATCH, testGroupPath('widgets/x'), { spec: { size: 4 }, status: { ready: 2 } }),
@@ -211,7 +211,7 @@ export const crdValidationSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'rules about a change',
+      name: 'transition rules',
       steps: [
         post(testGroupPath('rules'), ruleObject('x', { spec: { fixed: 'one', low: 1, high: 5 } })),
         patch(MERGE_PATCH, testGroupPath('rules/x'), { spec: { fixed: 'two' } }),
@@ -226,7 +226,7 @@ export const crdValidationSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'our own kinds',
+      name: 'the CRDs of the operator',
       steps: [
         post(operatorGroupPath('memcacheds?dryRun=All'), memcachedObject('x', { spec: { replicas: 33 } })),
         post(operatorGroupPath('memcacheds?dryRun=All'), memcachedObject('x', { spec: { replicas: 'two' } })),
@@ -262,7 +262,7 @@ export const crdValidationSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'what was stored before a rule is borne until it changes',
+      name: 'validation ratcheting accepts unchanged invalid values',
       steps: [
         post(
           '/apis/apiextensions.k8s.io/v1/customresourcedefinitions',

@@ -24,7 +24,7 @@ export const watchRequestsSuite: ConformanceSuite = {
   name: 'watch',
   scenarios: [
     {
-      name: 'everything that happens to an object, in order',
+      name: 'all events of an object arrive in order',
       steps: [
         get(coreApiPath('secrets'), { as: 'list' }),
         openWatch('w', coreApiPath('secrets?watch=1&resourceVersion={rv:list}')),
@@ -39,7 +39,7 @@ export const watchRequestsSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'a watch without a version begins with what there is',
+      name: 'a watch without a version starts with the existing objects',
       steps: [
         post(coreApiPath('secrets'), secretObject('b')),
         post(coreApiPath('secrets'), secretObject('a')),
@@ -64,7 +64,7 @@ export const watchRequestsSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'a version that is long gone, or none at all',
+      name: 'an expired or invalid version',
       steps: [
         openWatch('old', testGroupPath('things?watch=1&resourceVersion=2&allowWatchBookmarks=true')),
         collectWatchEvents('old', 'all'),
@@ -105,7 +105,7 @@ export const watchRequestsSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'labels given up and deletion at once',
+      name: 'label removal and deletion in one update',
       steps: [
         post(
           testGroupPath('widgets'),
@@ -210,7 +210,7 @@ export const watchRequestsSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'a watch in one namespace sees that one only',
+      name: 'a namespaced watch excludes other namespaces',
       steps: [
         post('/api/v1/namespaces', { apiVersion: 'v1', kind: 'Namespace', metadata: { name: '{ns}-beside' } }),
         get(leasesPath(), { as: 'list' }),
@@ -232,7 +232,7 @@ export const watchRequestsSuite: ConformanceSuite = {
       ],
     },
     {
-      name: 'a watch as a Table, and by metadata alone',
+      name: 'Table watches and metadata-only watches',
       steps: [
         post(coreApiPath('configmaps'), configMapObject('a', { data: { k: '1' }, metadata: { labels: { s: '1' } } }), {
           as: 'a',

@@ -297,12 +297,12 @@ describe('history', () => {
 
 describe('size', () => {
   it.each([
-    { what: 'ASCII', unit: 'x' },
-    { what: 'Chinese', unit: '漢' },
-    { what: 'emoji', unit: '😀' },
-    { what: 'quotes, which JSON escapes', unit: '"' },
-    { what: 'control characters, which JSON escapes most', unit: '\u0001' },
-  ])('is at most 32 KiB when every message is a very long string of $what', ({ unit }) => {
+    { description: 'ASCII', unit: 'x' },
+    { description: 'Chinese', unit: '漢' },
+    { description: 'emoji', unit: '😀' },
+    { description: 'quotes, which JSON escapes', unit: '"' },
+    { description: 'control characters, which JSON escapes most', unit: '\u0001' },
+  ])('is at most 32 KiB when every message is a very long string of $description', ({ unit }) => {
     const message = unit.repeat(50_000);
     const all = Object.fromEntries(
       steps.map((name) => [name, { ...createStepStatus('blocked', message), stalled: true }]),

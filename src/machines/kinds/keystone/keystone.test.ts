@@ -122,23 +122,27 @@ describe('Fernet key retention', () => {
   );
 
   it.each([
-    { what: 'tokens live for a week', options: [configOption('token', 'expiration', '604800')], keys: 11 },
+    { description: 'tokens live for a week', options: [configOption('token', 'expiration', '604800')], keys: 11 },
     {
-      what: 'the section name has different capitalization',
+      description: 'the section name has different capitalization',
       options: [configOption('Token', 'expiration', '604800')],
       keys: 11,
     },
     {
-      what: 'services may validate expired tokens for a week',
+      description: 'services may validate expired tokens for a week',
       options: [configOption('token', 'allow_expired_window', '604800')],
       keys: 10,
     },
     {
-      what: 'the lifetime is shortened, because older tokens remain valid',
+      description: 'the lifetime is shortened, because older tokens remain valid',
       options: [configOption('token', 'expiration', '3600')],
       keys: 5,
     },
-    { what: 'an unrelated expiration is set', options: [configOption('receipt', 'expiration', '604800')], keys: 5 },
+    {
+      description: 'an unrelated expiration is set',
+      options: [configOption('receipt', 'expiration', '604800')],
+      keys: 5,
+    },
   ])('keeps $keys daily keys if $scenario', ({ options, keys }) => {
     const spec = { fernetKeyRotationInterval: 24, extraConfig: options };
     expect(requiredFernetKeyCount(spec)).toBe(keys);

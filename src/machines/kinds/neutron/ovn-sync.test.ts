@@ -31,9 +31,9 @@ describe('OVN sync Job', () => {
   });
 
   it.each([
-    { what: 'the OVN data ID matches the checkpoint', reportedDataID: 'n1' },
-    { what: 'OVN reports no data ID', reportedDataID: undefined },
-  ])('does not run if $what', ({ reportedDataID }) => {
+    { description: 'the OVN data ID matches the checkpoint', reportedDataID: 'n1' },
+    { description: 'OVN reports no data ID', reportedDataID: undefined },
+  ])('does not run if $description', ({ reportedDataID }) => {
     expect(syncJob.observe(buildScope(currentInputs, reportedDataID))).toMatchObject({
       health: 'ready',
       completed: true,

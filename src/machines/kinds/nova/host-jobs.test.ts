@@ -147,11 +147,11 @@ describe('removed compute host', () => {
 
   // detects-mutation: compute-removed-during-rollout
   it.each([
-    { what: 'its Pod exists but is not ready', nodes: { ready: ['one'], notReady: ['two'] } },
-    { what: 'a selected node has no Pod yet', nodes: { ready: ['one'], selected: 2 } },
-    { what: 'another node is not ready', nodes: { ready: [], notReady: ['one'] } },
-    { what: 'the DaemonSet status is newer than the cached Pods', nodes: { ready: [], selected: 1 } },
-  ])('is not deregistered while $what', ({ nodes }) => {
+    { description: 'its Pod exists but is not ready', nodes: { ready: ['one'], notReady: ['two'] } },
+    { description: 'a selected node has no Pod yet', nodes: { ready: ['one'], selected: 2 } },
+    { description: 'another node is not ready', nodes: { ready: [], notReady: ['one'] } },
+    { description: 'the DaemonSet status is newer than the cached Pods', nodes: { ready: [], selected: 1 } },
+  ])('is not deregistered while $description', ({ nodes }) => {
     expect(harnessWithMappedHosts().observe('forget-hosts', nodes)).toMatchObject({
       reason: 'NotNeeded',
       nonBlocking: true,

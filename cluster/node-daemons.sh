@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Usage: node-parts.sh
+# Usage: node-daemons.sh
 # Starts containerd, the kubelet, kube-proxy and CoreDNS for node $NODE_NUMBER in the current namespaces. Skips daemons
 # that are already running. Called by node-start.sh and node-join.sh.
 . "$(dirname "$0")/env.sh"

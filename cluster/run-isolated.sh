@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Usage: apart.sh NAME COMMAND...
+# Usage: run-isolated.sh NAME COMMAND...
 # Runs the command in separate network, mount, PID, UTS and cgroup namespaces, to simulate a separate host.
 . "$(dirname "$0")/env.sh"
 require_root
-name=${1:?usage: apart.sh NAME COMMAND...}; shift
+name=${1:?usage: run-isolated.sh NAME COMMAND...}; shift
 for group in /sys/fs/cgroup/*/; do   # the new cgroup becomes the root of the cgroup namespace
   mkdir -p "$group$name"
   for file in cpuset.cpus cpuset.mems; do [ ! -f "$group$file" ] || cat "$group$file" >"$group$name/$file"; done
