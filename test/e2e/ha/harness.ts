@@ -14,6 +14,7 @@ import {
 } from '../support/disruption.ts';
 import { shouldKeepNode } from '../support/node.ts';
 import {
+  lostNetworksError,
   readOnlyApiChecks,
   mutatingApiChecks,
   findApiOutages,
@@ -33,7 +34,7 @@ import { applyControlPlane, controlPlaneNamespace, controlPlaneName } from '../s
 /** The numbers of the nodes that run the control plane: `node2` to `node4`. */
 export const workerNodeNumbers = [2, 3, 4];
 /** API checks that depend on a single Pod. They fail until that Pod is replaced. */
-export const singleReplicaChecks: readonly ApiCheckName[] = ['glance', 'image bytes'];
+export const singleReplicaChecks: readonly ApiCheckName[] = ['glance', 'image download'];
 /** How long Nova still schedules instances to a lost compute service, and how long it waits for an RPC response. */
 const rpcTimeoutSeconds = 60;
 /** The failover window in seconds: how long after the loss of a process requests may fail. */
@@ -91,7 +92,7 @@ export async function tearDownHaControlPlane(): Promise<void> {
   await kubectl(['delete', 'namespace', controlPlaneNamespace, kubectlTimeoutFlag(180)]);
 }
 
-/** Starts the given nodes if they are off. If the first argument is `--off`, simulates a power failure instead. */
+/** Starts the given nodes if they are off. If the first argument is `--power-off`, simulates a power failure instead. */
 export function runNodeJoinScript(...args: readonly (string | number)[]): void {
   execFileSync('bash', ['cluster/node-join.sh', ...args.map(String)], { stdio: 'inherit' });
 }
@@ -147,13 +148,13 @@ export async function expectFaultsTolerated(windowSeconds: number, faults: reado
       ({ at, ok, service }) =>
         ok && at >= start && at < readyAt && !mutatingApiChecks.some((check) => check === service),
     );
-    const slowest = formatElapsedSeconds(0, Math.max(0, ...successfulReads.map(({ took }) => took)));
+    const slowest = formatElapsedSeconds(0, Math.max(0, ...successfulReads.map(({ durationMs }) => durationMs)));
     addReportRow(
       `${description}: Ready again after ${formatElapsedSeconds(start, readyAt)} s; slowest response ${slowest} s; ${formatOutages(outagesByCheck, start) || 'no request failed'}`,
     );
   }
   expect.soft(longOutages).toEqual([]);
-  expect(results.filter(({ error }) => error?.endsWith('are gone'))).toEqual([]);
+  expect(results.filter(({ error }) => error?.endsWith(lostNetworksError))).toEqual([]);
   // The broker-user Jobs are expected to run again when a broker gets a new volume.
   expect(
     findChangedJobs(before.jobs, (await readPersistentState()).jobs).filter((job) => !job.includes('-broker-user-')),

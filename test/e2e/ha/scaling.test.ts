@@ -8,7 +8,7 @@ import {
   runControlPlaneSql,
   readPersistentState,
 } from '../support/disruption.ts';
-import { findApiOutages, readApiCheckResults } from '../support/requests.ts';
+import { lostNetworksError, findApiOutages, readApiCheckResults } from '../support/requests.ts';
 import { applyControlPlane, controlPlaneNamespace } from '../support/minimal-control-plane.ts';
 import {
   applyAndStartTraffic,
@@ -69,7 +69,7 @@ async function expectSafeScaling(
     /-(mariadb|rabbitmq|db)-\d$/.test(metadata.name),
   );
   expect(pods).toHaveLength(4 * members);
-  expect(outageSummary).not.toContain('are gone');
+  expect(outageSummary).not.toContain(lostNetworksError);
   expect(findChangedJobs(before.jobs, (await readPersistentState()).jobs).filter((job) => job in before.jobs)).toEqual(
     [],
   );

@@ -16,14 +16,14 @@ import requests
 
 IDENTITY = os.environ["OS_AUTH_URL"]
 # Connect and read timeouts in seconds. With TLS, connecting includes the handshake, which a busy worker can delay.
-TIMEOUTS = (int(sys.argv[1]) if "AUTHORITY" in os.environ else 3, int(sys.argv[1]))
+TIMEOUTS = (int(sys.argv[1]) if "CA_BUNDLE" in os.environ else 3, int(sys.argv[1]))
 NAME = "requests"
 PASSWORD = secrets.token_urlsafe(24)
 
 session = {"timeout": (10, 60)}  # also stores the current token and the catalog URLs
-if "AUTHORITY" in os.environ:
-    with open("/tmp/authority.crt", "w") as file:
-        file.write(os.environ["AUTHORITY"])
+if "CA_BUNDLE" in os.environ:
+    with open("/tmp/ca-bundle.crt", "w") as file:
+        file.write(os.environ["CA_BUNDLE"])
     os.environ["REQUESTS_CA_BUNDLE"] = file.name
 output_lock = threading.Lock()
 
@@ -136,7 +136,7 @@ def create_server():
 def run_probe(service, interval, probe):
     while True:
         start = time.time()
-        line = {"at": start, "service": service, "ok": True}
+        line = {"startTime": start, "service": service, "ok": True}
         try:
             probe()
         except UnexpectedResponse as error:
@@ -145,11 +145,11 @@ def run_probe(service, interval, probe):
             line.update(ok=False, error=str(error).rpartition("Caused by ")[2])
         except Exception as error:  # pylint: disable=broad-except
             line.update(ok=False, error=type(error).__name__, cause=str(error)[-160:])
-        line["took"] = time.time() - start
+        line["durationSeconds"] = time.time() - start
         with output_lock:
             print(json.dumps(line), flush=True)
         # Back off if the API is slow. After a failure, retry soon to measure when the outage ends.
-        time.sleep(max(interval - line["took"] if line["ok"] else 0.5, line["took"]))
+        time.sleep(max(interval - line["durationSeconds"] if line["ok"] else 0.5, line["durationSeconds"]))
 
 
 ensure_user()
@@ -167,7 +167,7 @@ probes = [
     ("login", 5, login),
     ("keystone", 0.5, validate_token),
     ("glance", 0.5, create_list_probe("image", "/v2/images", "images")),
-    ("image bytes", 5, verify_image),
+    ("image download", 5, verify_image),
     ("placement", 0.5, create_list_probe("placement", "/resource_providers", "resource_providers")),
     ("neutron", 0.5, create_list_probe("network", "/v2.0/networks", "networks")),
     ("nova", 0.5, create_list_probe("compute", "/servers", "servers")),

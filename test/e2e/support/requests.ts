@@ -8,7 +8,7 @@ export const readOnlyApiChecks = [
   'login',
   'keystone',
   'glance',
-  'image bytes',
+  'image download',
   'placement',
   'neutron',
   'nova',
@@ -21,11 +21,17 @@ export type ApiCheckName = (typeof readOnlyApiChecks | typeof mutatingApiChecks)
 interface ApiCheckResult {
   /** Start of the request, in milliseconds since the epoch. */
   readonly at: number;
-  readonly took: number;
+  readonly durationMs: number;
   readonly service: ApiCheckName;
   readonly ok: boolean;
   readonly error?: string;
 }
+
+/** One JSON line as `requests.py` prints it. `startTime` is in seconds since the epoch. */
+type ProbeOutputLine = Omit<ApiCheckResult, 'at' | 'durationMs'> & {
+  readonly startTime: number;
+  readonly durationSeconds: number;
+};
 
 /** The period in which an API check failed, from the start of the first failed request to the end of the last one. */
 export interface ApiOutage {
@@ -39,6 +45,11 @@ export interface ApiOutage {
 
 const pod = 'requests';
 const program = readFileSync(new URL('requests.py', import.meta.url), 'utf8');
+
+/** Part of the error that `requests.py` reports when a network that Neutron confirmed no longer exists. */
+export const lostNetworksError = 'created networks are missing';
+// Tests assert that this error is absent, so they would always pass if the two texts diverged.
+if (!program.includes(lostNetworksError)) throw new Error(`requests.py does not report "${lostNetworksError}"`);
 
 /**
  * Starts a Pod that sends requests to every API until it is deleted, and waits until all APIs respond. A running Pod is
@@ -75,7 +86,7 @@ export async function startTrafficGenerator(
       { keystone, ...(tls && { tls }) },
     );
     const spec = manifest['spec'] as V1PodSpec;
-    if (caBundle !== undefined) spec.containers[0]?.env?.push({ name: 'AUTHORITY', value: caBundle });
+    if (caBundle !== undefined) spec.containers[0]?.env?.push({ name: 'CA_BUNDLE', value: caBundle });
     await applyObject({ ...manifest, spec: { ...spec, ...(nodeName === undefined ? {} : { nodeName }) } });
   }
   await waitForApisResponding(namespace, Date.now(), 180);
@@ -115,8 +126,12 @@ export async function readApiCheckResults(namespace: string, since: number): Pro
   const lines = (await kubectl(args)).trim().split('\n');
   return lines
     .filter((line) => line.startsWith('{') && line.endsWith('}'))
-    .map((line) => JSON.parse(line) as ApiCheckResult)
-    .map((result) => ({ ...result, at: result.at * 1000, took: result.took * 1000 }))
+    .map((line) => JSON.parse(line) as ProbeOutputLine)
+    .map(({ startTime, durationSeconds, ...result }) => ({
+      ...result,
+      at: startTime * 1000,
+      durationMs: durationSeconds * 1000,
+    }))
     .filter(({ at }) => at >= since);
 }
 
@@ -129,12 +144,14 @@ export function findApiOutages(
   const outagesByCheck = new Map<ApiCheckName, ApiOutage>();
   for (const service of [...readOnlyApiChecks, ...mutatingApiChecks]) {
     const checkResults = results.filter((result) => result.service === service).toSorted((a, b) => a.at - b.at);
-    const failed = checkResults.filter(({ ok, at, took }) => !ok && at + took >= from && at + took < to);
+    const failed = checkResults.filter(
+      ({ ok, at, durationMs }) => !ok && at + durationMs >= from && at + durationMs < to,
+    );
     const [first] = failed;
     if (first === undefined) continue;
     outagesByCheck.set(service, {
       from: first.at,
-      to: Math.max(...failed.map(({ at, took }) => at + took)),
+      to: Math.max(...failed.map(({ at, durationMs }) => at + durationMs)),
       lastFailureAt: failed.at(-1)?.at ?? first.at,
       failureCount: failed.length,
       errors: [...new Set(failed.map(({ error }) => error ?? ''))],
