@@ -35,6 +35,10 @@ export function createClusterMembershipChecker(ctx: InvariantContext): Invariant
   const membersByStatefulSet = new Map<string, Map<number, Member>>();
   /** The last member count of each StatefulSet and each members Secret. */
   const memberCounts = new Map<string, number>();
+  /** The custom resource (`Kind/name`) that each key of the two maps above belongs to. */
+  const owners = new Map<string, string>();
+  const ownerOf = (object: KubeObject): string =>
+    `${findManagingKind(ctx, object)?.type.kind}/${object.metadata.labels?.[Label.instance]}`;
   const mustBeObserved = (since: number): boolean => ctx.clock.now() - since > maxObservationDelayMs;
 
   /** Returns true if the object belongs to a clustered resource that is not being deleted. */
@@ -66,6 +70,7 @@ export function createClusterMembershipChecker(ctx: InvariantContext): Invariant
     const ordinal = Number(digits);
     const members = membersByStatefulSet.get(statefulSet) ?? new Map<number, Member>();
     membersByStatefulSet.set(statefulSet, members);
+    owners.set(statefulSet, ownerOf(object));
     const live = findStoredObject(ctx, Builtin.StatefulSet, namespace, statefulSet);
     const count = Number(getPath(live, 'spec', 'replicas') ?? Infinity);
     const first = findStoredObject(ctx, Builtin.Pod, namespace, `${statefulSet}-0`);
@@ -94,6 +99,7 @@ export function createClusterMembershipChecker(ctx: InvariantContext): Invariant
     const key = `${object.kind}/${statefulSet}`;
     const oldCount = memberCounts.get(key) ?? 0;
     memberCounts.set(key, newCount);
+    owners.set(key, ownerOf(object));
     if (newCount >= oldCount || newCount === 0) return;
     // A Secret whose count only catches up with the StatefulSet removes no member.
     const { namespace = '' } = object.metadata;
@@ -126,7 +132,7 @@ export function createClusterMembershipChecker(ctx: InvariantContext): Invariant
       const { name } = object.metadata;
       if (ctx.kinds.some(({ declaration }) => declaration.kind === object.kind) && type === 'DELETED') {
         for (const all of [membersByStatefulSet, memberCounts])
-          for (const key of all.keys()) if (key.includes(name)) all.delete(key);
+          for (const key of all.keys()) if (owners.get(key) === `${object.kind}/${name}`) all.delete(key);
       } else if (!['Pod', 'StatefulSet', 'Secret'].includes(object.kind) || !belongsToActiveCluster(object)) return;
       else if (object.kind === 'Pod') checkPodChange(event);
       else if (type === 'DELETED') return;
