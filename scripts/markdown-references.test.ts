@@ -1,0 +1,43 @@
+import { existsSync, globSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { expect, it } from 'vitest';
+
+const pages = globSync(['*.md', '{cluster,docs,findings,test}/**/*.md'], {
+  exclude: (path) => path.endsWith('node_modules'),
+});
+
+/** A path from the repository root, in prose or in a command. A path with a placeholder or wildcard does not match. */
+const repositoryPath =
+  /(?<![\w/.-])(?:\.ci|bench|charts|cluster|config|crds|docs|findings|samples|scripts|src|test|visualizations)\/[\w./-]*[\w/](?![\w./-]*[<*{$\w-])/g;
+/** A Markdown link to a relative path. The groups are the link text and the path without its fragment. */
+const relativeLink = /\[([^\]]*)\]\((?![a-z]+:|\/)([^)#\s]+)[^)]*\)/g;
+
+function findInPages(pattern: RegExp): { page: string; match: RegExpExecArray }[] {
+  return pages.flatMap((page) => [...readFileSync(page, 'utf8').matchAll(pattern)].map((match) => ({ page, match })));
+}
+
+const links = findInPages(relativeLink).map(({ page, match: [, text = '', path = ''] }) => ({
+  page,
+  text,
+  path: join(dirname(page), path),
+}));
+
+it('mentions only repository paths that exist', () => {
+  const mentions = findInPages(repositoryPath).map(({ page, match: [path] }) => ({ page, path }));
+  expect(mentions).toContainEqual({ page: 'CONTRIBUTING.md', path: 'src/machines/kinds/placement.ts' });
+  expect(mentions.filter(({ path }) => !existsSync(path))).toEqual([]);
+});
+
+it('links only to files that exist', () => {
+  expect(links).not.toEqual([]);
+  expect(links.filter(({ path }) => !existsSync(path))).toEqual([]);
+});
+
+it('links an identifier only to the source file that exports it', () => {
+  const identifierLinks = links.filter(({ text, path }) => /^`\w+`$/.test(text) && path.endsWith('.ts'));
+  expect(identifierLinks).not.toEqual([]);
+  const stale = identifierLinks.filter(
+    ({ text, path }) => !new RegExp(`^export [a-z ]+ ${text.slice(1, -1)}\\b`, 'm').test(readFileSync(path, 'utf8')),
+  );
+  expect(stale).toEqual([]);
+});
