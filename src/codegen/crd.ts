@@ -1,7 +1,6 @@
 import { z } from 'zod';
 import type { KubeObject } from '../kube/object.ts';
-import { metadataNameRule } from '../machines/openstack/spec-fields.ts';
-import type { PrinterColumn, KindDefinition } from '../machines/engine/kind.ts';
+import type { PrinterColumn, KindDefinition, CelValidationRule } from '../machines/engine/kind.ts';
 import { API_GROUP, API_VERSION } from '../machines/engine/custom-resource.ts';
 import { buildStatusSchema } from './status-schema.ts';
 
@@ -193,4 +192,15 @@ function asIntOrString(schema: Schema): Schema {
 
 function propertiesOf(schema: Schema): Record<string, Schema> {
   return (schema['properties'] ?? {}) as Record<string, Schema>;
+}
+
+/**
+ * Returns the CEL rule for `metadata.name`. The length limit leaves room for the suffixes in the names of managed
+ * resources.
+ */
+export function metadataNameRule(max = 32): CelValidationRule {
+  return {
+    rule: `self.metadata.name.size() <= ${max} && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')`,
+    message: `metadata.name must start with a lowercase letter, end with a letter or digit, contain only a-z, 0-9 and hyphens, and have at most ${max} characters`,
+  };
 }

@@ -4,8 +4,8 @@ import { Annotation } from '../machines/engine/annotations.ts';
 import type { FileTemplates, SecretValueDigests } from '../machines/engine/managed-resource.ts';
 import { namespacedDigest } from '../machines/engine/digest.ts';
 import { renderTemplate, listSecretRefs, type SecretValueRef } from '../machines/engine/secret-template.ts';
-import { secretContentDigest } from '../machines/resources/config.ts';
 import type { EffectContext } from './context.ts';
+import { secretContentDigest } from '../machines/engine/render-context.ts';
 
 /**
  * Returns the object with its file templates rendered into `data`. Passwords are read from their Secrets on every call

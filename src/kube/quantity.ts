@@ -49,3 +49,6 @@ export function toStoredMilliValue(quantity: unknown): bigint | undefined {
   const millis = power >= 0 ? mantissa * scale : (mantissa + scale - 1n) / scale;
   return suffix in binaryExponents && millis > MAX_BINARY_MILLIS ? MAX_BINARY_MILLIS : millis;
 }
+
+/** A Kubernetes resource quantity, as an integer or a string. `parseQuantity` parses both forms. */
+export type Quantity = string | number;

@@ -5,12 +5,13 @@ import type { RenderContext } from '../../src/machines/engine/render-context.ts'
 import { kinds } from '../../src/machines/index.ts';
 import { generatedSecret, passwordGenerator } from '../../src/machines/resources/secret.ts';
 import { jobResource } from '../../src/machines/resources/job.ts';
-import { restrictedPodSpec, imageFor } from '../../src/machines/resources/pod-spec.ts';
+import { restrictedPodSpec } from '../../src/machines/resources/pod-spec.ts';
 import { deploymentResource } from '../../src/machines/resources/workload.ts';
 import { deletionPolicyField, imageField } from '../../src/machines/openstack/spec-fields.ts';
 import { openSandboxCluster } from './cluster.ts';
 import { runModelTest } from './report.ts';
 import { unreachableWithoutCleanUp } from './unreachable.ts';
+import { imageFor } from '../../src/machines/openstack/images.ts';
 
 const spec = z.strictObject({ image: imageField, deletionPolicy: deletionPolicyField });
 type Spec = z.output<typeof spec>;

@@ -6,12 +6,12 @@ import { Builtin, type KubeObject, type ObjectRef } from '../../kube/object.ts';
 import { sanitizeForTerminal } from '../../kube/sanitize.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import { keystoneAdminPasswordRef } from '../../machines/openstack/identity.ts';
-import type { TlsSpec } from '../../machines/openstack/spec-fields.ts';
 import { getStatusMessage } from '../../web/summary.ts';
 import { selectResourceOfKind } from '../resource-entries.ts';
 import { CommandError, ExitCode, type CommandContext, type CommandDefinition } from '../command.ts';
 import { loadResources } from '../resources.ts';
 import { adminUserIdentity } from './verify/admin-pod.ts';
+import type { TlsSpec } from '../../machines/tls/tls-spec.ts';
 
 interface Keystone {
   readonly spec: { readonly region: string; readonly adminPasswordSecretName?: string } & TlsSpec;

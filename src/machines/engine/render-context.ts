@@ -172,3 +172,11 @@ export function matchesSecretDigest(
 export function managedResourceName(scope: { readonly name: string }, suffix: string): string {
   return suffix === '' ? scope.name : `${scope.name}-${suffix}`;
 }
+
+/** Returns one digest for all data in a cached Secret. The effect that writes the Secret computes the same value. */
+export function secretContentDigest(
+  scope: { digest: (text: string) => string },
+  view: Pick<CachedSecret, 'digests'>,
+): string {
+  return scope.digest(JSON.stringify(Object.entries(view.digests).sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0))));
+}

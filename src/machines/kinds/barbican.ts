@@ -9,9 +9,10 @@ import {
   databaseSqlFiles,
   describeExistingDatabase,
   getServiceDatabase,
+  databasePasswordSecrets,
 } from '../openstack/database.ts';
-import { databasePasswordSecrets, generatedSecret } from '../resources/secret.ts';
-import { configSecret } from '../resources/config.ts';
+import { generatedSecret } from '../resources/secret.ts';
+import { configSecret } from '../openstack/config-secret.ts';
 import {
   apiEndpointColumn,
   apiStatusFields,
@@ -32,10 +33,11 @@ import {
   schemaMigrationStep,
 } from '../openstack/steps.ts';
 import { ingressNetworkPolicy } from '../resources/network-policy.ts';
-import { imageFor, type ContainerMount } from '../resources/pod-spec.ts';
+import type { ContainerMount } from '../resources/pod-spec.ts';
 import { kollaVenvBinary, configFileMounts } from '../openstack/service-container.ts';
 import { uwsgiConfigFiles } from '../openstack/uwsgi.ts';
 import { databaseServiceRules, commonServiceFields, commonServiceDependencies } from '../openstack/spec-fields.ts';
+import { imageFor } from '../openstack/images.ts';
 
 const spec = z.strictObject({ ...commonServiceFields, extraConfig: extraConfigField(['barbican.conf']) });
 

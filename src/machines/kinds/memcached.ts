@@ -1,17 +1,17 @@
 import { z } from 'zod';
 import { defineKind } from '../engine/kind.ts';
-import { ingressNetworkPolicy } from '../resources/network-policy.ts';
-import { restrictedPodSpec, imageFor, minimalResourceRequests } from '../resources/pod-spec.ts';
+import { ingressNetworkPolicy, networkPolicyField } from '../resources/network-policy.ts';
+import { restrictedPodSpec, minimalResourceRequests } from '../resources/pod-spec.ts';
 import { serviceResource } from '../resources/service.ts';
 import { deploymentResource } from '../resources/workload.ts';
 import {
   deletionPolicyField,
   imageField,
-  networkPolicyField,
   schedulingFields,
   releaseField,
   releaseMatchesImageRules,
 } from '../openstack/spec-fields.ts';
+import { imageFor } from '../openstack/images.ts';
 
 const spec = z.strictObject({
   replicas: z

@@ -4,9 +4,13 @@ import { defineKind } from '../engine/kind.ts';
 import { type RenderContext } from '../engine/render-context.ts';
 import { applicationCredential } from '../openstack/credentials/application-credential.ts';
 import { withCredentialRotation, credentialSecret } from '../openstack/credentials/credential.ts';
-import { checkpointPatchForAcceptedData, databaseSqlFiles, getServiceDatabase } from '../openstack/database.ts';
-import { databasePasswordSecrets } from '../resources/secret.ts';
-import { configSecret } from '../resources/config.ts';
+import {
+  checkpointPatchForAcceptedData,
+  databaseSqlFiles,
+  getServiceDatabase,
+  databasePasswordSecrets,
+} from '../openstack/database.ts';
+import { configSecret } from '../openstack/config-secret.ts';
 import {
   apiEndpointColumn,
   apiStatusFields,
@@ -31,10 +35,11 @@ import {
   schemaMigrationStep,
 } from '../openstack/steps.ts';
 import { ingressNetworkPolicy } from '../resources/network-policy.ts';
-import { imageFor, type ContainerMount } from '../resources/pod-spec.ts';
+import type { ContainerMount } from '../resources/pod-spec.ts';
 import { kollaVenvBinary, configFileMounts } from '../openstack/service-container.ts';
 import { uwsgiConfigFiles } from '../openstack/uwsgi.ts';
 import { databaseServiceRules, commonServiceFields, commonServiceDependencies } from '../openstack/spec-fields.ts';
+import { imageFor } from '../openstack/images.ts';
 
 const spec = z.strictObject({ ...commonServiceFields, extraConfig: extraConfigField(['placement.conf']) });
 

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { ManagedResource, FileTemplates } from '../engine/managed-resource.ts';
 import type { PrinterColumn } from '../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
-import { configSourceDigest } from '../resources/config.ts';
+import { configSourceDigest } from './config-secret.ts';
 import { tlsPort } from '../engine/ingress-rules.ts';
 import type { TlsSpec } from './spec-fields.ts';
 import { certificateStatusField, certificateStatus } from '../tls/api-certificate.ts';

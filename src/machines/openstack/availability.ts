@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { KubeObject } from '../../kube/object.ts';
 import type { RenderContext } from '../engine/render-context.ts';
-import { isResourceNotReady } from '../kinds/control-plane/upgrade-gate.ts';
+import { isResourceNotReady } from '../engine/status/dependencies.ts';
 
 /** The `spec.availability` field of an OpenStack service. */
 export const availabilityField = z

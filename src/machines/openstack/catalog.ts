@@ -5,12 +5,13 @@ import { managedResourceName, type RenderContext } from '../engine/render-contex
 import { hasOwnedSecret, observeSkippedCleanup } from './cleanup.ts';
 import { secretDigest } from '../resources/secret.ts';
 import { jobResource, getLiveJob, type BlockedResult } from '../resources/job.ts';
-import { dependencyImage, type ContainerOptions } from '../resources/pod-spec.ts';
+import type { ContainerOptions } from '../resources/pod-spec.ts';
 import { kollaVenvBinary, configFileMounts } from './service-container.ts';
 import { keystoneClientPrelude } from './keystone-client-script.ts';
 import { resolvePublicUrl, type ApiEndpointSpec } from './api.ts';
 import { apiCABundleEnv } from '../tls/api-tls.ts';
 import { dependencyAdminPasswordRef, keystoneDependencyUrl, keystoneUid, getKeystoneRegion } from './identity.ts';
+import { dependencyImage } from './images.ts';
 
 /** Describes a service's registration in Keystone: its user and its catalog entry. */
 export interface CatalogEntry<Spec> {

@@ -11,7 +11,6 @@ import {
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { applyPatch, type Checkpoint } from '../engine/checkpoint.ts';
 import { renderTemplate } from '../engine/secret-template.ts';
-import { metadataNameRule } from './spec-fields.ts';
 import {
   checkpointPatchForAcceptedData,
   databaseConnectionUrl,
@@ -23,6 +22,7 @@ import {
   getDatabaseDataID,
   verifyDatabaseDataID,
 } from './database.ts';
+import { metadataNameRule } from '../../codegen/crd.ts';
 
 interface Spec {
   readonly database: { readonly secretName?: string };

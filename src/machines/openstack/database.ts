@@ -5,12 +5,13 @@ import { ownedObjectExists } from '../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
 import type { IniSections, SecretValueRef, SecretTemplate } from '../engine/secret-template.ts';
 import { jobResource, getLiveJob, type BlockedResult } from '../resources/job.ts';
-import { dependencyImage, type ContainerMount, type ContainerOptions } from '../resources/pod-spec.ts';
+import type { ContainerMount, ContainerOptions } from '../resources/pod-spec.ts';
 import { clusterClientTimeouts } from './timeouts.ts';
 import { observeSkippedCleanup } from './cleanup.ts';
 import { caFilePath, caFilesByMountPath } from '../tls/server-tls.ts';
 import { releaseBeforeRestoreKey, releaseBeforeRestore, schemaRelease } from './releases.ts';
-import { secretDigest } from '../resources/secret.ts';
+import { secretDigest, userSecret, generatedSecret, passwordGenerator } from '../resources/secret.ts';
+import { dependencyImage } from './images.ts';
 
 const mysqlUid = 42434;
 
@@ -328,4 +329,30 @@ function sqlJobContainer<Spec extends DatabaseSpec>(
     ],
     mounts,
   };
+}
+
+/**
+ * Declares the Secrets for the database password: the optional user-provided one, and the generated `-db-password`
+ * Secret, which also stores the checkpoint.
+ */
+export function databasePasswordSecrets<Spec extends DatabaseSpec>(): ManagedResource<Spec>[] {
+  return [
+    userSecret<Spec>({
+      id: 'database-secret',
+      name: (cr) => cr.database.secretName,
+      key: 'password',
+      field: 'database.secretName',
+    }),
+    generatedSecret<Spec>({
+      id: 'db-password',
+      keys: { password: passwordGenerator(32) },
+      rotate: {
+        target: 'db-password',
+        restarts: 'self',
+        noEffectReason: ({ database: { secretName } }) =>
+          secretName &&
+          `the password comes from Secret/${secretName} (spec.database.secretName). Change the password in that Secret`,
+      },
+    }),
+  ];
 }

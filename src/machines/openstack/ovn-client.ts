@@ -3,9 +3,9 @@ import type { KubeObject } from '../../kube/object.ts';
 import type { FileTemplates } from '../engine/managed-resource.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import type { IniSections } from '../engine/secret-template.ts';
-import { ovnTlsArgs as tlsOptionsIn } from '../kinds/ovn/raft.ts';
 import { staleOvsdbClientProbe } from './ovn-liveness-probes.ts';
 import { transportSecretName } from '../tls/transport-certificate.ts';
+import type { ContainerMount } from '../resources/pod-spec.ts';
 
 /** The name and database addresses of an OVNNetwork, as clients read them from its status. */
 export interface OvnConnectionInfo {
@@ -61,7 +61,7 @@ export function ovnClientLivenessProbe(
 ): { readonly liveness?: V1Probe } {
   const { northboundDBAddresses: nb = '', southboundDBAddresses: sb = '' } = network;
   if (!sb.includes(',')) return {};
-  const tlsOptions = tlsOptionsIn(tlsDirectory);
+  const tlsOptions = ovnTlsArgs(tlsDirectory);
   const remotes = databases.map((database) => ({ database, addresses: { nb, sb }[database], tlsOptions }));
   return { liveness: staleOvsdbClientProbe(remotes, httpProbe) };
 }
@@ -83,4 +83,19 @@ export function ovnClientCertificateFiles(network: OvnConnectionInfo): FileTempl
       [{ secret, key, owner: `OVNNetwork/${name}`, encoding: 'pem' }],
     ]),
   );
+}
+
+const transportCertificateDirectory = '/etc/ovn-transport';
+
+/** Mounts the certificate that the OVN databases and their clients use for mutual TLS. */
+export function ovnCertificateMount<Spec>(scope: RenderContext<Spec>): ContainerMount {
+  return { path: transportCertificateDirectory, secret: transportSecretName(scope) };
+}
+
+/**
+ * Returns the TLS command-line options that all OVN and OVSDB commands accept, for the certificate files in
+ * `directory`.
+ */
+export function ovnTlsArgs(directory = transportCertificateDirectory): readonly string[] {
+  return [`--private-key=${directory}/tls.key`, `--certificate=${directory}/tls.crt`, `--ca-cert=${directory}/ca.crt`];
 }

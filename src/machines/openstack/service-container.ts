@@ -1,6 +1,7 @@
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
 import { caFilesByMountPath } from '../tls/server-tls.ts';
 import type { ContainerMount, ContainerOptions } from '../resources/pod-spec.ts';
+import { tcpConnectionCheckCommand } from '../resources/connection-draining.ts';
 
 /** The Python virtual environment that contains the OpenStack service in a Kolla image. */
 export const kollaVenvPath = '/var/lib/kolla/venv';
@@ -46,16 +47,6 @@ export function configFileMounts<Spec>(
  */
 export function tcpConnectedProbe(...ports: readonly number[]): { readonly exec: { command: string[] } } {
   return { exec: { command: ['sh', '-c', tcpConnectionCheckCommand('remote', ports)] } };
-}
-
-/**
- * Returns a shell command that succeeds while an established TCP connection uses one of these ports on the given side.
- * Connections in the accept queue also count.
- */
-export function tcpConnectionCheckCommand(side: 'local' | 'remote', ports: readonly number[]): string {
-  const hex = ports.map((port) => port.toString(16).toUpperCase().padStart(4, '0')).join('|');
-  const portFilter = hex === '' ? '' : ` && ${side === 'local' ? '$2' : '$3'} ~ /:(${hex})$/`;
-  return `cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | awk '$4 == "01"${portFilter} { found = 1 } END { exit !found }'`;
 }
 
 /**

@@ -6,14 +6,12 @@ import type { CelValidationRule } from '../engine/kind.ts';
 import { supportedReleases, defaultRelease } from './releases.ts';
 import { apiTlsField } from '../tls/tls-spec.ts';
 import { objectNameField, celValidations, patternStringField } from '../resources/field-validation.ts';
+import { networkPolicyField } from '../resources/network-policy.ts';
 
 /** Spec fields that several kinds share. Every leaf field has a size or range limit. */
 
 export { caSecretNameField, issuerRefField, tlsModes, type TlsSpec } from '../tls/tls-spec.ts';
 export { objectNameField, celValidations, patternStringField, apiTlsField };
-
-/** A Kubernetes resource quantity, as an integer or a string. `parseQuantity` parses both forms. */
-export type Quantity = string | number;
 
 /**
  * Returns the schema of a bounded quantity. `boundsExpression` is a CEL expression over the parsed quantity `q`.
@@ -310,17 +308,6 @@ export const databaseCredentialsField = z
   .prefault({})
   .describe('Credentials that the service uses to connect to its MariaDB database.');
 
-/**
- * Returns the CEL rule for `metadata.name`. The length limit leaves room for the suffixes in the names of managed
- * resources.
- */
-export function metadataNameRule(max = 32): CelValidationRule {
-  return {
-    rule: `self.metadata.name.size() <= ${max} && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')`,
-    message: `metadata.name must start with a lowercase letter, end with a letter or digit, contain only a-z, 0-9 and hyphens, and have at most ${max} characters`,
-  };
-}
-
 export const publicEndpointField = patternStringField(
   255,
   /^https?:\/\/[A-Za-z0-9.:[\]-]+(\/[A-Za-z0-9._~-]+)*$/,
@@ -330,32 +317,6 @@ export const publicEndpointField = patternStringField(
   .describe(
     'External URL of the API, which is registered as the public endpoint in the Keystone catalog. You must provide a proxy or load balancer that serves this URL. Defaults to the in-cluster URL.',
   );
-
-export const networkPolicyField = z
-  .strictObject({
-    nodeCIDRs: z
-      .array(
-        patternStringField(
-          43,
-          /^[0-9a-f.:]+\/[0-9]{1,3}$/,
-          'each entry of nodeCIDRs must be an IP address range in CIDR notation, such as 10.0.0.0/24',
-        ),
-      )
-      .max(16)
-      .optional()
-      .describe(
-        'IP address ranges of the Kubernetes nodes, such as 10.0.0.0/24. Pods that use the host network, such as nova-compute, can connect only from these ranges.',
-      ),
-  })
-  .optional()
-  .describe(
-    'If set, the operator creates a NetworkPolicy that allows incoming connections only from the clients that need this service. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.',
-  );
-
-/** The spec of a kind that supports `spec.networkPolicy`. */
-export interface NetworkPolicySpec {
-  readonly networkPolicy?: z.output<typeof networkPolicyField>;
-}
 
 /** Spec fields that all OpenStack services except Keystone share. */
 export const commonServiceFields = {

@@ -1,5 +1,4 @@
 import type { V1ContainerPort, V1LifecycleHandler, V1PodSpec } from '@kubernetes/client-node';
-import { tcpConnectionCheckCommand } from '../openstack/service-container.ts';
 
 /** Time for every node to remove a terminating Pod from its Service endpoints. */
 const propagationSeconds = 5;
@@ -30,4 +29,14 @@ function drainHook(ports: readonly V1ContainerPort[]): V1LifecycleHandler {
   );
   const script = `sleep ${propagationSeconds}; left=${drainSeconds}; while [ $left -gt 0 ] && ${hasClients}; do sleep 1; left=$((left - 1)); done`;
   return { exec: { command: ['sh', '-c', script] } };
+}
+
+/**
+ * Returns a shell command that succeeds while an established TCP connection uses one of these ports on the given side.
+ * Connections in the accept queue also count.
+ */
+export function tcpConnectionCheckCommand(side: 'local' | 'remote', ports: readonly number[]): string {
+  const hex = ports.map((port) => port.toString(16).toUpperCase().padStart(4, '0')).join('|');
+  const portFilter = hex === '' ? '' : ` && ${side === 'local' ? '$2' : '$3'} ~ /:(${hex})$/`;
+  return `cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | awk '$4 == "01"${portFilter} { found = 1 } END { exit !found }'`;
 }

@@ -6,10 +6,11 @@ import { defineKind } from '../engine/kind.ts';
 import { buildKindMachine } from '../engine/machine/machine.ts';
 import { deploymentVolume } from './volume.ts';
 import { jobResource } from './job.ts';
-import { restrictedPodSpec, imageFor } from './pod-spec.ts';
+import { restrictedPodSpec } from './pod-spec.ts';
 import { deploymentResource } from './workload.ts';
 import { resourcePerName } from './for-each.ts';
 import { deletionPolicyField, imageField } from '../openstack/spec-fields.ts';
+import { imageFor } from '../openstack/images.ts';
 
 const spec = z.strictObject({
   backends: z.array(z.string().max(16)).max(8).default([]),

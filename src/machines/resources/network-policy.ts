@@ -5,7 +5,8 @@ import { buildManagedObject } from '../engine/ownership.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import { serverSideAppliedResource } from './applied-resource.ts';
 import { nonBlockingResource, optionalResource } from './optional-resource.ts';
-import type { NetworkPolicySpec } from '../openstack/spec-fields.ts';
+import { z } from 'zod';
+import { patternStringField } from './field-validation.ts';
 
 /**
  * Declares a NetworkPolicy that admits only the expected clients to the Pods of a custom resource, if
@@ -59,4 +60,30 @@ function peerForKinds(kinds: readonly string[]): object {
 function ingressRule(portNumbers: readonly number[] = [], from?: readonly object[]): readonly object[] {
   if (portNumbers.length === 0 || from?.length === 0) return [];
   return [{ ...(from === undefined ? {} : { from }), ports: portNumbers.map((port) => ({ protocol: 'TCP', port })) }];
+}
+
+export const networkPolicyField = z
+  .strictObject({
+    nodeCIDRs: z
+      .array(
+        patternStringField(
+          43,
+          /^[0-9a-f.:]+\/[0-9]{1,3}$/,
+          'each entry of nodeCIDRs must be an IP address range in CIDR notation, such as 10.0.0.0/24',
+        ),
+      )
+      .max(16)
+      .optional()
+      .describe(
+        'IP address ranges of the Kubernetes nodes, such as 10.0.0.0/24. Pods that use the host network, such as nova-compute, can connect only from these ranges.',
+      ),
+  })
+  .optional()
+  .describe(
+    'If set, the operator creates a NetworkPolicy that allows incoming connections only from the clients that need this service. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.',
+  );
+
+/** The spec of a kind that supports `spec.networkPolicy`. */
+export interface NetworkPolicySpec {
+  readonly networkPolicy?: z.output<typeof networkPolicyField>;
 }

@@ -11,8 +11,10 @@ import {
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { Annotation } from '../engine/annotations.ts';
 import type { FileTemplates, UpdateCause } from '../engine/managed-resource.ts';
-import { databasePasswordSecrets, generatedSecret, userSecret, passwordGenerator } from './secret.ts';
-import { configSecret, secretContentDigest, configSourceDigest } from './config.ts';
+import { generatedSecret, userSecret, passwordGenerator } from './secret.ts';
+import { configSecret, configSourceDigest } from '../openstack/config-secret.ts';
+import { secretContentDigest } from '../engine/render-context.ts';
+import { databasePasswordSecrets } from '../openstack/database.ts';
 
 interface Spec {
   readonly own?: string;

@@ -431,33 +431,3 @@ export function secretDigest<Spec>(
     return undefined;
   return (secret as CachedSecret).digests[ref.key];
 }
-
-interface DatabaseSpec {
-  readonly database: { readonly secretName?: string | undefined };
-}
-
-/**
- * Declares the Secrets for the database password: the optional user-provided one, and the generated `-db-password`
- * Secret, which also stores the checkpoint.
- */
-export function databasePasswordSecrets<Spec extends DatabaseSpec>(): ManagedResource<Spec>[] {
-  return [
-    userSecret<Spec>({
-      id: 'database-secret',
-      name: (cr) => cr.database.secretName,
-      key: 'password',
-      field: 'database.secretName',
-    }),
-    generatedSecret<Spec>({
-      id: 'db-password',
-      keys: { password: passwordGenerator(32) },
-      rotate: {
-        target: 'db-password',
-        restarts: 'self',
-        noEffectReason: ({ database: { secretName } }) =>
-          secretName &&
-          `the password comes from Secret/${secretName} (spec.database.secretName). Change the password in that Secret`,
-      },
-    }),
-  ];
-}

@@ -1,5 +1,5 @@
 import { Builtin, type KubeObject } from '../../kube/object.ts';
-import { toStoredMilliValue } from '../../kube/quantity.ts';
+import { toStoredMilliValue, type Quantity } from '../../kube/quantity.ts';
 import { Annotation, Label, MANAGED_BY } from '../engine/annotations.ts';
 import type { ManagedResource, Action, Observation } from '../engine/managed-resource.ts';
 import { selectorLabels } from '../engine/ownership.ts';
@@ -7,8 +7,7 @@ import { managedResourceName, type RenderContext, type CachedSecret } from '../e
 import { withCheckpointOutputs, withWriteAheadOutputs } from './checkpoint-outputs.ts';
 import { buildDeleteAction } from './delete-action.ts';
 import { persistentVolumeClaimSpec, listStatefulSetClaims, findMissingClaim, type StorageSpec } from './volume.ts';
-import type { Quantity } from '../openstack/spec-fields.ts';
-import { findPodWithUnusableCertificate } from '../tls/pod-certificates.ts';
+import { findPodWithUnusableCertificate } from './pod-certificates.ts';
 import {
   type QuorumClusterState,
   formatMemberCount,

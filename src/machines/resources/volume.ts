@@ -1,5 +1,5 @@
 import { Builtin, refOf, type KubeObject } from '../../kube/object.ts';
-import { toStoredMilliValue } from '../../kube/quantity.ts';
+import { toStoredMilliValue, type Quantity } from '../../kube/quantity.ts';
 import { Annotation } from '../engine/annotations.ts';
 import type { ManagedResource, Action, Observation } from '../engine/managed-resource.ts';
 import {
@@ -13,7 +13,6 @@ import { managedResourceName, type RenderContext } from '../engine/render-contex
 import { findObjectDifference } from './applied-resource.ts';
 import { detectForeignFields, correctDrift } from './drift.ts';
 import { optionalResource } from './optional-resource.ts';
-import type { Quantity } from '../openstack/spec-fields.ts';
 
 interface ClaimStatus {
   phase?: string;

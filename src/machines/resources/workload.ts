@@ -12,7 +12,7 @@ import {
   type HealthResult,
   type UndeterminedState,
 } from './applied-resource.ts';
-import { mountedCertificatesAnnotation } from '../tls/pod-certificates.ts';
+import { mountedCertificatesAnnotation } from './pod-certificates.ts';
 import { withConnectionDraining } from './connection-draining.ts';
 import { podAntiAffinityFor } from './pod-spec.ts';
 import { retryPodCreation, diagnoseMissingPods, podAdmissionDenied } from './missing-pods.ts';

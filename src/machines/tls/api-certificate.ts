@@ -16,7 +16,7 @@ import {
   type CertificateExpiry,
   type CandidateCertificate,
 } from './candidate-certificate.ts';
-import type { TlsSpec } from '../openstack/spec-fields.ts';
+import type { TlsSpec } from './tls-spec.ts';
 
 /**
  * Declares the resources for the TLS certificate of an API. Pods mount the operator-managed Secret

@@ -1,7 +1,7 @@
 import type { RenderContext } from '../engine/render-context.ts';
 import { caFilePath, hasApiTls } from './server-tls.ts';
-import type { TlsSpec } from '../openstack/spec-fields.ts';
 import { tlsPort } from '../engine/ingress-rules.ts';
+import type { TlsSpec } from './tls-spec.ts';
 
 /** The ports of an API in each TLS mode, and the CA settings of its clients. */
 

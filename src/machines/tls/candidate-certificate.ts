@@ -11,7 +11,7 @@ import {
   certificateValidityPeriod,
   type CertificateLifetime,
 } from './lifetime.ts';
-import type { TlsSpec } from '../openstack/spec-fields.ts';
+import type { TlsSpec } from './tls-spec.ts';
 
 /** A certificate that an API could switch to now, from the CA or the issuer in its spec. */
 export interface CandidateCertificate {

@@ -6,7 +6,7 @@ import { serverSideAppliedResource, type HealthResult } from '../resources/appli
 import { optionalResource } from '../resources/optional-resource.ts';
 import { currentConditionsOfType, type ExternalCondition } from '../resources/conditions.ts';
 import { apiCertificateCommonName, certManagerCertificateId } from './candidate-certificate.ts';
-import type { TlsSpec } from '../openstack/spec-fields.ts';
+import type { TlsSpec } from './tls-spec.ts';
 
 /**
  * Declares the cert-manager Certificate of an API if the spec names an issuer. cert-manager renews the certificate

@@ -13,7 +13,7 @@ import {
   certificateValidityPeriod,
   type CertificateLifetime,
 } from './lifetime.ts';
-import { certificatesOfPod } from './pod-certificates.ts';
+import { certificatesOfPod } from '../resources/pod-certificates.ts';
 import { defaultCertificateSubject, getCachedSecret } from './candidate-certificate.ts';
 
 interface InternalCertificateOptions<Spec> {

@@ -9,7 +9,7 @@ import {
   getCachedSecret,
   type CertificateExpiry,
 } from './candidate-certificate.ts';
-import type { TlsSpec } from '../openstack/spec-fields.ts';
+import type { TlsSpec } from './tls-spec.ts';
 
 /**
  * Returns the name of the Secret with an API's in-cluster certificate. The Secret for its public endpoint has the

@@ -3,10 +3,10 @@ import { CertificateSecretID } from '../engine/certificates.ts';
 import type { ManagedResource, FileTemplates } from '../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext, type CachedSecret } from '../engine/render-context.ts';
 import type { SecretValueRef, SecretTemplate } from '../engine/secret-template.ts';
-import type { TlsSpec } from '../openstack/spec-fields.ts';
 import { certificateWithDedicatedCA } from './internal-certificate.ts';
 import { apiTrustBundleTemplate } from './served-certificate.ts';
 import { secretDigest } from '../resources/secret.ts';
+import type { TlsSpec } from './tls-spec.ts';
 
 /** Connections to MariaDB and RabbitMQ always use TLS. Each server has a dedicated CA, which is the only one that its clients trust. */
 

@@ -6,7 +6,6 @@ import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { sleep } from '../../../kube/clock.ts';
 import { keystoneAdminPasswordRef } from '../../../machines/openstack/identity.ts';
-import type { TlsSpec } from '../../../machines/openstack/spec-fields.ts';
 import { findPodFailure } from '../../../machines/resources/pods.ts';
 import { kollaVenvBinary } from '../../../machines/openstack/service-container.ts';
 import { listEventsForObject } from '../../../runtime/controller/list-events.ts';
@@ -22,6 +21,7 @@ import {
 import { loadResources } from '../../resources.ts';
 import { adminClientPodSpec } from './admin-pod.ts';
 import { smokeTestScript } from './program.ts';
+import type { TlsSpec } from '../../../machines/tls/tls-spec.ts';
 
 interface Flags {
   readonly output: 'text' | 'json';

@@ -1,5 +1,6 @@
 import type { StepStatus } from '../machine/machine-input.ts';
 import type { ResolvedDependency } from '../render-context.ts';
+import type { KubeObject } from '../../../kube/object.ts';
 
 /** Whether a custom resource is serving its clients, even if parts of it are being updated or are missing. */
 export interface ServiceAvailability {
@@ -73,4 +74,9 @@ export function dependencyUnavailable(
 
 function statusOf({ object }: ResolvedDependency): DependencyStatus {
   return (object?.['status'] ?? {}) as DependencyStatus;
+}
+
+/** Returns true unless the custom resource is Ready at its current generation. */
+export function isResourceNotReady(object: KubeObject): boolean {
+  return dependencyNotReady({ kind: object.kind, name: object.metadata.name, object }) !== undefined;
 }

@@ -30,14 +30,10 @@ import {
   getComponentStatus,
   type ControlPlaneComponent,
 } from './component-resource.ts';
-import {
-  deletionPolicyField,
-  networkPolicyField,
-  dependencyRefField,
-  releaseField,
-} from '../../openstack/spec-fields.ts';
+import { deletionPolicyField, dependencyRefField, releaseField } from '../../openstack/spec-fields.ts';
 import { placement } from '../placement.ts';
 import { rabbitmq } from '../rabbitmq/index.ts';
+import { networkPolicyField } from '../../resources/network-policy.ts';
 
 /**
  * Spec fields that the control plane sets on its components. They are omitted from the component sections of its own

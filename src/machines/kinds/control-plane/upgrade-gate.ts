@@ -1,5 +1,5 @@
 import type { KubeObject } from '../../../kube/object.ts';
-import { dependencyNotReady } from '../../engine/status/dependencies.ts';
+import { isResourceNotReady } from '../../engine/status/dependencies.ts';
 import { isSchemaCompatible, specRelease } from '../../openstack/releases.ts';
 
 /** Describes a service that must stay at its current release while the control plane moves to another release. */
@@ -70,9 +70,4 @@ export function upgradeStatus(
     : `To roll back without data loss, set spec.release to "${from}". This is possible until the first Pod of ${lastUpgradedKind}, the last service, is upgraded`;
   const incompatibleMessage = `${incompatibleKinds.join(', ')} cannot be rolled back to release ${from} after being upgraded to release ${target}. Before that upgrade, you can roll back by setting spec.release to "${from}"`;
   return { release, rollback: incompatibleKinds.length === 0 ? rollbackMessage : incompatibleMessage };
-}
-
-/** Returns true unless the custom resource is Ready at its current generation. */
-export function isResourceNotReady(object: KubeObject): boolean {
-  return dependencyNotReady({ kind: object.kind, name: object.metadata.name, object }) !== undefined;
 }

@@ -5,9 +5,13 @@ import { defineKind } from '../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { applicationCredential } from '../../openstack/credentials/application-credential.ts';
 import { withCredentialRotation, credentialSecret } from '../../openstack/credentials/credential.ts';
-import { checkpointPatchForAcceptedData, databaseSqlFiles, getServiceDatabase } from '../../openstack/database.ts';
-import { databasePasswordSecrets } from '../../resources/secret.ts';
-import { configSecret, configSourceDigest } from '../../resources/config.ts';
+import {
+  checkpointPatchForAcceptedData,
+  databaseSqlFiles,
+  getServiceDatabase,
+  databasePasswordSecrets,
+} from '../../openstack/database.ts';
+import { configSecret, configSourceDigest } from '../../openstack/config-secret.ts';
 import { desiredRelease } from '../../openstack/releases.ts';
 import type { SchemaMigrationOptions } from '../../openstack/db-sync.ts';
 import { deploymentVolume } from '../../resources/volume.ts';
@@ -31,7 +35,7 @@ import {
   schemaMigrationStep,
 } from '../../openstack/steps.ts';
 import { ingressNetworkPolicy } from '../../resources/network-policy.ts';
-import { restrictedPodSpec, imageFor, type ContainerMount } from '../../resources/pod-spec.ts';
+import { restrictedPodSpec, type ContainerMount } from '../../resources/pod-spec.ts';
 import { kollaVenvBinary, configFileMounts } from '../../openstack/service-container.ts';
 import { serviceResource } from '../../resources/service.ts';
 import { uwsgiConfigFiles, uwsgiContainerOptions } from '../../openstack/uwsgi.ts';
@@ -44,6 +48,7 @@ import {
   storageRules,
   patternStringField,
 } from '../../openstack/spec-fields.ts';
+import { imageFor } from '../../openstack/images.ts';
 
 const spec = z.strictObject({
   ...commonServiceFields,

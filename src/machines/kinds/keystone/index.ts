@@ -12,16 +12,11 @@ import {
   databaseDropJob,
   databaseJobMutex,
   verifyDatabaseDataID,
+  databasePasswordSecrets,
 } from '../../openstack/database.ts';
 import type { SchemaMigrationOptions } from '../../openstack/db-sync.ts';
-import {
-  databasePasswordSecrets,
-  generatedSecret,
-  userSecret,
-  passwordGenerator,
-  secretDigest,
-} from '../../resources/secret.ts';
-import { configSecret } from '../../resources/config.ts';
+import { generatedSecret, userSecret, passwordGenerator, secretDigest } from '../../resources/secret.ts';
+import { configSecret } from '../../openstack/config-secret.ts';
 import {
   apiEndpointColumn,
   apiStatusFields,
@@ -42,16 +37,15 @@ import {
   renderOsloConfig,
 } from '../../openstack/oslo-config.ts';
 import { databaseCreationStep, withContractMigration, schemaMigrationStep } from '../../openstack/steps.ts';
-import { ingressNetworkPolicy } from '../../resources/network-policy.ts';
+import { ingressNetworkPolicy, networkPolicyField } from '../../resources/network-policy.ts';
 import { jobResource } from '../../resources/job.ts';
-import { imageFor, type ContainerMount } from '../../resources/pod-spec.ts';
+import type { ContainerMount } from '../../resources/pod-spec.ts';
 import { kollaVenvBinary, configFileMounts } from '../../openstack/service-container.ts';
 import { uwsgiConfigFiles } from '../../openstack/uwsgi.ts';
 import {
   databaseCredentialsField,
   databaseServiceRules,
   deletionPolicyField,
-  networkPolicyField,
   imageField,
   objectNameField,
   schedulingFields,
@@ -63,6 +57,7 @@ import {
   patternStringField,
   apiTlsField,
 } from '../../openstack/spec-fields.ts';
+import { imageFor } from '../../openstack/images.ts';
 
 /**
  * Defaults for the `[token]` section: how long a token is valid, and how long services can still fetch it after it

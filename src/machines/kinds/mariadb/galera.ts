@@ -8,7 +8,6 @@ import { optionalResource } from '../../resources/optional-resource.ts';
 import { podDisruptionBudget } from '../../resources/pdb.ts';
 import { deferUpdatesDuringMigrations } from '../../resources/migration-job.ts';
 import {
-  auxiliaryImage,
   restrictedPodSpec,
   minimalResourceRequests,
   type ContainerMount,
@@ -16,13 +15,14 @@ import {
 } from '../../resources/pod-spec.ts';
 import { serviceResource } from '../../resources/service.ts';
 import { deploymentResource } from '../../resources/workload.ts';
-import { configSecret } from '../../resources/config.ts';
+import { configSecret } from '../../openstack/config-secret.ts';
 import { galeraAgentScript } from './galera-agent.ts';
 import { mariadbSocketUser } from './accounts.ts';
-import { memberCountSecret } from '../../resources/member-count.ts';
+import { memberCountSecret } from '../../openstack/member-count.ts';
 import type { ImageSpec } from '../../openstack/releases.ts';
 import { diskSpaceProbeScript } from '../../resources/disk-space-probe.ts';
 import { transportSecretName, clusterMutualTlsSecrets } from '../../tls/transport-certificate.ts';
+import { auxiliaryImage } from '../../openstack/images.ts';
 
 /** The spec fields that configure Galera clustering. */
 export interface GaleraSpec extends ImageSpec {

@@ -10,7 +10,7 @@ import { preventDowngrade } from '../../openstack/downgrade-guard.ts';
 import { diskSpaceProbeScript } from '../../resources/disk-space-probe.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/secret.ts';
 import { backedUpCondition, backupMaxAgeHoursField } from './backup.ts';
-import { configSecret, configSourceDigest } from '../../resources/config.ts';
+import { configSecret, configSourceDigest } from '../../openstack/config-secret.ts';
 import {
   replicatedVolumes,
   getReplicatedDataID,
@@ -29,8 +29,8 @@ import {
 } from './galera.ts';
 import { serverCertificateFiles, serverCertificateSecrets } from '../../tls/server-tls.ts';
 import { findMissingClaim, singleReplicaVolume } from '../../resources/volume.ts';
-import { ingressNetworkPolicy } from '../../resources/network-policy.ts';
-import { podAntiAffinityFor, restrictedPodSpec, imageFor } from '../../resources/pod-spec.ts';
+import { ingressNetworkPolicy, networkPolicyField } from '../../resources/network-policy.ts';
+import { podAntiAffinityFor, restrictedPodSpec } from '../../resources/pod-spec.ts';
 import { deferUpdatesDuringMigrations } from '../../resources/migration-job.ts';
 import { serviceResource } from '../../resources/service.ts';
 import { statefulSetResource } from '../../resources/stateful-set.ts';
@@ -39,7 +39,6 @@ import {
   clusterReplicaRules,
   deletionPolicyField,
   imageField,
-  networkPolicyField,
   schedulingFields,
   releaseField,
   releaseMatchesImageRules,
@@ -48,6 +47,7 @@ import {
   storageField,
   storageRules,
 } from '../../openstack/spec-fields.ts';
+import { imageFor } from '../../openstack/images.ts';
 
 const spec = z.strictObject({
   replicas: replicasField(5),

@@ -11,9 +11,9 @@ import {
   type RotatableCredential,
 } from '../../openstack/credentials/credential.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
-import { databaseSqlFiles, getServiceDatabase } from '../../openstack/database.ts';
-import { databasePasswordSecrets, generatedSecret, passwordGenerator } from '../../resources/secret.ts';
-import { configSecret, configSourceDigest } from '../../resources/config.ts';
+import { databaseSqlFiles, getServiceDatabase, databasePasswordSecrets } from '../../openstack/database.ts';
+import { generatedSecret, passwordGenerator } from '../../resources/secret.ts';
+import { configSecret, configSourceDigest } from '../../openstack/config-secret.ts';
 import type { SchemaMigrationOptions } from '../../openstack/db-sync.ts';
 import { countReadyNodes, toNodesStatus } from '../../openstack/node-availability.ts';
 import { metadataAgentDaemonSet, metadataAgentConfigFiles } from './metadata-agent.ts';
@@ -67,13 +67,7 @@ import {
 } from '../../openstack/steps.ts';
 import { ingressNetworkPolicy } from '../../resources/network-policy.ts';
 import { podDisruptionBudget } from '../../resources/pdb.ts';
-import {
-  restrictedPodSpec,
-  relatedServiceImage,
-  imageTagRequiredRules,
-  type ContainerMount,
-  type ContainerOptions,
-} from '../../resources/pod-spec.ts';
+import { restrictedPodSpec, type ContainerMount, type ContainerOptions } from '../../resources/pod-spec.ts';
 import { kollaVenvBinary, configFileMounts, tcpConnectedProbes } from '../../openstack/service-container.ts';
 import { serviceResource } from '../../resources/service.ts';
 import { orderWorkloadUpgrades } from '../../openstack/workload-upgrade-order.ts';
@@ -89,6 +83,7 @@ import {
   patternStringField,
 } from '../../openstack/spec-fields.ts';
 import { apiCallTimeoutOptions, clusterClientTimeouts } from '../../openstack/timeouts.ts';
+import { relatedServiceImage, imageTagRequiredRules } from '../../openstack/images.ts';
 
 const bridgeNamePattern = /^[a-z]([-a-z0-9]*[a-z0-9])?$/;
 const bridgeNameMessage =

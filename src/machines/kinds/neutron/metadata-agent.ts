@@ -3,7 +3,7 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import { iniTemplate } from '../../engine/secret-template.ts';
 import { tlsPort } from '../../engine/ingress-rules.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
-import { configSourceDigest } from '../../resources/config.ts';
+import { configSourceDigest } from '../../openstack/config-secret.ts';
 import { caFilePath, caFilesByMountPath } from '../../tls/server-tls.ts';
 import { shouldClientsUseTls } from '../../tls/api-tls.ts';
 import { metadataProxySecret } from '../../openstack/metadata-secret.ts';
@@ -16,7 +16,6 @@ import {
 import { kollaConfigFiles, kollaPodSpec, type KollaContainer } from '../../openstack/kolla-pod.ts';
 import type { TlsSpec } from '../../openstack/spec-fields.ts';
 import type { ImageSpec } from '../../openstack/releases.ts';
-import { relatedServiceImage } from '../../resources/pod-spec.ts';
 import { daemonSetResource } from '../../resources/daemon-set.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/node-agent.ts';
 import {
@@ -25,6 +24,7 @@ import {
   openVSwitchRunMount,
   ovsVsctlCommand,
 } from '../ovn/node-agents.ts';
+import { relatedServiceImage } from '../../openstack/images.ts';
 
 /** The fields of the Neutron spec that the metadata agent depends on. */
 export interface MetadataAgentSpec extends ImageSpec, TlsSpec {

@@ -2,7 +2,7 @@ import { Builtin } from '../../../kube/object.ts';
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { IniSections } from '../../engine/secret-template.ts';
-import { configSourceDigest } from '../../resources/config.ts';
+import { configSourceDigest } from '../../openstack/config-secret.ts';
 import { caFilesByMountPath } from '../../tls/server-tls.ts';
 import { qemuVncTlsConfig, computeVncEnv, type VncConsoleSpec } from './consoles.ts';
 import {
@@ -13,12 +13,12 @@ import {
   type HostMount,
 } from '../../openstack/kolla-pod.ts';
 import type { ImageSpec } from '../../openstack/releases.ts';
-import { relatedServiceImage } from '../../resources/pod-spec.ts';
 import { nodesWithReadyPods, listComponentPods } from '../../resources/pods.ts';
 import { opensslErrorWorkaround } from './openssl-workaround.ts';
 import { getDaemonSetPods, daemonSetResource, isPodNodeDown } from '../../resources/daemon-set.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/node-agent.ts';
 import { openVSwitchRunMount } from '../ovn/node-agents.ts';
+import { relatedServiceImage } from '../../openstack/images.ts';
 
 /** The fields of the Nova spec that the compute nodes depend on. */
 export interface ComputeNodeSpec extends ImageSpec, VncConsoleSpec {

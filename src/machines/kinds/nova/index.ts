@@ -14,10 +14,14 @@ import {
 } from '../../openstack/credentials/credential.ts';
 import { consoleProxyContainer, consoleCertificateSecrets, consoleProxyService, noVncProxyPort } from './consoles.ts';
 import { novaValidationRules, novaSpecSchema as spec, novaStatusSchema } from './spec.ts';
-import { checkpointPatchForAcceptedData, databaseJobMutex, verifyDatabaseDataID } from '../../openstack/database.ts';
+import {
+  checkpointPatchForAcceptedData,
+  databaseJobMutex,
+  verifyDatabaseDataID,
+  databasePasswordSecrets,
+} from '../../openstack/database.ts';
 import { novaUpgradeCheckScript } from './cell-scripts.ts';
-import { databasePasswordSecrets } from '../../resources/secret.ts';
-import { configSecret, configSourceDigest } from '../../resources/config.ts';
+import { configSecret, configSourceDigest } from '../../openstack/config-secret.ts';
 import { perReplicaVolumes } from '../../resources/volume.ts';
 import { countReadyNodes, nodeAvailabilityCondition, toNodesStatus } from '../../openstack/node-availability.ts';
 import { findComputesWithoutNetwork } from './network-label.ts';
@@ -55,12 +59,7 @@ import { optionalResource } from '../../resources/optional-resource.ts';
 import { ingressNetworkPolicy } from '../../resources/network-policy.ts';
 import { podDisruptionBudget } from '../../resources/pdb.ts';
 import { jobResource } from '../../resources/job.ts';
-import {
-  restrictedPodSpec,
-  relatedServiceImage,
-  type ContainerMount,
-  type ContainerOptions,
-} from '../../resources/pod-spec.ts';
+import { restrictedPodSpec, type ContainerMount, type ContainerOptions } from '../../resources/pod-spec.ts';
 import { listComponentPods } from '../../resources/pods.ts';
 import { kollaVenvBinary, configFileMounts, tcpConnectedProbes } from '../../openstack/service-container.ts';
 import { serviceResource } from '../../resources/service.ts';
@@ -69,6 +68,7 @@ import { statefulSetResource } from '../../resources/stateful-set.ts';
 import { deploymentResource } from '../../resources/workload.ts';
 import { opensslErrorWorkaround } from './openssl-workaround.ts';
 import { commonServiceDependencies } from '../../openstack/spec-fields.ts';
+import { relatedServiceImage } from '../../openstack/images.ts';
 
 type Spec = z.output<typeof spec>;
 

@@ -2,7 +2,6 @@ import { z } from 'zod';
 import type { CelValidationRule } from '../../engine/kind.ts';
 import { nodesStatusSchema } from '../../engine/status/nodes.ts';
 import { nodeRolloutField } from '../../openstack/node-rollout.ts';
-import { imageTagRequiredRules } from '../../resources/pod-spec.ts';
 import {
   databaseServiceRules,
   dependencyRefField,
@@ -13,6 +12,7 @@ import { apiStatusFields } from '../../openstack/api.ts';
 import { consoleEndpointField } from './consoles.ts';
 import { extraConfigField } from '../../openstack/extra-config.ts';
 import { messagingSpecFields } from '../../openstack/messaging.ts';
+import { imageTagRequiredRules } from '../../openstack/images.ts';
 
 /** The schema of a Nova resource's spec. */
 export const novaSpecSchema = z.strictObject({

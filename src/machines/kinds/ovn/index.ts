@@ -9,11 +9,9 @@ import { replicatedVolumes, rejectStandaloneOnClusterData } from '../../resource
 import {
   schemaNotNewerShellTest,
   raftScaleDownMode,
-  ovnCertificateMount,
   raftMemberContainer,
   raftMemberMounts,
   raftClusterResources,
-  ovnTlsArgs,
   type OvnDatabase,
 } from './raft.ts';
 import { northdLivenessCommand } from '../../openstack/ovn-liveness-probes.ts';
@@ -25,17 +23,14 @@ import { ovnNodeAgentResources } from './node-agents.ts';
 import { ovnNetworkValidationRules, ovnNetworkSpecSchema as spec } from './spec.ts';
 import { ingressNetworkPolicy } from '../../resources/network-policy.ts';
 import { podDisruptionBudget } from '../../resources/pdb.ts';
-import {
-  podAntiAffinityFor,
-  restrictedPodSpec,
-  minimalResourceRequests,
-  relatedServiceImage,
-} from '../../resources/pod-spec.ts';
+import { podAntiAffinityFor, restrictedPodSpec, minimalResourceRequests } from '../../resources/pod-spec.ts';
 import { serviceResource } from '../../resources/service.ts';
 import { statefulSetResource } from '../../resources/stateful-set.ts';
 import { orderWorkloadUpgrades } from '../../openstack/workload-upgrade-order.ts';
 import { deploymentResource } from '../../resources/workload.ts';
 import { resourcePerName, singleOrClusteredResource } from '../../resources/for-each.ts';
+import { relatedServiceImage } from '../../openstack/images.ts';
+import { ovnCertificateMount, ovnTlsArgs } from '../../openstack/ovn-client.ts';
 
 type Spec = z.output<typeof spec>;
 

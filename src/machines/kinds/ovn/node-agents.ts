@@ -1,15 +1,15 @@
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
-import { configSecret, configSourceDigest } from '../../resources/config.ts';
-import { ovnTlsArgs } from './raft.ts';
+import { configSecret, configSourceDigest } from '../../openstack/config-secret.ts';
 import { ovnControllerLivenessCommand } from '../../openstack/ovn-liveness-probes.ts';
 import { transportSecretName } from '../../tls/transport-certificate.ts';
 import { kollaConfigFiles, kollaPodSpec, type KollaContainer, type HostMount } from '../../openstack/kolla-pod.ts';
 import type { ImageSpec } from '../../openstack/releases.ts';
-import { relatedServiceImage } from '../../resources/pod-spec.ts';
 import { daemonSetResource } from '../../resources/daemon-set.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/node-agent.ts';
+import { relatedServiceImage } from '../../openstack/images.ts';
+import { ovnTlsArgs } from '../../openstack/ovn-client.ts';
 
 /** The fields of the OVNNetwork spec that the node agents depend on. */
 export interface OvnNodeAgentSpec extends ImageSpec {

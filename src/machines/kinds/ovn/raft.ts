@@ -3,8 +3,8 @@ import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { podDisruptionBudget } from '../../resources/pdb.ts';
 import { minimalResourceRequests, type ContainerMount, type ContainerOptions } from '../../resources/pod-spec.ts';
-import { memberCountSecret } from '../../resources/member-count.ts';
-import { transportSecretName } from '../../tls/transport-certificate.ts';
+import { memberCountSecret } from '../../openstack/member-count.ts';
+import { ovnCertificateMount, ovnTlsArgs } from '../../openstack/ovn-client.ts';
 
 /** Describes the OVN northbound or southbound database. */
 export interface OvnDatabase<Spec> {
@@ -67,21 +67,6 @@ export function raftMemberMounts<Spec>(
     { path: '/etc/ovn-members', secret: managedResourceName(scope, `${id}-members`) },
     ovnCertificateMount(scope),
   ];
-}
-
-const certificateDirectory = '/etc/ovn-transport';
-
-/** Mounts the certificate that the OVN databases and their clients use for mutual TLS. */
-export function ovnCertificateMount<Spec>(scope: RenderContext<Spec>): ContainerMount {
-  return { path: certificateDirectory, secret: transportSecretName(scope) };
-}
-
-/**
- * Returns the TLS command-line options that all OVN and OVSDB commands accept, for the certificate files in
- * `directory`.
- */
-export function ovnTlsArgs(directory = certificateDirectory): readonly string[] {
-  return [`--private-key=${directory}/tls.key`, `--certificate=${directory}/tls.crt`, `--ca-cert=${directory}/ca.crt`];
 }
 
 /**

@@ -1,11 +1,9 @@
 import { z } from 'zod';
 import type { CelValidationRule } from '../../engine/kind.ts';
 import { nodeRolloutField } from '../../openstack/node-rollout.ts';
-import { imageTagRequiredRules } from '../../resources/pod-spec.ts';
 import {
   deletionPolicyField,
   imageField,
-  networkPolicyField,
   schedulingFields,
   releaseField,
   releaseMatchesImageRules,
@@ -14,6 +12,8 @@ import {
   storageRulesFor,
   patternStringField,
 } from '../../openstack/spec-fields.ts';
+import { networkPolicyField } from '../../resources/network-policy.ts';
+import { imageTagRequiredRules } from '../../openstack/images.ts';
 
 const databaseReplicasField = (databaseName: string) =>
   z

@@ -4,7 +4,7 @@ import { podDisruptionBudget } from '../../resources/pdb.ts';
 import type { ContainerMount, ContainerOptions } from '../../resources/pod-spec.ts';
 import { serviceResource } from '../../resources/service.ts';
 import { resourcePerName } from '../../resources/for-each.ts';
-import { memberCountSecret } from '../../resources/member-count.ts';
+import { memberCountSecret } from '../../openstack/member-count.ts';
 import { transportSecretName, clusterMutualTlsSecrets } from '../../tls/transport-certificate.ts';
 
 /** The spec fields that configure RabbitMQ clustering. */

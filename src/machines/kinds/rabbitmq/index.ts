@@ -19,7 +19,7 @@ import { clusterMemberVolumes, rejectStandaloneOnClusterData } from '../../resou
 import { preventDowngrade } from '../../openstack/downgrade-guard.ts';
 import { diskSpaceProbeScript } from '../../resources/disk-space-probe.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/secret.ts';
-import { configSecret, configSourceDigest } from '../../resources/config.ts';
+import { configSecret, configSourceDigest } from '../../openstack/config-secret.ts';
 import { serverCertificateFiles, serverCertificateSecrets } from '../../tls/server-tls.ts';
 import { singleReplicaVolume } from '../../resources/volume.ts';
 import {
@@ -28,8 +28,8 @@ import {
   amqpsPort,
   rabbitmqManagementTlsPort,
 } from '../../openstack/messaging.ts';
-import { ingressNetworkPolicy } from '../../resources/network-policy.ts';
-import { podAntiAffinityFor, restrictedPodSpec, imageFor, type ContainerOptions } from '../../resources/pod-spec.ts';
+import { ingressNetworkPolicy, networkPolicyField } from '../../resources/network-policy.ts';
+import { podAntiAffinityFor, restrictedPodSpec, type ContainerOptions } from '../../resources/pod-spec.ts';
 import { serviceResource } from '../../resources/service.ts';
 import { statefulSetResource } from '../../resources/stateful-set.ts';
 import { singleOrClusteredResource } from '../../resources/for-each.ts';
@@ -37,7 +37,6 @@ import {
   clusterReplicaRules,
   deletionPolicyField,
   imageField,
-  networkPolicyField,
   schedulingFields,
   releaseField,
   releaseMatchesImageRules,
@@ -46,6 +45,7 @@ import {
   storageField,
   storageRules,
 } from '../../openstack/spec-fields.ts';
+import { imageFor } from '../../openstack/images.ts';
 
 const spec = z.strictObject({
   replicas: replicasField(5),

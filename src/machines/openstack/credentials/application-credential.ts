@@ -8,11 +8,11 @@ import {
   keystoneDependencyUrl,
   keystoneUid,
 } from '../identity.ts';
-import { dependencyImage } from '../../resources/pod-spec.ts';
 import { kollaVenvBinary, configFileMounts } from '../service-container.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
 import type { RotatableCredential } from './credential.ts';
 import { isLeastPrivilegeEnabled, type LeastPrivilegeSpec } from './least-privilege.ts';
+import { dependencyImage } from '../images.ts';
 
 /**
  * The Keystone application credential that the Pods of a service authenticate with. Only Jobs read the service user's

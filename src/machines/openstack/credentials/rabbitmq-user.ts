@@ -14,9 +14,10 @@ import {
 } from '../messaging.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { jobResource } from '../../resources/job.ts';
-import { dependencyImage, type ContainerOptions } from '../../resources/pod-spec.ts';
+import type { ContainerOptions } from '../../resources/pod-spec.ts';
 import type { RotatableCredential } from './credential.ts';
 import { isLeastPrivilegeEnabled } from './least-privilege.ts';
+import { dependencyImage } from '../images.ts';
 
 const computeQueuePattern = 'nova|reply_.*|compute.*';
 /** Matches the notification queues. The sender of a notification also declares its queue. */

@@ -1,9 +1,9 @@
 import type { RenderContext } from '../engine/render-context.ts';
 import type { ManagedResource, FileTemplates } from '../engine/managed-resource.ts';
-import { optionalResource, type DisabledReason } from './optional-resource.ts';
-import { formatMemberCount } from './cluster-members.ts';
-import { memberCountToPublish } from './stateful-set.ts';
-import { configSecret } from './config.ts';
+import { optionalResource, type DisabledReason } from '../resources/optional-resource.ts';
+import { formatMemberCount } from '../resources/cluster-members.ts';
+import { memberCountToPublish } from '../resources/stateful-set.ts';
+import { configSecret } from './config-secret.ts';
 
 /**
  * Declares a Secret with the desired number of cluster members. The members read the mounted file while they run, so

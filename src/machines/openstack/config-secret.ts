@@ -3,13 +3,13 @@ import { Annotation } from '../engine/annotations.ts';
 import type { ManagedResource, FileTemplates } from '../engine/managed-resource.ts';
 import { isSameInputValue } from '../engine/checkpoint.ts';
 import { buildManagedObject } from '../engine/ownership.ts';
-import type { RenderContext, CachedSecret } from '../engine/render-context.ts';
+import { type RenderContext, type CachedSecret, secretContentDigest } from '../engine/render-context.ts';
 import { listSecretRefs, type SecretValueRef, type SecretTemplate } from '../engine/secret-template.ts';
-import { serverSideAppliedResource, isLastApplied, type UndeterminedState } from './applied-resource.ts';
-import { removeForeignFields } from './drift.ts';
+import { serverSideAppliedResource, isLastApplied, type UndeterminedState } from '../resources/applied-resource.ts';
+import { removeForeignFields } from '../resources/drift.ts';
 import { apiCertificateSecretName } from '../tls/served-certificate.ts';
 import { trustedCAFiles, isCAFileName } from '../tls/server-tls.ts';
-import { secretDigest } from './secret.ts';
+import { secretDigest } from '../resources/secret.ts';
 
 /**
  * Declares a Secret with configuration files, which can contain passwords. The templates are rendered when the Secret
@@ -137,12 +137,4 @@ function getCachedConfig<Spec>(
       (config = { files: { ...buildFiles(scope), ...trustedCAFiles(scope) }, sourceDigests: new Map() }),
     );
   return config;
-}
-
-/** Returns one digest for all data in a cached Secret. The effect that writes the Secret computes the same value. */
-export function secretContentDigest(
-  scope: { digest: (text: string) => string },
-  view: Pick<CachedSecret, 'digests'>,
-): string {
-  return scope.digest(JSON.stringify(Object.entries(view.digests).sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0))));
 }
