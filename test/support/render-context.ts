@@ -85,6 +85,7 @@ export function createRenderContext<Spec = object>(
     statusCheckpoint: overrides.stored === undefined ? undefined : { ...emptyCheckpoint, ...overrides.stored },
     deployedImages: () => Object.values(overrides.stored?.completed ?? {}),
     attempts: overrides.attempts ?? {},
+    podDefaults: () => ({}),
     pendingRequest: (annotation) => {
       const value = annotations[Annotation[annotation]];
       return value === undefined || checkpoint.handledRequests[annotation] === value ? undefined : value;

@@ -5,7 +5,7 @@ import type { ManagedResource } from './managed-resource.ts';
 import { tlsPort, type IngressRules, type ResolvedIngressRules } from './ingress-rules.ts';
 import type { CheckpointPatch } from './checkpoint.ts';
 import { API_GROUP, API_VERSION, type CommonSpec } from './custom-resource.ts';
-import type { RenderContext } from './render-context.ts';
+import type { PodDefaults, RenderContext } from './render-context.ts';
 
 /** The user-facing API of a kind: its names, fields and printer columns. The CRD is generated from it. */
 export interface CrdDefinition<S extends z.ZodObject, Status extends z.ZodObject = z.ZodObject> {
@@ -75,6 +75,8 @@ export interface ReconcilePlan<Spec, DependencyName extends string = string> {
   readonly api?: ApiEndpoint;
   /** The allowed ingress traffic. By default, any client may connect to the `api` ports. */
   readonly allowFrom?: IngressRules;
+  /** Returns the settings that all Pods of the custom resource get. By default there are none. */
+  readonly podDefaults?: (scope: RenderContext<Spec>) => PodDefaults;
   /** The ID of the generated Secret that stores the durable copy of the checkpoint in an annotation. */
   readonly checkpointSecret?: string;
   readonly status?: (scope: RenderContext<Spec>) => Record<string, unknown>;

@@ -191,7 +191,7 @@ export function createRenderContext(
   snapshot: ClusterSnapshot,
   checkpoint: Checkpoint,
 ): RenderContext<unknown> {
-  return {
+  const scope: RenderContext<unknown> = {
     kind: kind.declaration.kind,
     cr,
     name: cr.metadata.name,
@@ -211,6 +211,7 @@ export function createRenderContext(
       return value === undefined || checkpoint.handledRequests[name] === value ? undefined : value;
     },
     ingressRules: resolveIngressRules(kind, snapshot.kinds),
+    podDefaults: () => kind.plan.podDefaults?.(scope) ?? {},
     getCustomResource: snapshot.getCustomResource,
     hasDependency: (dependencyName) => kind.plan.dependencies?.[dependencyName]?.ref(cr.spec) !== undefined,
     dependency: (dependencyName) => {
@@ -225,6 +226,7 @@ export function createRenderContext(
       return { kind: dependency.kind, name, object: snapshot.getCustomResource(dependency.kind, name) };
     },
   };
+  return scope;
 }
 
 const workloadKinds: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSet'];

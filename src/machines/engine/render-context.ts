@@ -120,6 +120,14 @@ export interface CacheReader {
   namespacePods(): readonly CachedPod[];
 }
 
+/** Settings that apply to all Pods of a custom resource. */
+export interface PodDefaults {
+  /** Kernel parameters of long-running Pods. Jobs keep the kernel defaults. */
+  readonly sysctls?: { name: string; value: string }[] | undefined;
+  /** Environment variables of Job containers. A container's own variables take precedence. */
+  readonly jobEnv?: Readonly<Record<string, string>> | undefined;
+}
+
 /**
  * All inputs that a managed resource may use to render its desired state and to observe the live object. Equal contexts
  * give equal results.
@@ -146,6 +154,7 @@ export interface RenderContext<Spec> {
   /** Returns the value of a request annotation on the custom resource, or undefined if that value has been handled. */
   readonly pendingRequest: (annotation: keyof typeof Annotation) => string | undefined;
   readonly ingressRules: ResolvedIngressRules;
+  readonly podDefaults: () => PodDefaults;
   /** Returns true if the spec refers to the named dependency. */
   readonly hasDependency: (name: string) => boolean;
   /** Resolves the named dependency. Throws if the spec does not refer to it. */

@@ -40,6 +40,7 @@ import { kollaVenvBinary, configFileMounts } from '../openstack/service-containe
 import { uwsgiConfigFiles } from '../openstack/uwsgi.ts';
 import { databaseServiceRules, commonServiceFields, commonServiceDependencies } from '../openstack/spec-fields.ts';
 import { imageFor } from '../openstack/images.ts';
+import { servicePodDefaults } from '../openstack/timeouts.ts';
 
 const spec = z.strictObject({ ...commonServiceFields, extraConfig: extraConfigField(['placement.conf']) });
 
@@ -71,6 +72,7 @@ export const placement = defineKind(
   },
   {
     version: 1,
+    podDefaults: servicePodDefaults,
     scaleTarget: 'api',
     api: { port },
     checkpointSecret: 'db-password',

@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest';
 import { createTestCluster } from '../../../test/support/test-cluster.ts';
 import { Builtin } from '../../kube/object.ts';
+import { kinds } from '../index.ts';
+import { servicePodDefaults } from './timeouts.ts';
 
 const options = ['read_timeout=20', 'heartbeat_timeout_threshold', 'ovsdb_probe_interval'];
 const spread = { spread: 'Preferred' };
@@ -35,4 +37,9 @@ it.each([
     operator.kill();
     cloud.world.stop();
   },
+);
+
+it.each(kinds.filter(({ plan }) => plan.dependencies?.['database'] !== undefined))(
+  '$declaration.kind uses the Pod defaults of a database client',
+  ({ plan }) => expect(plan.podDefaults).toBe(servicePodDefaults),
 );

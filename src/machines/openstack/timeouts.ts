@@ -1,4 +1,4 @@
-import type { RenderContext } from '../engine/render-context.ts';
+import type { RenderContext, PodDefaults } from '../engine/render-context.ts';
 import type { IniSections } from '../engine/secret-template.ts';
 import { isHighlyAvailable, usesClusteredDependency } from './availability.ts';
 
@@ -48,14 +48,15 @@ export function tokenValidationTimeouts<Spec>(scope: RenderContext<Spec>): {
 }
 
 /**
- * Returns environment variables that remove the database read and write timeouts for a Job, because one migration step
- * can take an hour. The variables override the configuration files.
+ * Environment variables that remove the database read and write timeouts for a Job, because one migration step can take
+ * an hour. The variables override the configuration files.
  */
-export function jobDatabaseTimeoutEnv<Spec>(scope: RenderContext<Spec>): Readonly<Record<string, string>> | undefined {
-  if (!usesClusteredDependency(scope, 'database')) return undefined;
-  const sections = ['DATABASE', 'API_DATABASE', 'PLACEMENT_DATABASE'];
-  return Object.fromEntries(sections.map((section) => [`OS_${section}__CONNECTION_PARAMETERS`, 'connect_timeout=10']));
-}
+const jobDatabaseTimeoutEnv = Object.fromEntries(
+  ['DATABASE', 'API_DATABASE', 'PLACEMENT_DATABASE'].map((section) => [
+    `OS_${section}__CONNECTION_PARAMETERS`,
+    'connect_timeout=10',
+  ]),
+);
 
 /**
  * The keystoneauth `timeout` of a section that configures calls to another API. It applies to the connection and to each read.
@@ -71,13 +72,20 @@ function apiTimeout<Spec>(scope: RenderContext<Spec>, seconds: number): number {
 }
 
 /**
- * Returns TCP keepalive sysctls for highly available services and for the proxies and members of a Galera cluster.
+ * TCP keepalive sysctls for Pods that must tolerate the loss of a node.
  *
  * With them, the kernel closes all idle connections to a lost node after 8 s. Without them, a request times out on each
  * pooled connection in sequence, and a transaction from the lost node keeps its locks for two hours.
  */
-export function tcpKeepaliveSysctls<Spec>(scope: RenderContext<Spec>): { sysctls?: { name: string; value: string }[] } {
-  if (!isHighlyAvailable(scope) && (scope.cr.spec as { galeraEnabled?: boolean }).galeraEnabled !== true) return {};
-  const settings = Object.entries({ time: '3', intvl: '1', probes: '5' });
-  return { sysctls: settings.map(([name, value]) => ({ name: `net.ipv4.tcp_keepalive_${name}`, value })) };
+export const tcpKeepaliveSysctls = Object.entries({ time: '3', intvl: '1', probes: '5' }).map(([name, value]) => ({
+  name: `net.ipv4.tcp_keepalive_${name}`,
+  value,
+}));
+
+/** The `podDefaults` of every OpenStack service: the timeouts that high availability and a database cluster require. */
+export function servicePodDefaults<Spec>(scope: RenderContext<Spec>): PodDefaults {
+  return {
+    sysctls: isHighlyAvailable(scope) ? tcpKeepaliveSysctls : undefined,
+    jobEnv: usesClusteredDependency(scope, 'database') ? jobDatabaseTimeoutEnv : undefined,
+  };
 }

@@ -22,7 +22,6 @@ import {
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
 import { findObjectDifference } from './applied-resource.ts';
 import { revertDrift } from './drift.ts';
-import { jobDatabaseTimeoutEnv } from '../openstack/timeouts.ts';
 import { observeFailedJob, deleteJobForRerun } from './job-failure.ts';
 import { describeRunningJob } from './job-progress.ts';
 import { migrationPodSettings } from './migration-job.ts';
@@ -450,9 +449,10 @@ function buildJobManifest<Spec>(
   const attempt = previous?.key === serializeJobInputs(inputs) ? previous.failures + 1 : 1;
   const object = buildManagedObject(scope, resource, options.id);
   const { metadata } = object;
-  const [container, timeoutEnv] = [options.container(scope), jobDatabaseTimeoutEnv(scope)];
+  const container = options.container(scope);
+  const { jobEnv } = scope.podDefaults();
   const protection = options.isMigration === true ? migrationPodSettings : undefined;
-  const env = timeoutEnv && { env: { ...timeoutEnv, ...container.env } };
+  const env = jobEnv && { env: { ...jobEnv, ...container.env } };
   return {
     ...object,
     metadata: {

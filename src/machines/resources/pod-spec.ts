@@ -9,7 +9,6 @@ import type {
 } from '@kubernetes/client-node';
 import { selectorLabels } from '../engine/ownership.ts';
 import type { RenderContext } from '../engine/render-context.ts';
-import { tcpKeepaliveSysctls } from '../openstack/timeouts.ts';
 import type { Quantity } from '../../kube/quantity.ts';
 
 /** CPU and memory requests and limits, as specified in a custom resource. */
@@ -80,6 +79,7 @@ export function restrictedPodSpec<Spec>(
   restartPolicy: 'Always' | 'Never' = 'Always',
 ): V1PodSpec {
   const { volumes, mounts } = volumesFor(options.mounts);
+  const { sysctls } = scope.podDefaults();
   const container: V1Container = {
     name: options.name,
     image: options.image,
@@ -119,7 +119,7 @@ export function restrictedPodSpec<Spec>(
       fsGroup: options.user,
       fsGroupChangePolicy: 'OnRootMismatch',
       seccompProfile: { type: 'RuntimeDefault' },
-      ...(restartPolicy === 'Always' ? tcpKeepaliveSysctls(scope) : {}),
+      ...(restartPolicy === 'Always' && sysctls !== undefined ? { sysctls } : {}),
     },
     ...(scope.settings.pullSecret === undefined ? {} : { imagePullSecrets: [{ name: scope.settings.pullSecret }] }),
     ...(options.scheduling?.nodeSelector === undefined ? {} : { nodeSelector: options.scheduling.nodeSelector }),

@@ -49,6 +49,7 @@ import {
   patternStringField,
 } from '../../openstack/spec-fields.ts';
 import { imageFor } from '../../openstack/images.ts';
+import { servicePodDefaults } from '../../openstack/timeouts.ts';
 
 const spec = z.strictObject({
   ...commonServiceFields,
@@ -137,6 +138,7 @@ export const glance = defineKind(
   },
   {
     version: 1,
+    podDefaults: servicePodDefaults,
     scaleTarget: 'api',
     api: { port, hasLongTransfers: true },
     checkpointSecret: 'db-password',

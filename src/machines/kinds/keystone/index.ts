@@ -58,6 +58,7 @@ import {
   apiTlsField,
 } from '../../openstack/spec-fields.ts';
 import { imageFor } from '../../openstack/images.ts';
+import { servicePodDefaults } from '../../openstack/timeouts.ts';
 
 /**
  * Defaults for the `[token]` section: how long a token is valid, and how long services can still fetch it after it
@@ -162,6 +163,7 @@ export const keystone = defineKind(
   },
   {
     version: 1,
+    podDefaults: servicePodDefaults,
     scaleTarget: 'api',
     api: { port },
     checkpointSecret: 'db-password',

@@ -48,6 +48,7 @@ import {
   storageRules,
 } from '../../openstack/spec-fields.ts';
 import { imageFor } from '../../openstack/images.ts';
+import { tcpKeepaliveSysctls } from '../../openstack/timeouts.ts';
 
 const spec = z.strictObject({
   replicas: replicasField(5),
@@ -115,6 +116,7 @@ export const mariadb = defineKind(
   },
   {
     version: 1,
+    podDefaults: ({ cr }) => (cr.spec.galeraEnabled ? { sysctls: tcpKeepaliveSysctls } : {}),
     scaleTarget: 'server',
     checkpointSecret: 'root-password',
     allowFrom: { dependents: [3306] },

@@ -82,7 +82,7 @@ import {
   commonServiceDependencies,
   patternStringField,
 } from '../../openstack/spec-fields.ts';
-import { apiCallTimeoutOptions, clusterClientTimeouts } from '../../openstack/timeouts.ts';
+import { apiCallTimeoutOptions, clusterClientTimeouts, servicePodDefaults } from '../../openstack/timeouts.ts';
 import { relatedServiceImage, imageTagRequiredRules } from '../../openstack/images.ts';
 
 const bridgeNamePattern = /^[a-z]([-a-z0-9]*[a-z0-9])?$/;
@@ -196,6 +196,7 @@ export const neutron = defineKind(
   },
   {
     version: 1,
+    podDefaults: servicePodDefaults,
     scaleTarget: 'server',
     api: { port },
     checkpointSecret: 'db-password',

@@ -69,6 +69,7 @@ import { deploymentResource } from '../../resources/workload.ts';
 import { opensslErrorWorkaround } from './openssl-workaround.ts';
 import { commonServiceDependencies } from '../../openstack/spec-fields.ts';
 import { relatedServiceImage } from '../../openstack/images.ts';
+import { servicePodDefaults } from '../../openstack/timeouts.ts';
 
 type Spec = z.output<typeof spec>;
 
@@ -184,6 +185,7 @@ export const nova = defineKind(
   },
   {
     version: 1,
+    podDefaults: servicePodDefaults,
     scaleTarget: 'api',
     api: { port: novaApiPorts.api },
     checkpointSecret: 'db-password',
