@@ -108,6 +108,14 @@ export interface Observation {
   readonly message: string;
   /** The object that determines the health. */
   readonly involvedObject: { readonly kind: string; readonly name: string };
+  /**
+   * Set if stored data is damaged or about to be lost. The engine then withholds the actions that would make it worse.
+   *
+   * - `missingKey`, `invalidValue`: a generated Secret lacks a key, or has a value that cannot be used.
+   * - `replacedKey`: another client replaced a key that encrypts data.
+   * - `terminatingVolume`: a PVC is being deleted, and only its Pod keeps it in place.
+   */
+  readonly dataRisk?: 'missingKey' | 'invalidValue' | 'replacedKey' | 'terminatingVolume';
   /** True if retries cannot succeed without manual intervention. */
   readonly stalled?: boolean;
   /**

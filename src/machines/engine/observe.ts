@@ -3,14 +3,13 @@ import { Annotation } from './annotations.ts';
 import { invalidAnnotationEvents } from './request-annotations.ts';
 import {
   expandInstances,
-  type ManagedResource,
   type Action,
   type Observation,
   type ExternalRef,
   type EventSpec,
   type PendingDiagnosis,
 } from './managed-resource.ts';
-import { planDeletion } from './deletion.ts';
+import { planDeletion, type DeletionPlan } from './deletion.ts';
 import { namespacedDigest } from './digest.ts';
 import { observeWithImagePolicy, describeToleratedImage } from './images.ts';
 import { resolveIngressRules, type KindDefinition, type ConditionInput } from './kind.ts';
@@ -39,6 +38,7 @@ import { type FailedJobAttempts, type RenderContext, type CachedSecret } from '.
 import { dependencyNotReady, type ServiceAvailability } from './status/dependencies.ts';
 import { computeAvailability } from './status/availability.ts';
 import type { ClusterSnapshot } from './cluster-snapshot.ts';
+import { collectActions, type ObservedResource } from './action-gates.ts';
 
 /** The state of a custom resource and its managed resources at one instant, with the pending actions. */
 export interface ObservedState {
@@ -58,14 +58,6 @@ export interface ObservedState {
   readonly toleratedImageMessage?: string | undefined;
 }
 
-/** A managed resource, or one of its instances, with its observation. */
-interface ObservedResource {
-  /** The ID under which the state machine knows the resource. All instances of a declaration share it. */
-  readonly declarationId: string;
-  readonly managed: ManagedResource<unknown>;
-  readonly observation: Observation;
-}
-
 /**
  * Observes every managed resource of a custom resource and aggregates the results by step. It is pure and reads only
  * the snapshot.
@@ -77,6 +69,63 @@ export function observeCustomResource(
 ): ObservedState {
   const { snapshot, hasMissingDependency } = trackMissingDependencies(cr, cluster);
   const lifecycle = lifecycleOf(cr);
+  const scope = createPatchedRenderContext(kind, cr, snapshot);
+  const checkpoint = scope.checkpoint;
+  // A terminating namespace rejects new objects and deletes the existing ones, so there is nothing to reconcile.
+  const terminationStatus =
+    snapshot.namespaceTerminating && lifecycle !== 'deleting' ? namespaceTerminatingStatus(scope) : undefined;
+  const { observedResources, steps } = observeSteps(kind, scope, terminationStatus);
+  const observations = observedResources.map(({ observation }) => observation);
+  const rotation = observedResources.find(({ managed, observation }) => isGatedRotation(managed, observation));
+  const pending = rotation && rotationPendingCondition(cr, rotation.managed, Object.values(steps), snapshot);
+  const actionable = pending === undefined ? observedResources : observedResources.map(withoutGatedRotation);
+  const actions =
+    terminationStatus === undefined
+      ? collectActions(actionable, hasMissingDependency())
+      : new Map<string, readonly Action[]>();
+  const deletion = lifecycle === 'deleting' ? planDeletion(kind, scope, snapshot) : noDeletion;
+  for (const [step, stepActions] of Object.entries(deletion.actions)) actions.set(step, stepActions);
+  const all = [...observations, ...deletion.observations];
+  const nextCheckpoint = applyPatch(
+    checkpoint,
+    { owner: cr.metadata.uid },
+    deletion.checkpointPatch ?? {},
+    ...all.map((observation) => observation.checkpointPatch ?? {}),
+  );
+  const conditions: readonly ConditionInput[] = [
+    ...(kind.plan.conditions?.({ ...scope, checkpoint: nextCheckpoint }) ?? []),
+    ...observations.flatMap(({ condition }) => condition ?? []),
+    ...(pending ? [pending] : []),
+  ];
+  const requeueTimes = [...all, ...conditions].flatMap(({ requeueAt }) => requeueAt ?? []);
+  return {
+    machineInput: { lifecycle, steps, deletion: deletion.steps },
+    actions,
+    checkpoint: nextCheckpoint,
+    attempts: updateAttempts(observedResources, snapshot.attempts),
+    events: [
+      ...(snapshot.unsignedCheckpointEvents ?? []),
+      ...invalidAnnotationEvents(kind, cr),
+      ...readoptionEvents(cr, checkpoint),
+      ...all.flatMap((observation) => observation.events ?? []),
+      ...deletion.events,
+    ],
+    requeueAt: requeueTimes.length === 0 ? undefined : Math.min(...requeueTimes),
+    pendingDiagnoses: observations.flatMap((observation) => observation.pendingDiagnosis ?? []),
+    watches: observedResources.flatMap(({ managed }) => managed.watches?.(scope) ?? []),
+    kindStatus: { ...kind.plan.status?.({ ...scope, checkpoint: nextCheckpoint }), ...scaleStatus(kind, scope) },
+    availability: computeAvailability(kind, scope, observations),
+    conditions,
+    toleratedImageMessage: describeToleratedImage(kind, scope),
+  };
+}
+
+/** Builds the render context after the checkpoint entries that refer to replaced or restored data are invalidated. */
+function createPatchedRenderContext(
+  kind: KindDefinition,
+  cr: CustomResource<unknown>,
+  snapshot: ClusterSnapshot,
+): RenderContext<unknown> {
   let scope = createRenderContext(kind, cr, snapshot, snapshot.checkpoint);
   for (const hook of [
     (initialScope: RenderContext<unknown>) => patchForRestoredSecrets(kind, initialScope),
@@ -85,13 +134,14 @@ export function observeCustomResource(
     const patch = hook(scope);
     if (patch !== undefined) scope = createRenderContext(kind, cr, snapshot, applyPatch(scope.checkpoint, patch));
   }
-  const checkpoint = scope.checkpoint;
+  return scope;
+}
+
+/** Observes the resources of each step in order, and aggregates them into the status of that step. */
+function observeSteps(kind: KindDefinition, scope: RenderContext<unknown>, terminationStatus: StepStatus | undefined) {
   const observedResources: ObservedResource[] = [];
   const steps: Record<string, StepStatus> = {};
   const locks = new JobLocks(expandInstances(kind.managedResources, scope), scope);
-  // A terminating namespace rejects new objects and deletes the existing ones, so there is nothing to reconcile.
-  const terminationStatus =
-    snapshot.namespaceTerminating && lifecycle !== 'deleting' ? namespaceTerminatingStatus(scope) : undefined;
   let hasIncompleteStep = false;
   for (const [name, step] of Object.entries(kind.plan.steps)) {
     const dependencyStatus = findUnreadyDependency(scope, step.dependsOn ?? []);
@@ -109,49 +159,7 @@ export function observeCustomResource(
     hasIncompleteStep ||= stepStatus.progress !== 'done';
     steps[name] = stepStatus;
   }
-  const observations = observedResources.map(({ observation }) => observation);
-  const rotation = observedResources.find(({ managed, observation }) => isGatedRotation(managed, observation));
-  const pending = rotation && rotationPendingCondition(cr, rotation.managed, Object.values(steps), snapshot);
-  const actionable = pending === undefined ? observedResources : observedResources.map(withoutGatedRotation);
-  const actions =
-    terminationStatus === undefined
-      ? collectActions(actionable, hasMissingDependency())
-      : new Map<string, readonly Action[]>();
-  const deletion = lifecycle === 'deleting' ? planDeletion(kind, scope, snapshot) : undefined;
-  for (const [step, stepActions] of Object.entries(deletion?.actions ?? {})) actions.set(step, stepActions);
-  const all = [...observations, ...(deletion?.observations ?? [])];
-  const nextCheckpoint = applyPatch(
-    checkpoint,
-    { owner: cr.metadata.uid },
-    deletion?.checkpointPatch ?? {},
-    ...all.map((observation) => observation.checkpointPatch ?? {}),
-  );
-  const conditions: readonly ConditionInput[] = [
-    ...(kind.plan.conditions?.({ ...scope, checkpoint: nextCheckpoint }) ?? []),
-    ...observations.flatMap(({ condition }) => condition ?? []),
-    ...(pending ? [pending] : []),
-  ];
-  const requeueTimes = [...all, ...conditions].flatMap(({ requeueAt }) => requeueAt ?? []);
-  return {
-    machineInput: { lifecycle, steps, deletion: deletion?.steps ?? deletionNotStarted },
-    actions,
-    checkpoint: nextCheckpoint,
-    attempts: updateAttempts(observedResources, snapshot.attempts),
-    events: [
-      ...(snapshot.unsignedCheckpointEvents ?? []),
-      ...invalidAnnotationEvents(kind, cr),
-      ...readoptionEvents(cr, checkpoint),
-      ...all.flatMap((observation) => observation.events ?? []),
-      ...(deletion?.events ?? []),
-    ],
-    requeueAt: requeueTimes.length === 0 ? undefined : Math.min(...requeueTimes),
-    pendingDiagnoses: observations.flatMap((observation) => observation.pendingDiagnosis ?? []),
-    watches: observedResources.flatMap(({ managed }) => managed.watches?.(scope) ?? []),
-    kindStatus: { ...kind.plan.status?.({ ...scope, checkpoint: nextCheckpoint }), ...scaleStatus(kind, scope) },
-    availability: computeAvailability(kind, scope, observations),
-    conditions,
-    toleratedImageMessage: describeToleratedImage(kind, scope),
-  };
+  return { observedResources, steps };
 }
 
 /** A rotation that has not started must not make its resource unready, because it waits for that resource to be Ready. */
@@ -172,11 +180,16 @@ function scaleStatus(kind: KindDefinition, scope: RenderContext<unknown>): { rep
   };
 }
 
-const deletionNotStarted: MachineInput['deletion'] = {
-  Unreferenced: createStepStatus('todo'),
-  Stopped: createStepStatus('todo'),
-  CleanedUp: createStepStatus('todo'),
-  Removed: createStepStatus('todo'),
+const noDeletion: DeletionPlan = {
+  steps: {
+    Unreferenced: createStepStatus('todo'),
+    Stopped: createStepStatus('todo'),
+    CleanedUp: createStepStatus('todo'),
+    Removed: createStepStatus('todo'),
+  },
+  actions: {},
+  observations: [],
+  events: [],
 };
 
 function lifecycleOf(cr: KubeObject): LifecyclePhase {
@@ -227,53 +240,6 @@ export function createRenderContext(
     },
   };
   return scope;
-}
-
-const workloadKinds: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSet'];
-
-/**
- * Returns the actions that may run now, keyed by resource ID.
- *
- * Workloads and Jobs are created or updated only after the Secrets are up to date. Otherwise a Pod that started with an
- * old password would count as having the new one. While the desired configuration is unknown, workloads are left
- * unchanged.
- */
-function collectActions(
-  observedResources: readonly ObservedResource[],
-  hasMissingDependency: boolean,
-): Map<string, readonly Action[]> {
-  const secrets = observedResources.filter(({ managed }) => managed.type.kind === 'Secret');
-  const hasPendingSecret = secrets.some(
-    ({ observation: { action } }) => action !== undefined && action.verb !== 'reclaim',
-  );
-  // The configuration Secret holds the only remaining copy of the previous key, so it must not be overwritten.
-  const hasInvalidSecret = secrets.some(
-    ({ managed, observation }) => managed.verb === 'generate' && observation.reason === 'SecretInvalid',
-  );
-  const isKeyReplaced =
-    hasInvalidSecret || observedResources.some(({ observation }) => observation.reason === 'KeyReplaced');
-  const isConfigUnknown =
-    isKeyReplaced ||
-    secrets.some(({ managed, observation }) => managed.verb === 'apply' && observation.health === 'blocked');
-  // A terminating PVC is deleted as soon as its Pod stops, and the user needs that Pod to rescue the data.
-  const isVolumeTerminating = observedResources.some(({ observation }) => observation.reason === 'VolumeTerminating');
-  const isActionAllowed = ({ type }: ManagedResource<unknown>, { verb }: Action): boolean => {
-    const isWorkload = workloadKinds.includes(type.kind);
-    if (isKeyReplaced && type.kind === 'Secret' && verb === 'apply') return false;
-    if (isVolumeTerminating && isWorkload && verb !== 'create') return false;
-    const mustWait =
-      ((hasPendingSecret || hasInvalidSecret) && type.kind === 'Job') ||
-      ((hasPendingSecret || isConfigUnknown) && isWorkload);
-    return !(mustWait && (verb === 'create' || verb === 'apply'));
-  };
-  const actions = new Map<string, readonly Action[]>();
-  for (const { declarationId, managed, observation } of observedResources) {
-    const { action } = observation;
-    if (hasMissingDependency && action?.verb === 'apply' && action.cause === 'desiredState') continue;
-    if (action !== undefined && isActionAllowed(managed, action))
-      actions.set(declarationId, [...(actions.get(declarationId) ?? []), action]);
-  }
-  return actions;
 }
 
 /** Removes a create or generate action while the step is blocked. Actions on existing objects are kept. */

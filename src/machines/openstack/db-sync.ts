@@ -250,42 +250,54 @@ function observeSchemaRollback<Spec extends ImageSpec & DatabaseSpec>(
   )
     return undefined;
   const involvedObject = { kind: 'Job', name: managedResourceName(scope, id) };
+  const upgradeJob = observeUpgradeJob(scope, baseJob, lastRun, newest);
+  if (upgradeJob !== undefined) return upgradeJob;
+  if (newest !== current) return desired > current ? undefined : incompleteMigration(scope, current, newest);
+  const message = `The database schema stays at release ${newest}, which is compatible with release ${desired}`;
+  return { health: 'ready', completed: true, reason: 'Succeeded', message, involvedObject };
+}
+
+/** Observes the Job that an upgrade to release `newest` created before the rollback. It is canceled unless it has started. */
+function observeUpgradeJob<Spec extends ImageSpec>(
+  scope: RenderContext<Spec>,
+  baseJob: ManagedResource<Spec>,
+  lastRun: JobInputs,
+  newest: string,
+): Observation | undefined {
+  const involvedObject = { kind: 'Job', name: managedResourceName(scope, id) };
   const live = getLiveJob(scope, id);
   const liveInputs = parseJobInputs(live?.metadata.annotations?.[Annotation.key]);
   const hasOtherInputs =
     liveInputs !== undefined && serializeJobInputs(liveInputs) !== serializeJobInputs(stripInvalidationMarker(lastRun));
-  if (live !== undefined && hasOtherInputs && isOwned(live, buildManagedObject(scope, baseJob, id))) {
-    const pods = listComponentPods(scope, id);
-    const phase = jobPhase(live, pods);
-    if (phase === 'succeeded') {
-      const patch = { release: newest, jobOutputs: { [id]: undefined }, jobs: { [id]: liveInputs } };
-      const message = `Job/${involvedObject.name} migrated the database schema to release ${newest} before the rollback took effect`;
-      return {
-        health: 'lost',
-        completed: false,
-        reason: 'Superseded',
-        message,
-        involvedObject,
-        checkpointPatch: patch,
-      };
-    }
-    if (phase === 'running')
-      return waitingObservation(
-        involvedObject,
-        `Job/${involvedObject.name} is still migrating the database schema to release ${newest}`,
-        'OldRunActive',
-      );
-    if (phase === 'pending' && live.metadata.deletionTimestamp === undefined) {
-      const cause = `the upgrade was rolled back to release ${desired}`;
-      return {
-        ...waitingObservation(involvedObject, `Job/${involvedObject.name} is canceled because ${cause}`, 'KeyChanged'),
-        ...deleteJobForRerun(live, cause),
-      };
-    }
+  if (live === undefined || !hasOtherInputs || !isOwned(live, buildManagedObject(scope, baseJob, id))) return undefined;
+  const pods = listComponentPods(scope, id);
+  const phase = jobPhase(live, pods);
+  if (phase === 'succeeded') {
+    const patch = { release: newest, jobOutputs: { [id]: undefined }, jobs: { [id]: liveInputs } };
+    const message = `Job/${involvedObject.name} migrated the database schema to release ${newest} before the rollback took effect`;
+    return {
+      health: 'lost',
+      completed: false,
+      reason: 'Superseded',
+      message,
+      involvedObject,
+      checkpointPatch: patch,
+    };
   }
-  if (newest !== current) return desired > current ? undefined : incompleteMigration(scope, current, newest);
-  const message = `The database schema stays at release ${newest}, which is compatible with release ${desired}`;
-  return { health: 'ready', completed: true, reason: 'Succeeded', message, involvedObject };
+  if (phase === 'running')
+    return waitingObservation(
+      involvedObject,
+      `Job/${involvedObject.name} is still migrating the database schema to release ${newest}`,
+      'OldRunActive',
+    );
+  if (phase === 'pending' && live.metadata.deletionTimestamp === undefined) {
+    const cause = `the upgrade was rolled back to release ${desiredRelease(scope)}`;
+    return {
+      ...waitingObservation(involvedObject, `Job/${involvedObject.name} is canceled because ${cause}`, 'KeyChanged'),
+      ...deleteJobForRerun(live, cause),
+    };
+  }
+  return undefined;
 }
 
 /** Allows the rollback of the Pods after a migration that did not complete, and warns that the schema may be partly changed. */

@@ -117,18 +117,31 @@ function observeAppliedResource<Spec>(
       },
     };
   }
-  if (live.metadata.deletionTimestamp !== undefined) {
-    return {
-      health: 'absent',
-      completed: false,
-      reason: 'Terminating',
-      message: `${involvedObject.kind}/${name} is being deleted`,
-      involvedObject,
-    };
-  }
-  const conflict = findOwnershipConflict(scope, resource, live, object);
-  if (conflict !== undefined) return conflict;
-  const { hiddenDrift, ...assessment } = assessLiveObject(scope, options, live, { ...desired, object });
+  const conflict = checkTerminating(live) ?? findOwnershipConflict(scope, resource, live, object);
+  return (
+    conflict ?? observeOwnedObject(scope, options, live, { ...desired, object }, { object: objectToApply, ...files })
+  );
+}
+
+/** Returns the observation of an object that is being deleted, or undefined if it is not. */
+export function checkTerminating({ kind, metadata }: KubeObject): Observation | undefined {
+  if (metadata.deletionTimestamp === undefined) return undefined;
+  const { name } = metadata;
+  const message = `${kind}/${name} is being deleted`;
+  return { health: 'absent', completed: false, reason: 'Terminating', message, involvedObject: { kind, name } };
+}
+
+/** Assesses an owned object and plans its update. `payload` is what an apply action would send. */
+function observeOwnedObject<Spec>(
+  scope: RenderContext<Spec>,
+  options: AppliedResourceOptions<Spec>,
+  live: KubeObject,
+  desired: DesiredObject,
+  payload: Pick<Extract<Action, { verb: 'apply' }>, 'object' | 'files' | 'secretDigests'>,
+): Observation {
+  const { object } = desired;
+  const involvedObject = { kind: options.type.kind, name: live.metadata.name };
+  const { hiddenDrift, ...assessment } = assessLiveObject(scope, options, live, desired);
   // If the desired state has changed, extra fields may come from the previous apply. The next apply removes those.
   const isDesiredUnchanged = isLastApplied(live, { object });
   const addedFields = isDesiredUnchanged ? detectForeignFields(live, object, options.withDefaults) : undefined;
@@ -149,7 +162,7 @@ function observeAppliedResource<Spec>(
       action: buildDeleteAction(options.type, live, 'Background', deletionReason),
     };
   }
-  const action: Action = { verb: 'apply', type: options.type, object: objectToApply, uid, ...difference, ...files };
+  const action: Action = { verb: 'apply', type: options.type, uid, ...difference, ...payload };
   // mutation-site: existing-object-not-updated
   if (!isDesiredUnchanged) return { involvedObject, ...assessment, action };
   const repair = revertDrift(scope, live, action, imageRewriteHint(scope, object, live));

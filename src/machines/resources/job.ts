@@ -189,6 +189,31 @@ export function isBlocked(inputs: JobInputs | BlockedResult): inputs is BlockedR
   return typeof inputs['blocked'] === 'object';
 }
 
+/** The facts about a Job that the checks below read. */
+interface JobState<Spec> {
+  readonly scope: RenderContext<Spec>;
+  readonly options: JobOptions<Spec>;
+  readonly resource: ManagedResource<Spec>;
+  readonly involvedObject: Observation['involvedObject'];
+  readonly desired: JobInputs;
+  /** The inputs of the last successful run, from the checkpoint. */
+  readonly recorded: JobInputs | undefined;
+  readonly pods: readonly KubeObject[];
+}
+
+/** Returns the observation of a live Job if the check applies to it, and undefined otherwise. */
+type JobCheck = <Spec>(job: JobState<Spec>, live: KubeObject) => Observation | undefined;
+
+/** The checks of a live Job without a valid recorded run, in order of precedence. If none applies, the Job is active. */
+const liveJobChecks: readonly JobCheck[] = [
+  checkTerminating,
+  checkOwnership,
+  checkOutdatedInputs,
+  checkMissingOutput,
+  checkSucceeded,
+  checkFailed,
+];
+
 /**
  * Observes a Job. The live Job takes precedence over the checkpoint, because a Job with other inputs may invalidate the
  * recorded run. Such a Job is deleted if it has not started, and is otherwise allowed to finish. The Job with the
@@ -200,201 +225,193 @@ function observeJob<Spec>(
   resource: ManagedResource<Spec>,
   desired: JobInputs,
 ): Observation {
-  const name = resource.name(scope);
-  const involvedObject = { kind: 'Job', name };
+  const involvedObject = { kind: 'Job', name: resource.name(scope) };
   const recorded = scope.checkpoint.jobs[options.id];
-  const changed = (previous: JobInputs, known?: JobInputs): readonly string[] =>
-    changedJobInputs(previous, desired, known);
-  // mutation-site: job-not-rerun
-  const isRecordValid = recorded !== undefined && !isJobRunInvalidated(recorded) && changed(recorded).length === 0;
   const live = getLiveJob(scope, options.id);
-  const pods = listComponentPods(scope, options.id);
-  const liveInputs = parseJobInputs(live?.metadata.annotations?.[Annotation.key]);
-  const isForReplacedData = recorded !== undefined && isInvalidatedForNewData(recorded, live?.metadata.uid ?? '');
-  const matchesDesired = liveInputs !== undefined && !isForReplacedData && changed(liveInputs, recorded).length === 0;
-  const supersedingJob =
-    live === undefined || matchesDesired ? undefined : findSupersedingJob(scope, resource, live, pods, desired);
-  if (isRecordValid && supersedingJob === undefined) {
-    return {
-      ...succeededObservation(involvedObject),
-      // Saving the inputs again refreshes digests that were computed with a previous digest key.
-      checkpointPatch: { jobs: { [options.id]: desired } },
-      ...repairJobMetadata(scope, resource, live),
-    };
-  }
-  if (isRecordValid) {
-    const message = `Job/${name} must run again, because a run with different settings was started after the last successful run`;
-    const checkpointPatch = { jobs: { [options.id]: invalidateJobRun(recorded) } };
-    return { health: 'lost', completed: false, reason: 'Superseded', message, involvedObject, checkpointPatch };
-  }
-  const runReason = describeRunReason(
+  const job = {
+    scope,
+    options,
+    resource,
+    involvedObject,
+    desired,
     recorded,
-    recorded === undefined ? [] : changed(stripInvalidationMarker(recorded)),
-  );
-  const health = recorded === undefined ? 'absent' : 'lost';
-  if (live === undefined) {
-    if (pods.length > 0)
-      return waitingObservation(
-        involvedObject,
-        `Waiting for the Pods of the previous Job/${name} to be deleted`,
-        'PodsTerminating',
-      );
-    const object = buildJobManifest(scope, options, resource, desired);
-    const writeAhead =
-      recorded === undefined ? {} : { writeAhead: { jobs: { [options.id]: invalidateJobRun(recorded) } } };
-    const action: Action = { verb: 'create', type: Builtin.Job, object, ...writeAhead };
-    return {
-      health,
-      completed: false,
-      reason: 'NotRun',
-      message: `Job/${name} must run because ${runReason}`,
-      involvedObject,
-      action,
-    };
-  }
-  if (live.metadata.deletionTimestamp !== undefined) {
-    return waitingObservation(involvedObject, `Waiting for the previous Job/${name} to be deleted`, 'JobTerminating');
-  }
-  const conflict = findOwnershipConflict(scope, resource, live, buildManagedObject(scope, resource, options.id));
-  if (conflict !== undefined) return conflict;
-  const failed = conditionOf(live, 'Failed');
-  if (!matchesDesired) {
-    if (!isJobFinished(live) && hasAnyPodStarted(pods)) {
-      const message = `Job/${name} is still running with outdated settings. The Job will run again because ${runReason}`;
-      return waitingObservation(involvedObject, message, 'OldRunActive');
-    }
-    return {
-      ...deleteJobForRerun(live, runReason),
-      health,
-      completed: false,
-      reason: 'KeyChanged',
-      message: `Job/${name} must run again because ${runReason}`,
-      involvedObject,
-    };
-  }
-  const complete = conditionOf(live, 'Complete');
-  const terminationOutput = terminationMessage(pods)?.trim();
-  const hasValidOutput = options.output === undefined || options.output.pattern.test(terminationOutput ?? '');
-  if (complete !== undefined && !hasValidOutput) {
-    // The Pod watch can lag behind the Job watch. The termination message is available only after the Pod's exit is
-    // observed.
-    const isPodExitObserved = pods.some((pod) => isPodOwnedByJob(pod, live) && hasPodFinished(pod));
-    const waitUntil = Date.parse(complete.lastTransitionTime ?? '') + maxWatchDelayMs;
-    const notObservedMessage = `Job/${name} has completed, but the operator has not observed the result of its Pod yet`;
-    if (!isPodExitObserved && scope.now < waitUntil)
-      return { ...waitingObservation(involvedObject, notObservedMessage, 'PodNotSeen'), requeueAt: waitUntil };
-    const message = `the container exited successfully, but its termination message does not contain ${options.output?.description}`;
-    return observeFailedJob(scope, live, { ...complete, reason: 'JobResultMissing', message }, pods, involvedObject);
-  }
-  if (complete !== undefined || (failed === undefined && hasValidOutput && hasJobPodSucceeded(live, pods))) {
-    const successPatch = options.checkpointOnSuccess?.(scope) ?? {};
-    const outputPatch = options.output === undefined ? {} : { jobOutputs: { [options.id]: terminationOutput } };
-    return {
-      ...succeededObservation(involvedObject),
-      checkpointPatch: { ...successPatch, ...outputPatch, jobs: { ...successPatch.jobs, [options.id]: desired } },
-      ...repairJobMetadata(scope, resource, live),
-    };
-  }
-  if (failed !== undefined) return observeFailedJob(scope, live, failed, pods, involvedObject);
-  const containerFailure = pods
-    .map((pod) => (isPodOwnedByJob(pod, live) ? findMainContainerFailure(pod) : undefined))
-    .find((exit) => exit !== undefined);
-  if (containerFailure !== undefined)
-    return observeFailedJob(
-      scope,
-      live,
-      containerFailure.finishedAt === undefined ? {} : { lastTransitionTime: containerFailure.finishedAt },
-      pods,
-      involvedObject,
-    );
-  const podFailure = findPodFailure(pods);
-  const metadataRepair = repairJobMetadata(scope, resource, live);
-  if (conditionOf(live, 'Suspended') !== undefined) {
-    // The operator does not resume the Job, because a queueing controller may hold it until there is capacity.
-    const message =
-      `Job/${name} was suspended by a user or a Job queueing controller. To resume it, run: ` +
-      `kubectl patch job ${name} --type merge -p '{"spec":{"suspend":false}}'`;
-    return {
-      health: 'progressing',
-      completed: false,
-      reason: 'JobSuspended',
-      message,
-      involvedObject,
-      warning: true,
-      ...metadataRepair,
-    };
-  }
-  if (podFailure !== undefined) {
-    return {
-      health: 'progressing',
-      completed: false,
-      reason: podFailure.reason,
-      message: `Job/${name} is blocked: ${podFailure.message}`,
-      involvedObject: podFailure.involvedObject,
-      since: podFailure.since,
-      ...escalatePodFailure(podFailure, scope.now),
-      ...metadataRepair,
-    };
-  }
-  const missing = diagnoseMissingPods(scope, Builtin.Job, live, pods);
-  if (missing?.denialMessage !== undefined) {
-    const message = `Job/${name} cannot create its Pod: ${missing.denialMessage}`;
-    const { denialMessage: _, ...rest } = missing;
-    return {
-      health: 'progressing',
-      completed: false,
-      message,
-      involvedObject,
-      ...podAdmissionDenied,
-      ...rest,
-      ...metadataRepair,
-    };
+    pods: listComponentPods(scope, options.id),
+  };
+  // mutation-site: job-not-rerun
+  const isRecordValid =
+    recorded !== undefined && !isJobRunInvalidated(recorded) && changedJobInputs(recorded, desired).length === 0;
+  if (isRecordValid) return observeRecordedRun(job, recorded, live);
+  if (live === undefined) return observeAbsentJob(job);
+  for (const check of liveJobChecks) {
+    const observation = check(job, live);
+    if (observation !== undefined) return observation;
   }
   return {
     health: 'progressing',
     completed: false,
     involvedObject,
-    ...describeRunningJob(scope, live, pods, options.isMigration === true),
-    ...missing,
-    ...metadataRepair,
+    ...describeActiveJob(job, live),
+    ...repairJobMetadata(job, live),
   };
 }
 
-/**
- * Given a Job with other inputs, returns it if it invalidates the recorded run. A Job does not invalidate the run if it
- * has another owner, or if it finished against a database that has since been replaced.
- */
-function findSupersedingJob<Spec>(
-  scope: RenderContext<Spec>,
-  resource: ManagedResource<Spec>,
+/** A recorded run with the desired inputs counts as a success, unless a live Job supersedes it. */
+function observeRecordedRun<Spec>(job: JobState<Spec>, recorded: JobInputs, live: KubeObject | undefined): Observation {
+  const { options, involvedObject, desired } = job;
+  // Saving the inputs again refreshes digests that were computed with a previous digest key.
+  if (live === undefined || !supersedesRecordedRun(job, live))
+    return observeSuccess(job, live, { jobs: { [options.id]: desired } });
+  const message = `Job/${involvedObject.name} must run again, because a run with different settings was started after the last successful run`;
+  const checkpointPatch = { jobs: { [options.id]: invalidateJobRun(recorded) } };
+  return { health: 'lost', completed: false, reason: 'Superseded', message, involvedObject, checkpointPatch };
+}
+
+function observeAbsentJob<Spec>(job: JobState<Spec>): Observation {
+  const { scope, options, resource, involvedObject, desired, recorded, pods } = job;
+  const jobRef = `Job/${involvedObject.name}`;
+  if (pods.length > 0)
+    return waitingObservation(
+      involvedObject,
+      `Waiting for the Pods of the previous ${jobRef} to be deleted`,
+      'PodsTerminating',
+    );
+  const object = buildJobManifest(scope, options, resource, desired);
+  const writeAhead = recorded && { writeAhead: { jobs: { [options.id]: invalidateJobRun(recorded) } } };
+  const action: Action = { verb: 'create', type: Builtin.Job, object, ...writeAhead };
+  const message = `${jobRef} must run because ${describeRunReason(job)}`;
+  return { health: recorded ? 'lost' : 'absent', completed: false, reason: 'NotRun', message, involvedObject, action };
+}
+
+function checkTerminating<Spec>({ involvedObject }: JobState<Spec>, live: KubeObject): Observation | undefined {
+  if (live.metadata.deletionTimestamp === undefined) return undefined;
+  const message = `Waiting for the previous Job/${involvedObject.name} to be deleted`;
+  return waitingObservation(involvedObject, message, 'JobTerminating');
+}
+
+function checkOwnership<Spec>({ scope, resource }: JobState<Spec>, live: KubeObject): Observation | undefined {
+  return findOwnershipConflict(scope, resource, live, buildManagedObject(scope, resource, resource.id));
+}
+
+function checkOutdatedInputs<Spec>(job: JobState<Spec>, live: KubeObject): Observation | undefined {
+  if (hasDesiredInputs(job, live)) return undefined;
+  const { involvedObject, recorded, pods } = job;
+  const runReason = describeRunReason(job);
+  if (!isJobFinished(live) && hasAnyPodStarted(pods)) {
+    const message = `Job/${involvedObject.name} is still running with outdated settings. The Job will run again because ${runReason}`;
+    return waitingObservation(involvedObject, message, 'OldRunActive');
+  }
+  const message = `Job/${involvedObject.name} must run again because ${runReason}`;
+  const health = recorded ? 'lost' : 'absent';
+  return {
+    ...deleteJobForRerun(live, runReason),
+    health,
+    completed: false,
+    reason: 'KeyChanged',
+    message,
+    involvedObject,
+  };
+}
+
+function checkMissingOutput<Spec>(job: JobState<Spec>, live: KubeObject): Observation | undefined {
+  const { scope, options, involvedObject, pods } = job;
+  const complete = conditionOf(live, 'Complete');
+  if (complete === undefined || hasValidOutput(job)) return undefined;
+  // The Pod watch can lag behind the Job watch. The termination message is available only after the Pod's exit is
+  // observed.
+  const isPodExitObserved = pods.some((pod) => isPodOwnedByJob(pod, live) && hasPodFinished(pod));
+  const waitUntil = Date.parse(complete.lastTransitionTime ?? '') + maxWatchDelayMs;
+  const notObservedMessage = `Job/${involvedObject.name} has completed, but the operator has not observed the result of its Pod yet`;
+  if (!isPodExitObserved && scope.now < waitUntil)
+    return { ...waitingObservation(involvedObject, notObservedMessage, 'PodNotSeen'), requeueAt: waitUntil };
+  const message = `the container exited successfully, but its termination message does not contain ${options.output?.description}`;
+  return observeFailedJob(scope, live, { ...complete, reason: 'JobResultMissing', message }, pods, involvedObject);
+}
+
+function checkSucceeded<Spec>(job: JobState<Spec>, live: KubeObject): Observation | undefined {
+  const { scope, options, desired, pods } = job;
+  const hasPodResult =
+    conditionOf(live, 'Failed') === undefined && hasValidOutput(job) && hasJobPodSucceeded(live, pods);
+  if (conditionOf(live, 'Complete') === undefined && !hasPodResult) return undefined;
+  const patch = options.checkpointOnSuccess?.(scope) ?? {};
+  const outputPatch = options.output && { jobOutputs: { [options.id]: terminationMessage(pods)?.trim() } };
+  return observeSuccess(job, live, { ...patch, ...outputPatch, jobs: { ...patch.jobs, [options.id]: desired } });
+}
+
+/** A failed container counts as a failure of the Job, even before the Job controller reports it. */
+function checkFailed<Spec>({ scope, involvedObject, pods }: JobState<Spec>, live: KubeObject): Observation | undefined {
+  const [exit] = pods.flatMap((pod) => (isPodOwnedByJob(pod, live) && findMainContainerFailure(pod)) || []);
+  const failure =
+    conditionOf(live, 'Failed') ?? (exit && (exit.finishedAt ? { lastTransitionTime: exit.finishedAt } : {}));
+  return failure && observeFailedJob(scope, live, failure, pods, involvedObject);
+}
+
+/** Explains what an unfinished Job is doing, or why it makes no progress. */
+function describeActiveJob<Spec>(
+  { scope, options, pods }: JobState<Spec>,
   live: KubeObject,
-  pods: readonly KubeObject[],
-  desired: JobInputs,
-): KubeObject | undefined {
-  if (!isOwned(live, buildManagedObject(scope, resource, resource.id))) return undefined;
+): Pick<Observation, 'reason' | 'message'> & Partial<Observation> {
+  const { name } = live.metadata;
+  if (conditionOf(live, 'Suspended') !== undefined) {
+    // The operator does not resume the Job, because a queueing controller may hold it until there is capacity.
+    const message =
+      `Job/${name} was suspended by a user or a Job queueing controller. To resume it, run: ` +
+      `kubectl patch job ${name} --type merge -p '{"spec":{"suspend":false}}'`;
+    return { reason: 'JobSuspended', message, warning: true };
+  }
+  const podFailure = findPodFailure(pods);
+  if (podFailure !== undefined) {
+    const { reason, involvedObject, since } = podFailure;
+    const message = `Job/${name} is blocked: ${podFailure.message}`;
+    return { reason, message, involvedObject, since, ...escalatePodFailure(podFailure, scope.now) };
+  }
+  const { denialMessage, ...diagnosis } = diagnoseMissingPods(scope, Builtin.Job, live, pods) ?? {};
+  return denialMessage === undefined
+    ? { ...describeRunningJob(scope, live, pods, options.isMigration === true), ...diagnosis }
+    : { message: `Job/${name} cannot create its Pod: ${denialMessage}`, ...podAdmissionDenied, ...diagnosis };
+}
+
+function hasValidOutput<Spec>({ options, pods }: JobState<Spec>): boolean {
+  return options.output?.pattern.test(terminationMessage(pods)?.trim() ?? '') ?? true;
+}
+
+/** Returns true if the live Job has the desired inputs and did not run against data that has since been replaced. */
+function hasDesiredInputs<Spec>({ desired, recorded }: JobState<Spec>, { metadata }: KubeObject): boolean {
+  const liveInputs = parseJobInputs(metadata.annotations?.[Annotation.key]);
+  const isForReplacedData = recorded !== undefined && isInvalidatedForNewData(recorded, metadata.uid ?? '');
+  return liveInputs !== undefined && !isForReplacedData && changedJobInputs(liveInputs, desired, recorded).length === 0;
+}
+
+/**
+ * Returns true if the live Job has other inputs and invalidates the recorded run. It does not if it has another owner,
+ * or if it finished against a database that has since been replaced.
+ */
+function supersedesRecordedRun<Spec>(job: JobState<Spec>, live: KubeObject): boolean {
+  const { scope, resource, desired, pods } = job;
+  if (hasDesiredInputs(job, live) || !isOwned(live, buildManagedObject(scope, resource, resource.id))) return false;
   const { database } = parseJobInputs(live.metadata.annotations?.[Annotation.key]) ?? {};
   const isForOtherDatabase =
     database !== undefined && desired['database'] !== undefined && database !== desired['database'];
-  const isFinished = isJobFinished(live) || hasJobPodSucceeded(live, pods);
-  return isForOtherDatabase && isFinished ? undefined : live;
+  return !isForOtherDatabase || !(isJobFinished(live) || hasJobPodSucceeded(live, pods));
 }
 
-function describeRunReason(recorded: JobInputs | undefined, changed: readonly string[]): string {
+function describeRunReason<Spec>({ recorded, desired }: JobState<Spec>): string {
   if (recorded === undefined) return 'no successful run of the Job is recorded';
+  const changed = changedJobInputs(stripInvalidationMarker(recorded), desired);
   if (changed.length > 0) return `its inputs have changed (${changed.join(', ')})`;
   return isInvalidatedForNewData(recorded)
     ? 'the data was replaced or restored after the Job last ran'
     : 'another run of the Job was started after the last successful run';
 }
 
-function succeededObservation(involvedObject: Observation['involvedObject']): Observation {
-  return {
-    health: 'ready',
-    completed: true,
-    reason: 'Succeeded',
-    message: `Job/${involvedObject.name} has succeeded`,
-    involvedObject,
-  };
+function observeSuccess<Spec>(
+  job: JobState<Spec>,
+  live: KubeObject | undefined,
+  checkpointPatch: CheckpointPatch,
+): Observation {
+  const { involvedObject } = job;
+  const message = `Job/${involvedObject.name} has succeeded`;
+  const repair = repairJobMetadata(job, live);
+  return { health: 'ready', completed: true, reason: 'Succeeded', message, involvedObject, checkpointPatch, ...repair };
 }
 
 /** Returns an observation for a managed resource that is progressing and needs no action. */
@@ -408,8 +425,7 @@ export function waitingObservation(
 
 /** Reverts drift in the labels and the ownership of a Job. It uses a metadata patch and never sends the spec again. */
 function repairJobMetadata<Spec>(
-  scope: RenderContext<Spec>,
-  resource: ManagedResource<Spec>,
+  { scope, resource }: JobState<Spec>,
   live: KubeObject | undefined,
 ): Partial<Observation> {
   if (live === undefined || live.metadata.deletionTimestamp !== undefined) return {};

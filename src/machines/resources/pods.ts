@@ -194,39 +194,8 @@ function diagnosePod(pod: KubeObject): PodFailure | undefined {
   const podRef = `Pod/${pod.metadata.name}`;
   const { since } = podReadinessTimes(pod);
   for (const container of [...(status.initContainerStatuses ?? []), ...(status.containerStatuses ?? [])]) {
-    const { waiting, terminated } = container.state ?? {};
-    const last = container.lastState?.terminated;
-    if (waiting?.reason === crashLoopBackOff && last === undefined)
-      return {
-        reason: crashLoopBackOff,
-        message: `${podRef}: ${crashLoopBackOff}${describeWaiting(container, waiting.message)}`,
-        quotedMessages: [waiting.message],
-        involvedObject,
-        since,
-      };
-    // A crash loop gets the same message in every phase, so that restarts and back-off changes do not cause status
-    // updates.
-    if (waiting?.reason === crashLoopBackOff || isUnreadySinceCrash(container, since))
-      return { ...describeCrashLoop(podRef, container), involvedObject, since };
-    if (waiting?.reason !== undefined && !['ContainerCreating', 'PodInitializing'].includes(waiting.reason)) {
-      const previousExit = last === undefined ? '' : `; the previous container ${describeExit(last)}`;
-      return {
-        reason: waiting.reason,
-        message: `${podRef}: ${waiting.reason}${describeWaiting(container, waiting.message)}${previousExit}`,
-        quotedMessages: [waiting.message, last?.message],
-        involvedObject,
-        since,
-      };
-    }
-    if (terminated !== undefined && terminated.exitCode !== 0) {
-      return {
-        reason: terminated.reason ?? 'Error',
-        message: `${podRef} ${describeExit(terminated)}`,
-        quotedMessages: [terminated.message],
-        involvedObject,
-        since,
-      };
-    }
+    const failure = diagnoseContainer(podRef, container, since);
+    if (failure !== undefined) return { ...failure, involvedObject, since };
   }
   if (status.phase === 'Failed') {
     const reason = status.reason ?? 'Failed';
@@ -244,6 +213,42 @@ function diagnosePod(pod: KubeObject): PodFailure | undefined {
       message: `${podRef} cannot be scheduled: ${scheduled.message ?? 'no reason reported'}`,
       involvedObject,
       since: Date.parse(scheduled.lastTransitionTime ?? '') || undefined,
+    };
+  }
+  return undefined;
+}
+
+/** `since` is the time at which the Pod became unready, in milliseconds since the epoch. */
+function diagnoseContainer(
+  podRef: string,
+  container: ContainerStatus,
+  since: number | undefined,
+): Omit<PodFailure, 'involvedObject'> | undefined {
+  const { waiting = {}, terminated } = container.state ?? {};
+  const last = container.lastState?.terminated;
+  if (waiting.reason === crashLoopBackOff && last === undefined)
+    return {
+      reason: crashLoopBackOff,
+      message: `${podRef}: ${crashLoopBackOff}${describeWaiting(container, waiting.message)}`,
+      quotedMessages: [waiting.message],
+    };
+  // A crash loop gets the same message in every phase, so that restarts and back-off changes do not cause status
+  // updates.
+  if (waiting.reason === crashLoopBackOff || isUnreadySinceCrash(container, since))
+    return describeCrashLoop(podRef, container);
+  if (waiting.reason !== undefined && !['ContainerCreating', 'PodInitializing'].includes(waiting.reason)) {
+    const previousExit = last === undefined ? '' : `; the previous container ${describeExit(last)}`;
+    return {
+      reason: waiting.reason,
+      message: `${podRef}: ${waiting.reason}${describeWaiting(container, waiting.message)}${previousExit}`,
+      quotedMessages: [waiting.message, last?.message],
+    };
+  }
+  if (terminated !== undefined && terminated.exitCode !== 0) {
+    return {
+      reason: terminated.reason ?? 'Error',
+      message: `${podRef} ${describeExit(terminated)}`,
+      quotedMessages: [terminated.message],
     };
   }
   return undefined;

@@ -111,7 +111,7 @@ function observeMemberVolume<Spec>(
     volume.id in scope.checkpoint.volumes
   )
     return { ...observation, checkpointPatch: { volumes: { [volume.id]: undefined } } };
-  if (observation.reason === 'VolumeTerminating' && hasSurvivingCopy(scope, options)) {
+  if (observation.dataRisk === 'terminatingVolume' && hasSurvivingCopy(scope, options)) {
     const message = `PersistentVolumeClaim/${volume.name(scope)} is being deleted. The cluster member that uses this PVC keeps running until its Pod is deleted. The replacement Pod copies the data from the other members`;
     return { health: 'ready', completed: true, reason: 'Bound', message, involvedObject: observation.involvedObject };
   }
@@ -120,9 +120,8 @@ function observeMemberVolume<Spec>(
   const { events: _, ...rest }: Observation = observation;
   const isFirst = volume.id === `${options.id}-0`;
   const claimLabel = `PersistentVolumeClaim/${volume.name(scope)}`;
-  const hasKnownData = hasRecordedVolume(scope, options);
   const recorded = getRecordedDataID(scope, options);
-  const dataID = hasKnownData ? (recorded ?? uid) : uid;
+  const dataID = hasRecordedVolume(scope, options) ? (recorded ?? uid) : uid;
   const result: Observation = !isFirst
     ? rest
     : options.isRebuildable === true
@@ -132,8 +131,20 @@ function observeMemberVolume<Spec>(
   // A volume that is older than the checkpoint can hold data, even if its member is not ready.
   const isAdopted = recorded === undefined && (isFirst || cluster.recorded === undefined);
   if (recordedUid === uid || result.health === 'failed' || isAdopted) return result;
-  // Record the volume as a copy of the data only after its member is ready. Until then it is empty or holds a partial
-  // copy.
+  return recordCopyWhenReady(scope, options, volume, result, uid);
+}
+
+/** Records a new volume as a copy of the data only after its member is ready. Until then it is empty or incomplete. */
+function recordCopyWhenReady<Spec>(
+  scope: RenderContext<Spec>,
+  options: ReplicatedVolumeOptions<Spec>,
+  volume: ManagedResource<Spec>,
+  result: Observation,
+  uid: string,
+): Observation {
+  const claimLabel = `PersistentVolumeClaim/${volume.name(scope)}`;
+  const hasKnownData = hasRecordedVolume(scope, options);
+  const recordedUid = scope.checkpoint.volumes[volume.id];
   const { [volume.id]: _1, ...volumes } = result.checkpointPatch?.volumes ?? {};
   const events = [
     ...(result.events ?? []),

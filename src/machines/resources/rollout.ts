@@ -49,7 +49,7 @@ export function deploymentRolloutStatus(live: KubeObject): RolloutStatus {
   const desired = specReplicas(live);
   const { replicas = 0, updatedReplicas = 0, availableReplicas = 0 } = status;
   const isObserved = (status.observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
-  const complete = isObserved && updatedReplicas === desired && replicas === desired && availableReplicas === desired;
+  const complete = isObserved && [updatedReplicas, replicas, availableReplicas].every((count) => count === desired);
   const failedCondition = status.conditions?.find(
     (condition) =>
       (condition.type === 'ReplicaFailure' && condition.status === 'True') ||
@@ -64,8 +64,7 @@ export function deploymentRolloutStatus(live: KubeObject): RolloutStatus {
       replicas > desired ||
       // With the Recreate strategy, the old Pod is deleted before the new one is created.
       (updatedReplicas < desired && failedCondition === undefined) ||
-      progress === 'ReplicaSetUpdated' ||
-      progress === 'NewReplicaSetCreated',
+      ['ReplicaSetUpdated', 'NewReplicaSetCreated'].includes(progress),
     message: isObserved
       ? describeReplicaCounts(status, desired, 'available', updatedReplicas < replicas)
       : notObservedMessage,

@@ -1,4 +1,4 @@
-import { Builtin } from '../../kube/object.ts';
+import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { Annotation } from '../engine/annotations.ts';
 import type { ManagedResource, Observation, SecretGenerator, SecretGenerators } from '../engine/managed-resource.ts';
 import { findOwnershipConflict, isTrustedSecret, buildManagedObject } from '../engine/ownership.ts';
@@ -11,7 +11,7 @@ import {
   type CachedSecret,
 } from '../engine/render-context.ts';
 import type { SecretValueRef } from '../engine/secret-template.ts';
-import { findObjectDifference } from './applied-resource.ts';
+import { findObjectDifference, checkTerminating } from './applied-resource.ts';
 import { detectForeignFields, correctDrift } from './drift.ts';
 
 /** Returns a generator for a random alphanumeric password. With 62 symbols, 22 characters give 130 bits of entropy. */
@@ -117,85 +117,21 @@ function observeGeneratedSecret<Spec>(
   const keys = typeof options.keys === 'function' ? options.keys(scope.cr.spec, scope) : options.keys;
   const object = buildManagedObject(scope, resource, resource.id);
   const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name }) as CachedSecret | undefined;
-  if (live === undefined) {
-    const existedBefore = Object.keys(keys).some((key) => `${options.id}/${key}` in scope.checkpoint.digests);
-    const evidence = options.findDependentData?.(scope);
-    if (evidence !== undefined) {
-      return {
-        health: 'lost',
-        completed: false,
-        stalled: true,
-        reason: 'SecretLost',
-        message:
-          `Secret/${name} is missing and cannot be regenerated, because ${evidence}. ` +
-          `Restore the Secret from a backup. Required keys: ${Object.keys(keys).join(', ')}`,
-        involvedObject,
-        action: { verb: 'reclaim', type: Builtin.Secret, object },
-        // Poll, because a restored Secret may lack the labels that the watch selects.
-        requeueAt: scope.now + 10_000,
-      };
-    }
-    return {
-      health: existedBefore ? 'lost' : 'absent',
-      completed: false,
-      reason: existedBefore ? 'SecretLost' : 'Absent',
-      message: `Secret/${name} ${existedBefore ? 'was deleted and will be regenerated' : 'does not exist yet'}`,
-      involvedObject,
-      action: { verb: 'generate', type: Builtin.Secret, object, keys, isRecreation: existedBefore },
-    };
-  }
-  if (live.metadata.deletionTimestamp !== undefined) {
-    return {
-      health: 'absent',
-      completed: false,
-      reason: 'Terminating',
-      message: `Secret/${name} is being deleted`,
-      involvedObject,
-    };
-  }
-  const conflict = findOwnershipConflict(scope, resource, live, object);
+  if (live === undefined) return observeMissingSecret(scope, options, keys, object);
+  const conflict = checkTerminating(live) ?? findOwnershipConflict(scope, resource, live, object);
   if (conflict !== undefined) return conflict;
   const { reason, keys: renewed = keys, requeueAt = Infinity } = options.renewal?.(scope) ?? {};
-  const missing = Object.keys(keys).find((key) => !hasKey(live, key, keys[key]));
-  if (missing !== undefined && reason === undefined) {
-    return {
-      health: 'failed',
-      completed: false,
-      stalled: true,
-      reason: 'KeyMissing',
-      message: `Secret/${name} has no key '${missing}'. Restore the key, or delete the Secret so that the operator regenerates it`,
-      involvedObject,
-    };
-  }
-  const invalidKey = live.invalidKeys?.find((key) => isGeneratedKey(keys, key));
-  if (invalidKey !== undefined && reason === undefined) {
-    const message = `Secret/${name} was modified, and its key '${invalidKey}' ${keys['0']?.generate === 'fernet' ? invalidFernetKeyMessage : invalidValueMessage}`;
-    return { health: 'failed', completed: true, stalled: true, reason: 'SecretInvalid', message, involvedObject };
-  }
   const digestChanges = observeDigestChanges(scope, options.id, keys, name, live);
-  const resourceLabel = `${scope.kind}/${scope.name}`;
-  // A regenerated Secret also has a new value, but no other client has written to it, so it needs no confirmation.
-  const isReplaced =
-    options.encryptsData === true && digestChanges.events !== undefined && live.externallyModifiedAt !== undefined;
-  if (isReplaced && live.metadata.annotations?.[Annotation.allowAdoptionBy] !== resourceLabel) {
-    const message =
-      `The encryption key in Secret/${name} was modified. Existing data can be decrypted only with the previous key. Restore the Secret ` +
-      `from a backup. If the new key is correct, annotate Secret/${name} with ${Annotation.allowAdoptionBy}=${resourceLabel}`;
-    return { health: 'failed', completed: true, stalled: true, reason: 'KeyReplaced', message, involvedObject };
-  }
-  const rotation: Partial<Observation> | undefined =
+  // A pending renewal repairs missing and invalid values.
+  const damage =
+    (reason === undefined ? findDamagedValue(keys, live) : undefined) ??
+    (options.encryptsData && digestChanges.events ? findReplacedKey(scope, live) : undefined);
+  if (damage !== undefined) return { health: 'failed', stalled: true, involvedObject, ...damage };
+  const rotation: Partial<Observation> =
     reason === undefined
       ? planRotation(scope, options, keys, live)
       : { action: rotateAction(scope, live, renewed, reason) };
-  const difference = findObjectDifference(live, object);
-  const extraFields = detectForeignFields(live, object);
-  const uid = live.metadata.uid ?? '';
-  const apply =
-    difference === undefined
-      ? undefined
-      : ({ verb: 'apply', type: Builtin.Secret, object, uid, ...difference } as const);
-  const repair = correctDrift(scope, resource.type, live, extraFields, apply);
-  const action = rotation?.action ?? repair.action;
+  const repair = repairSecretMetadata(scope, live, object);
   return {
     health: 'ready',
     completed: true,
@@ -206,9 +142,85 @@ function observeGeneratedSecret<Spec>(
     ...digestChanges,
     ...rotation,
     ...repair,
-    checkpointPatch: { ...digestChanges.checkpointPatch, ...rotation?.checkpointPatch },
-    ...(action === undefined ? {} : { action }),
+    checkpointPatch: { ...digestChanges.checkpointPatch, ...rotation.checkpointPatch },
+    // A rotation takes precedence over a repair.
+    ...(rotation.action && { action: rotation.action }),
   };
+}
+
+/** A missing Secret is generated, unless existing data depends on its previous value. */
+function observeMissingSecret<Spec>(
+  scope: RenderContext<Spec>,
+  options: GeneratedSecretOptions<Spec>,
+  keys: SecretGenerators,
+  object: KubeObject,
+): Observation {
+  const { name } = object.metadata;
+  const involvedObject = { kind: 'Secret', name };
+  const existedBefore = Object.keys(keys).some((key) => `${options.id}/${key}` in scope.checkpoint.digests);
+  const evidence = options.findDependentData?.(scope);
+  if (evidence !== undefined) {
+    return {
+      health: 'lost',
+      completed: false,
+      stalled: true,
+      reason: 'SecretLost',
+      message:
+        `Secret/${name} is missing and cannot be regenerated, because ${evidence}. ` +
+        `Restore the Secret from a backup. Required keys: ${Object.keys(keys).join(', ')}`,
+      involvedObject,
+      action: { verb: 'reclaim', type: Builtin.Secret, object },
+      // Poll, because a restored Secret may lack the labels that the watch selects.
+      requeueAt: scope.now + 10_000,
+    };
+  }
+  return {
+    health: existedBefore ? 'lost' : 'absent',
+    completed: false,
+    reason: existedBefore ? 'SecretLost' : 'Absent',
+    message: `Secret/${name} ${existedBefore ? 'was deleted and will be regenerated' : 'does not exist yet'}`,
+    involvedObject,
+    action: { verb: 'generate', type: Builtin.Secret, object, keys, isRecreation: existedBefore },
+  };
+}
+
+type SecretDamage = Pick<Observation, 'completed' | 'reason' | 'message' | 'dataRisk'>;
+
+function findDamagedValue(keys: SecretGenerators, live: CachedSecret): SecretDamage | undefined {
+  const { name } = live.metadata;
+  const missing = Object.keys(keys).find((key) => !hasKey(live, key, keys[key]));
+  if (missing !== undefined) {
+    const message = `Secret/${name} has no key '${missing}'. Restore the key, or delete the Secret so that the operator regenerates it`;
+    return { completed: false, reason: 'KeyMissing', message, dataRisk: 'missingKey' };
+  }
+  const invalidKey = live.invalidKeys?.find((key) => isGeneratedKey(keys, key));
+  if (invalidKey === undefined) return undefined;
+  const message = `Secret/${name} was modified, and its key '${invalidKey}' ${keys['0']?.generate === 'fernet' ? invalidFernetKeyMessage : invalidValueMessage}`;
+  return { completed: true, reason: 'SecretInvalid', message, dataRisk: 'invalidValue' };
+}
+
+/** Reports a changed encryption key until the user confirms it. */
+function findReplacedKey<Spec>(scope: RenderContext<Spec>, live: CachedSecret): SecretDamage | undefined {
+  const { name, annotations } = live.metadata;
+  const resourceLabel = `${scope.kind}/${scope.name}`;
+  // A regenerated Secret also has a new value, but no other client has written to it, so it needs no confirmation.
+  if (live.externallyModifiedAt === undefined || annotations?.[Annotation.allowAdoptionBy] === resourceLabel)
+    return undefined;
+  const message =
+    `The encryption key in Secret/${name} was modified. Existing data can be decrypted only with the previous key. Restore the Secret ` +
+    `from a backup. If the new key is correct, annotate Secret/${name} with ${Annotation.allowAdoptionBy}=${resourceLabel}`;
+  return { completed: true, reason: 'KeyReplaced', message, dataRisk: 'replacedKey' };
+}
+
+function repairSecretMetadata<Spec>(
+  scope: RenderContext<Spec>,
+  live: CachedSecret,
+  object: KubeObject,
+): Partial<Observation> {
+  const difference = findObjectDifference(live, object);
+  const uid = live.metadata.uid ?? '';
+  const apply = difference && ({ verb: 'apply', type: Builtin.Secret, object, uid, ...difference } as const);
+  return correctDrift(scope, Builtin.Secret, live, detectForeignFields(live, object), apply);
 }
 
 /** Reports a request to rotate a Secret that the current spec does not use. */
@@ -292,46 +304,38 @@ function planRotation<Spec>(
   options: GeneratedSecretOptions<Spec>,
   keys: SecretGenerators,
   live: CachedSecret,
-): Partial<Observation> | undefined {
+): Partial<Observation> {
   const { rotate } = options;
-  if (rotate === undefined) return undefined;
-  const request = scope.pendingRequest('rotate');
-  const lastRotationTime = Date.parse(
-    live.metadata.annotations?.[Annotation.rotatedAt] ?? live.metadata.creationTimestamp ?? '',
-  );
-  const intervalMs = (rotate.everyHours?.(scope.cr.spec) ?? Infinity) * 3_600_000;
-  // A timestamp that is invalid or far in the future would stop scheduled rotations. A rotation overwrites it.
-  const nextRotationTime =
-    lastRotationTime <= scope.now + intervalMs || intervalMs === Infinity ? lastRotationTime + intervalMs : scope.now;
-  const target = request?.split('=')[0];
-  const separateKey = rotate.separateKeys?.find((key) => key === target);
-  const isRequestForThisSecret =
-    (target === rotate.target || separateKey !== undefined) && !hasMultipleRotationTargets(request ?? '');
-  if (isRequestForThisSecret && live.metadata.annotations?.[Annotation.rotatedFor] === request)
-    return { checkpointPatch: { handledRequests: { rotate: request } } };
-  const isRequested = isRequestForThisSecret && request !== undefined;
-  const noEffect = isRequested ? rotate.noEffectReason?.(scope.cr.spec) : undefined;
-  if (noEffect !== undefined) {
-    const event = {
-      type: 'Warning',
-      reason: 'UnknownRotation',
-      message: `The rotation request '${request}' has no effect: ${noEffect}`,
-    } as const;
-    return { checkpointPatch: { handledRequests: { rotate: request } }, events: [event] };
-  }
-  if (!isRequested && !(scope.now >= nextRotationTime))
-    return Number.isFinite(nextRotationTime) ? { requeueAt: nextRotationTime } : undefined;
-  const selected = isRequested && separateKey !== undefined ? [separateKey] : rotate.keys;
-  const selectedKeys = Object.entries(keys).filter(([key]) => selected?.includes(key) !== false);
-  const reason = isRequested
-    ? `rotation requested with the annotation ${Annotation.rotate}`
-    : `scheduled rotation (every ${intervalMs / 3_600_000} h)`;
-  return {
-    action: {
-      ...rotateAction(scope, live, Object.fromEntries(selectedKeys), reason),
-      ...(isRequested ? { nonce: request } : {}),
-    },
+  if (rotate === undefined) return {};
+  const rotateKeys = (selected: readonly string[] | undefined, reason: string) => {
+    const selectedKeys = Object.entries(keys).filter(([key]) => selected?.includes(key) !== false);
+    return rotateAction(scope, live, Object.fromEntries(selectedKeys), reason);
   };
+  const request = scope.pendingRequest('rotate') ?? '';
+  const target = request.split('=')[0];
+  const separateKey = rotate.separateKeys?.find((key) => key === target);
+  if ((target !== rotate.target && separateKey === undefined) || hasMultipleRotationTargets(request)) {
+    const hours = rotate.everyHours?.(scope.cr.spec) ?? Infinity;
+    const dueAt = nextRotationTime(live, hours * 3_600_000, scope.now);
+    if (scope.now >= dueAt) return { action: rotateKeys(rotate.keys, `scheduled rotation (every ${hours} h)`) };
+    return Number.isFinite(dueAt) ? { requeueAt: dueAt } : {};
+  }
+  const handled = { checkpointPatch: { handledRequests: { rotate: request } } };
+  if (live.metadata.annotations?.[Annotation.rotatedFor] === request) return handled;
+  const noEffect = rotate.noEffectReason?.(scope.cr.spec);
+  if (noEffect !== undefined) {
+    const message = `The rotation request '${request}' has no effect: ${noEffect}`;
+    return { ...handled, events: [{ type: 'Warning', reason: 'UnknownRotation', message }] };
+  }
+  const reason = `rotation requested with the annotation ${Annotation.rotate}`;
+  return { action: { ...rotateKeys(separateKey === undefined ? rotate.keys : [separateKey], reason), nonce: request } };
+}
+
+/** Returns the time of the next scheduled rotation, in milliseconds since the epoch. It is not finite if there is none. */
+function nextRotationTime({ metadata }: CachedSecret, intervalMs: number, now: number): number {
+  const lastRotationTime = Date.parse(metadata.annotations?.[Annotation.rotatedAt] ?? metadata.creationTimestamp ?? '');
+  // A timestamp that is invalid or far in the future would stop scheduled rotations. A rotation overwrites it.
+  return lastRotationTime <= now + intervalMs || intervalMs === Infinity ? lastRotationTime + intervalMs : now;
 }
 
 function rotateAction<Spec>(

@@ -224,109 +224,125 @@ function observeClaim<Spec>(
       involvedObject: { kind: 'StorageClass', name: desiredClass },
     };
   }
-  const willSetRecreateClaim = recorded !== undefined && setName !== undefined && hasDesiredReplicas(scope, setName);
-  if (live === undefined && !willSetRecreateClaim) {
-    const action: Action = {
-      verb: 'create',
-      type: resource.type,
-      object: { ...object, spec: persistentVolumeClaimSpec(storage) },
-    };
-    const message =
-      recorded === undefined
-        ? `${claimLabel} does not exist yet`
-        : `${claimLabel} was deleted and will be recreated with an empty volume`;
-    const health = recorded === undefined ? 'absent' : 'lost';
-    return {
-      health,
-      completed: false,
-      reason: health === 'lost' ? 'VolumeLost' : 'Absent',
-      message,
-      involvedObject,
-      action,
-    };
-  }
   if (live === undefined) {
-    const message = `${claimLabel} was deleted, and its data is no longer available`;
-    const action: Action = { verb: 'reclaim', type: Builtin.PersistentVolumeClaim, object };
-    return { health: 'lost', completed: false, reason: 'VolumeLost', message, involvedObject, action };
+    const willSetRecreateClaim = setName !== undefined && hasDesiredReplicas(scope, setName);
+    return observeMissingClaim(object, storage, recorded !== undefined, willSetRecreateClaim);
   }
   const conflict = findOwnershipConflict(scope, resource, live, object);
   const isRecreatedBySet =
     setName !== undefined && hasStatefulSet(scope, setName) && isRecreatedFromTemplate(scope, options, live, object);
   if (conflict !== undefined && !isRecreatedBySet) return conflict;
-  if (claimPhase(live) === 'Lost') {
+  const unusable = checkClaimUsable(live, desiredClass, recorded);
+  if (unusable !== undefined) return unusable;
+  const observation = {
+    ...observeBoundClaim(claimLabel, involvedObject, live),
+    ...planClaimUpdate(scope, live, object, storage),
+  };
+  const volume = { claimLabel, uid: live.metadata.uid ?? '', involvedObject };
+  return options.definesDataID === true
+    ? verifyVolumeDataID(scope, observation, volume)
+    : verifyVolumeUid(scope, options, observation, volume);
+}
+
+function observeMissingClaim(
+  object: KubeObject,
+  storage: StorageSpec,
+  existedBefore: boolean,
+  willSetRecreateClaim: boolean,
+): Observation {
+  const type = Builtin.PersistentVolumeClaim;
+  const claimLabel = `${type.kind}/${object.metadata.name}`;
+  const missing = { completed: false, involvedObject: { kind: type.kind, name: object.metadata.name } };
+  const action: Action = { verb: 'create', type, object: { ...object, spec: persistentVolumeClaimSpec(storage) } };
+  if (!existedBefore)
+    return { ...missing, health: 'absent', reason: 'Absent', message: `${claimLabel} does not exist yet`, action };
+  const lost = { ...missing, health: 'lost', reason: 'VolumeLost' } as const;
+  if (!willSetRecreateClaim)
+    return { ...lost, message: `${claimLabel} was deleted and will be recreated with an empty volume`, action };
+  const message = `${claimLabel} was deleted, and its data is no longer available`;
+  return { ...lost, message, action: { verb: 'reclaim', type, object } };
+}
+
+/** Reports a PVC that has lost its volume, is not bound or is being deleted. Returns undefined for a usable PVC. */
+function checkClaimUsable(
+  live: KubeObject,
+  desiredClass: string | undefined,
+  recordedUid: string | undefined,
+): Observation | undefined {
+  const involvedObject = { kind: 'PersistentVolumeClaim', name: live.metadata.name };
+  const claimLabel = `PersistentVolumeClaim/${live.metadata.name}`;
+  const phase = claimPhase(live) ?? 'Pending';
+  if (phase === 'Lost') {
     const message = `${claimLabel} is in phase Lost because its PersistentVolume no longer exists. Restore the PersistentVolume, or delete the PVC to start with an empty volume`;
     return { health: 'failed', completed: false, stalled: true, reason: 'VolumeLost', message, involvedObject };
   }
-  if (!isBound) {
-    const message = `${claimLabel} is ${claimPhase(live) ?? 'Pending'}: waiting for a volume of StorageClass ${desiredClass ?? '(default)'}`;
+  if (phase !== 'Bound') {
+    const message = `${claimLabel} is ${phase}: waiting for a volume of StorageClass ${desiredClass ?? '(default)'}`;
     return { health: 'progressing', completed: false, reason: 'VolumePending', message, involvedObject };
   }
-  if (live.metadata.deletionTimestamp !== undefined) {
-    const message = `${claimLabel} is being deleted, which cannot be undone. Its data will be lost when the Pod that uses it is deleted. Back up the data now`;
-    const settled = recorded === live.metadata.uid;
-    return {
-      health: 'progressing',
-      completed: settled,
-      stalled: true,
-      reason: 'VolumeTerminating',
-      message,
-      involvedObject,
-    };
-  }
-  const uid = live.metadata.uid ?? '';
-  const requestedSize = storageRequestOf(live);
-  const desiredSize = toStoredMilliValue(storage.size) ?? 0n;
-  const difference = findObjectDifference(live, object);
-  const extraFields = detectForeignFields(live, object);
-  const patch =
-    difference === undefined
-      ? undefined
-      : ({
-          verb: 'patch',
-          type: resource.type,
-          ref: refOf(live),
-          patch: metadataPatch(live, object),
-          ...difference,
-        } as const);
-  const repair = correctDrift(scope, resource.type, live, extraFields, patch);
-  const action: Action | undefined =
-    desiredSize > (toStoredMilliValue(requestedSize) ?? 0n)
-      ? {
-          verb: 'patch',
-          type: Builtin.PersistentVolumeClaim,
-          ref: { namespace: scope.namespace, name },
-          patch: { metadata: { uid }, spec: { resources: { requests: { storage: String(storage.size) } } } },
-          why: `resizing the volume from ${requestedSize ?? 'an unknown size'} to ${storage.size}`,
-        }
-      : repair.action;
-  const accepted = scope.pendingRequest('acceptData');
-  const isAccepted = isDataAccepted(accepted, uid);
-  const observation: Observation = {
-    ...observeBoundClaim(claimLabel, involvedObject, live),
-    ...repair,
-    ...(action === undefined ? {} : { action }),
+  if (live.metadata.deletionTimestamp === undefined) return undefined;
+  const message = `${claimLabel} is being deleted, which cannot be undone. Its data will be lost when the Pod that uses it is deleted. Back up the data now`;
+  const terminating = { reason: 'VolumeTerminating', dataRisk: 'terminatingVolume', stalled: true } as const;
+  return {
+    health: 'progressing',
+    completed: recordedUid === live.metadata.uid,
+    ...terminating,
+    message,
+    involvedObject,
   };
-  if (options.definesDataID !== true) {
-    if (options.contentDescription !== undefined && recorded !== undefined && recorded !== uid && !isAccepted) {
-      const message =
-        `${claimLabel} is a new volume (${uid}) that lacks the ${options.contentDescription} of the previous volume (${recorded}). Restore the files, and then ` +
-        `annotate ${scope.kind}/${scope.name} with openstack.k8s.io/accept-data=${uid}=restored. To continue without the files, use the value ${uid}=empty`;
-      return { health: 'failed', completed: true, stalled: true, reason: 'VolumeReplaced', message, involvedObject };
-    }
+}
+
+/** Plans the expansion of the volume, or else the repair of its metadata. */
+function planClaimUpdate<Spec>(
+  scope: RenderContext<Spec>,
+  live: KubeObject,
+  object: KubeObject,
+  { size }: StorageSpec,
+): Partial<Observation> {
+  const target = { verb: 'patch', type: Builtin.PersistentVolumeClaim, ref: refOf(live) } as const;
+  const difference = findObjectDifference(live, object);
+  const metadataAction = difference && { ...target, patch: metadataPatch(live, object), ...difference };
+  const repair = correctDrift(scope, target.type, live, detectForeignFields(live, object), metadataAction);
+  const requestedSize = storageRequestOf(live);
+  if ((toStoredMilliValue(size) ?? 0n) <= (toStoredMilliValue(requestedSize) ?? 0n)) return repair;
+  const patch = {
+    metadata: { uid: live.metadata.uid ?? '' },
+    spec: { resources: { requests: { storage: String(size) } } },
+  };
+  const why = `resizing the volume from ${requestedSize ?? 'an unknown size'} to ${size}`;
+  return { ...repair, action: { ...target, patch, why } };
+}
+
+interface BoundVolume {
+  readonly claimLabel: string;
+  readonly uid: string;
+  readonly involvedObject: Observation['involvedObject'];
+}
+
+/**
+ * Records the UID of a volume that does not define the data ID. The replacement of a volume with a `contentDescription`
+ * needs the user's confirmation. Any other replacement causes a warning Event.
+ */
+function verifyVolumeUid<Spec>(
+  scope: RenderContext<Spec>,
+  options: VolumeOptions<Spec>,
+  observation: Observation,
+  { claimLabel, uid, involvedObject }: BoundVolume,
+): Observation {
+  const recorded = scope.checkpoint.volumes[options.id];
+  const checkpointPatch = { volumes: { [options.id]: uid } };
+  const accepted = scope.pendingRequest('acceptData');
+  if (isDataAccepted(accepted, uid))
+    return { ...observation, checkpointPatch: { ...checkpointPatch, handledRequests: { acceptData: accepted } } };
+  if (recorded === undefined || recorded === uid) return { ...observation, checkpointPatch };
+  if (options.contentDescription === undefined) {
     const message = `${claimLabel} is a new volume (${uid}). The data of the previous volume (${recorded}) is lost`;
-    return {
-      ...observation,
-      checkpointPatch: {
-        volumes: { [options.id]: uid },
-        ...(isAccepted ? { handledRequests: { acceptData: accepted } } : {}),
-      },
-      ...(recorded === undefined || recorded === uid || isAccepted
-        ? {}
-        : { events: [{ type: 'Warning', reason: 'VolumeReplaced', message }] }),
-    };
+    return { ...observation, checkpointPatch, events: [{ type: 'Warning', reason: 'VolumeReplaced', message }] };
   }
-  return verifyVolumeDataID(scope, observation, { claimLabel, uid, involvedObject });
+  const message =
+    `${claimLabel} is a new volume (${uid}) that lacks the ${options.contentDescription} of the previous volume (${recorded}). Restore the files, and then ` +
+    `annotate ${scope.kind}/${scope.name} with openstack.k8s.io/accept-data=${uid}=restored. To continue without the files, use the value ${uid}=empty`;
+  return { health: 'failed', completed: true, stalled: true, reason: 'VolumeReplaced', message, involvedObject };
 }
 
 /**
@@ -336,11 +352,7 @@ function observeClaim<Spec>(
 export function verifyVolumeDataID<Spec>(
   scope: RenderContext<Spec>,
   observation: Observation,
-  {
-    claimLabel,
-    uid,
-    involvedObject,
-  }: { readonly claimLabel: string; readonly uid: string; readonly involvedObject: Observation['involvedObject'] },
+  { claimLabel, uid, involvedObject }: BoundVolume,
 ): Observation {
   const recorded = scope.checkpoint.dataID;
   const patch = { ...observation.checkpointPatch, dataID: uid };

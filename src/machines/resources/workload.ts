@@ -259,80 +259,61 @@ function assessWorkloadHealth<Spec>(
     completedImage !== undefined && !isSameImage(completedImage, workloadImage(live)) && !isDesiredUnchanged;
   const isCompleted = completedImage === image && !isCompletionStale;
   const isLost = isCompleted && !rollout.rolling && isDegradedByPodDeletion(pods, specReplicas(live));
-  const rolloutFields = {
+  const { detail, ...problem } = diagnoseRollout(scope, type, live, { ...rollout, pods }, isCompleted);
+  return {
+    health: 'progressing',
+    completed: isCompleted,
+    reason: isCompleted && !rollout.rolling ? 'Degraded' : 'RollingOut',
+    message: `${workloadRef}: ${rollout.message}${detail === undefined ? '' : `; ${detail}`}`,
+    ...problem,
     ...(isCompletionStale ? { checkpointPatch: { completed: { [options.id]: undefined } } } : {}),
     ...(rollout.rolling ? { rollingOut: true } : {}),
     ...(isLost ? { podsLost: true } : {}),
   };
+}
+
+/** The cause of an incomplete rollout. `detail` is appended to the replica counts in the message. */
+type RolloutProblem = Partial<HealthResult> & { readonly detail?: string | undefined };
+
+/** Returns the most specific cause of an incomplete rollout. The result is empty if the rollout is only in progress. */
+function diagnoseRollout<Spec>(
+  scope: RenderContext<Spec>,
+  type: ResourceType,
+  live: KubeObject,
+  { pods, failed }: RolloutStatus & { readonly pods: readonly KubeObject[] },
+  isCompleted: boolean,
+): RolloutProblem {
   const stuck = findStuckTerminatingPod(pods, scope.now);
-  if (typeof stuck === 'object') {
-    const { reason, message, involvedObject } = stuck;
-    return {
-      health: 'progressing',
-      completed: isCompleted,
-      stalled: true,
-      reason,
-      message: `${workloadRef}: ${rollout.message}; ${message}`,
-      involvedObject,
-      ...rolloutFields,
-    };
-  }
+  if (typeof stuck === 'object')
+    return { reason: stuck.reason, detail: stuck.message, involvedObject: stuck.involvedObject, stalled: true };
   const stuckRequeue = stuck === undefined ? {} : { requeueAt: stuck };
   const podFailure = findPodFailure(pods);
   if (podFailure !== undefined) {
-    const { reason, message, involvedObject } = podFailure;
-    return {
-      health: 'progressing',
-      completed: isCompleted,
-      reason,
-      message: `${workloadRef}: ${rollout.message}; ${message}`,
-      involvedObject,
-      ...rolloutFields,
-      ...stuckRequeue,
-      ...escalatePodFailure(podFailure, scope.now, stuck),
-    };
+    const { reason, message: detail, involvedObject } = podFailure;
+    return { reason, detail, involvedObject, ...stuckRequeue, ...escalatePodFailure(podFailure, scope.now, stuck) };
   }
-  if (rollout.failed !== undefined) {
-    const { reason, message, deniedAt = Infinity } = rollout.failed;
-    const isDenied = deniedAt + admissionDenialGraceMs <= scope.now;
-    const denialRequeue = isDenied || deniedAt === Infinity ? {} : { requeueAt: deniedAt + admissionDenialGraceMs };
-    return {
-      health: 'progressing',
-      completed: isCompleted,
-      reason,
-      message: `${workloadRef}: ${rollout.message}; ${message}`,
-      ...(isDenied ? { stalled: true, ...retryPodCreation(type, live, scope.now) } : {}),
-      ...rolloutFields,
-      ...stuckRequeue,
-      ...denialRequeue,
-    };
+  if (failed !== undefined) {
+    const { reason, message: detail, deniedAt } = failed;
+    if (deniedAt === undefined) return { reason, detail, ...stuckRequeue };
+    const stalledAt = deniedAt + admissionDenialGraceMs;
+    if (scope.now < stalledAt) return { reason, detail, requeueAt: stalledAt };
+    return { reason, detail, stalled: true, ...retryPodCreation(type, live, scope.now), ...stuckRequeue };
   }
-  const reason = isCompleted && !rollout.rolling ? 'Degraded' : 'RollingOut';
   const missing = diagnoseMissingPods(scope, type, live, pods);
-  if (missing !== undefined) {
-    const { denialMessage, ...diagnosis } = missing;
-    return {
-      health: 'progressing',
-      completed: isCompleted,
-      message: `${workloadRef}: ${rollout.message}${denialMessage === undefined ? '' : `; cannot create a Pod: ${denialMessage}`}`,
-      ...(denialMessage === undefined ? { reason } : podAdmissionDenied),
-      ...diagnosis,
-      ...rolloutFields,
-      ...stuckRequeue,
-    };
-  }
-  // An unready Pod is expected during the first rollout, so the message names it only after the workload has completed
-  // once.
-  const unreadyPod = isCompleted ? findUnreadyPod(pods) : undefined;
-  const cause = unreadyPod?.uid === undefined ? undefined : scope.lookup.diagnosis(unreadyPod.uid);
-  return {
-    health: 'progressing',
-    completed: isCompleted,
-    reason,
-    message: `${workloadRef}: ${rollout.message}${unreadyPod === undefined ? '' : `; ${unreadyPod.message}`}${cause === undefined ? '' : `: ${cause}`}`,
-    ...(unreadyPod === undefined ? {} : { involvedObject: unreadyPod.involvedObject }),
-    ...(unreadyPod?.uid === undefined ? {} : { pendingDiagnosis: { uid: unreadyPod.uid, namespace: scope.namespace } }),
-    ...rolloutFields,
-    ...stuckRequeue,
-  };
+  // An unready Pod is expected during the first rollout, so it is named only after the workload has completed once.
+  if (missing === undefined) return { ...(isCompleted ? diagnoseUnreadyPod(scope, pods) : {}), ...stuckRequeue };
+  const { denialMessage, ...diagnosis } = missing;
+  const denial =
+    denialMessage === undefined ? {} : { detail: `cannot create a Pod: ${denialMessage}`, ...podAdmissionDenied };
+  return { ...denial, ...diagnosis, ...stuckRequeue };
+}
+
+function diagnoseUnreadyPod<Spec>(scope: RenderContext<Spec>, pods: readonly KubeObject[]): RolloutProblem {
+  const pod = findUnreadyPod(pods);
+  if (pod === undefined) return {};
+  const { uid, message, involvedObject } = pod;
+  if (uid === undefined) return { detail: message, involvedObject };
+  const cause = scope.lookup.diagnosis(uid);
+  const detail = cause === undefined ? message : `${message}: ${cause}`;
+  return { detail, involvedObject, pendingDiagnosis: { uid, namespace: scope.namespace } };
 }

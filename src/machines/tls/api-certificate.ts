@@ -48,7 +48,7 @@ export function apiCertificateResources(...serviceSuffixes: readonly string[]): 
     if (problem !== undefined && liveSecret === undefined) return { ...problem, health: 'blocked', completed: false };
     const observation = secret.observe(isUsable(scope, candidate) ? scope : withoutRotationRequest(scope));
     // The damaged Secret is reissued as soon as the fault of its source is resolved, so report that fault.
-    if (problem !== undefined && ['SecretInvalid', 'KeyMissing'].includes(observation.reason)) {
+    if (problem !== undefined && observation.dataRisk !== undefined) {
       const message = `Secret/${observation.involvedObject.name} is damaged and cannot be reissued: ${problem.message}`;
       return { ...observation, message, involvedObject: problem.involvedObject };
     }

@@ -1,7 +1,7 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { shortKeyID, type CertificateRequest, type ParsedCertificate } from '../engine/certificates.ts';
 import type { ManagedResource, Observation, SecretGenerators } from '../engine/managed-resource.ts';
-import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
+import { managedResourceName, type RenderContext, type CachedSecret } from '../engine/render-context.ts';
 import { generatedSecret, withoutRotationRequest, type SecretRenewal } from '../resources/secret.ts';
 import { isNodeUnreachable } from '../resources/pods.ts';
 import { mergePemBundles } from './ca-bundle.ts';
@@ -90,7 +90,7 @@ function planLeaf<Spec>(
   const { lifetime = leafCertificateLifetime } = options;
   const name = managedResourceName(scope, options.id);
   const secret = getCachedSecret(scope, name);
-  const { chain = [], caCertificates = [], hasMatchingKey = false } = secret?.certificates ?? {};
+  const { chain, caCertificates } = secret?.certificates ?? { chain: [], caCertificates: [] };
   const [leaf, issuer] = chain;
   const current = ca.certificate;
   const previous = caCertificates.filter((other) => other.pem !== current.pem && now < earliestExpiryTime([other]));
@@ -102,7 +102,7 @@ function planLeaf<Spec>(
 
   // Without a valid certificate there is no working state to preserve.
   const hasNames = (options.dnsNames?.(scope) ?? []).every((dnsName) => leaf?.dnsNames.includes(dnsName));
-  if (leaf === undefined || issuer === undefined || !hasMatchingKey || !hasNames || secret?.invalidKeys !== undefined)
+  if (leaf === undefined || issuer === undefined || !hasNames || !isIntact(secret))
     return reissue(
       'reissuing the certificate because the certificate, its private key or the CA bundle is missing or invalid',
     );
@@ -144,6 +144,11 @@ function planLeaf<Spec>(
     renewal: { requeueAt: now + pollIntervalMs },
     waiting: waitingForPod(pod, 'still uses a certificate signed by the previous CA'),
   };
+}
+
+/** Returns true if the private key matches the certificate and no value of the Secret is damaged. */
+function isIntact(secret: CachedSecret | undefined): boolean {
+  return secret?.certificates?.hasMatchingKey === true && secret.invalidKeys === undefined;
 }
 
 function leafKeys<Spec>(

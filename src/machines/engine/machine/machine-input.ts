@@ -103,7 +103,7 @@ export function aggregateStep(
   if (dependencyStatus !== undefined && incomplete.stalled !== true) return dependencyStatus;
   if (incomplete.health === 'blocked') return { ...statusDetails(incomplete), progress: 'blocked', healthy: false };
   // A terminating PVC blocks the rollout. The status must show it, because deleting the Pod would delete the data.
-  const cause = blocking.find(({ reason }) => reason === 'VolumeTerminating') ?? incomplete;
+  const cause = blocking.find(({ dataRisk }) => dataRisk === 'terminatingVolume') ?? incomplete;
   return { ...statusDetails(cause), progress: incomplete.health === 'absent' ? 'todo' : 'working', healthy: false };
 }
 

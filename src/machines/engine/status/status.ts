@@ -59,7 +59,6 @@ export function buildStatus(
   const cause = blocker === undefined ? undefined : buildCause(cr, blocker, previous?.cause, now);
   const outageInput = buildOutageInput(cr, observed, decision, now, since, blocker);
   const outages = updateOutages(previous?.outages ?? [], outageInput);
-  const { since: servingSince } = observed.availability;
   return {
     conditions: desiredConditions.map(({ requeueAt: _, ...condition }) => {
       const old = previous?.conditions.find((candidate) => candidate.type === condition.type);
@@ -81,13 +80,7 @@ export function buildStatus(
       version: kind.plan.version,
       state: decision.state,
       since,
-      ...(!observed.availability.available || servingSince === undefined
-        ? {}
-        : { servingSince: new Date(servingSince).toISOString() }),
-      ...(Object.keys(observed.attempts).length === 0 ? {} : { attempts: observed.attempts }),
-      ...(observed.requeueAt === undefined || Object.keys(observed.attempts).length === 0
-        ? {}
-        : { retryAt: new Date(observed.requeueAt).toISOString() }),
+      ...servingAndRetryFields(observed),
       checkpoint: observed.checkpoint,
       ...(sign === undefined || Object.keys(observed.checkpoint.completed).length === 0
         ? {}
@@ -97,6 +90,16 @@ export function buildStatus(
         ...takenTransitions.filter((transition) => !isOutageTransition(transition)),
       ].slice(-maxHistoryLength),
     },
+  };
+}
+
+/** Returns the fields of `status.machine` that exist only while the resource is serving or is retrying a Job. */
+function servingAndRetryFields({ availability: { available, since }, attempts, requeueAt }: ObservedState) {
+  const isRetrying = Object.keys(attempts).length > 0;
+  return {
+    ...(available && since !== undefined ? { servingSince: new Date(since).toISOString() } : {}),
+    ...(isRetrying ? { attempts } : {}),
+    ...(isRetrying && requeueAt !== undefined ? { retryAt: new Date(requeueAt).toISOString() } : {}),
   };
 }
 
