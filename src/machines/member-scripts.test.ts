@@ -119,7 +119,7 @@ function expectedScaleDownActions({ ordinal, memberStates }: ClusterScenario): s
 
 describe.each([
   {
-    who: 'An OVN database member',
+    description: 'An OVN database member',
     script: raftScript,
     expectedWithoutData: (ordinal: number, others: ClusterScenario['memberStates']) => {
       if (ordinal > 0 || others.includes('member')) return [`forget ${ordinal}`, 'join-cluster'];
@@ -133,7 +133,7 @@ describe.each([
     ],
   },
   {
-    who: 'A RabbitMQ member',
+    description: 'A RabbitMQ member',
     script: brokerScript,
     expectedWithoutData: (ordinal: number, others: ClusterScenario['memberStates']) => [
       ...(others.includes('member') ? [`forget ${ordinal}`] : []),

@@ -89,15 +89,15 @@ describe('an admission policy', () => {
 
   it.each([
     {
-      does: 'appends a digest to each tag',
-      is: replaceInDeployments(/(:2025\.1[^"]*)"/g, `$1@sha256:${'0'.repeat(64)}"`),
+      description: 'appends a digest to each tag',
+      mutate: replaceInDeployments(/(:2025\.1[^"]*)"/g, `$1@sha256:${'0'.repeat(64)}"`),
     },
     {
-      does: 'appends a toleration',
-      is: replaceInDeployments('"tolerations":[', '"tolerations":[{"key":"b","operator":"Exists"},'),
+      description: 'appends a toleration',
+      mutate: replaceInDeployments('"tolerations":[', '"tolerations":[{"key":"b","operator":"Exists"},'),
     },
-  ])('that $does is tolerated, and the resource becomes Ready after one write', async ({ is }) => {
-    policy = is;
+  ])('that $description is tolerated, and the resource becomes Ready after one write', async ({ mutate }) => {
+    policy = mutate;
     await start();
     await cloud.apply('Memcached', 'memcached', { tolerations: [{ key: 'a', operator: 'Exists' }] });
     expect(await cloud.clock.advanceUntil(isMemcachedReady, 60_000)).toBe(true);

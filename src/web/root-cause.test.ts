@@ -21,7 +21,7 @@ describe('findRootCause', () => {
       ...(isReady
         ? {}
         : {
-            waitingFor: `${blockedBy} is what it waits for`,
+            waitingFor: `${blockedBy} is not ready`,
             cause: { kind: blockerKind, name: blockerName, reason, since: '2026-01-01T00:00:00Z', needs: 'Dependency' },
           }),
       stalled: false,
@@ -56,7 +56,7 @@ describe('findRootCause', () => {
         { kind: 'Keystone', name: 'k' },
       ],
       health: 'waiting',
-      message: 'Job/k-sync is what it waits for',
+      message: 'Job/k-sync is not ready',
       object: { kind: 'Job', name: 'k-sync' },
       reason: 'JobFailed',
       since: '2026-01-01T00:00:00Z',

@@ -12,12 +12,8 @@ import { createClusterAuthenticator } from '../../src/web/access/cluster-access.
 import { dryRunAsRequestUser } from '../../src/web/access/in-cluster.ts';
 import { mountWebUiAndApi } from '../../src/web/web.ts';
 import { silentLogger } from '../support/test-cluster.ts';
-
-const testClusterEnv = (name: string): string => process.env[`TEST_${name}`] ?? '';
-const kubectl = (...args: string[]): string =>
-  execFileSync(testClusterEnv('KUBECTL'), ['--kubeconfig', testClusterEnv('KUBECONFIG'), ...args], {
-    encoding: 'utf8',
-  });
+import { applyAll, kubectl } from './kubectl.ts';
+import { testClusterEnv } from './operator.ts';
 
 let client: HttpKubeClient;
 let operator: Operator;
@@ -39,9 +35,7 @@ beforeAll(async () => {
       metadata: { name: 'cache', namespace },
       spec: {},
     };
-    execFileSync(testClusterEnv('KUBECTL'), ['--kubeconfig', testClusterEnv('KUBECONFIG'), 'apply', '-f', '-'], {
-      input: JSON.stringify(manifest),
-    });
+    applyAll(manifest);
   }
   kubectl(
     'create',

@@ -1,7 +1,13 @@
 import { beforeAll, expect, it } from 'vitest';
 import { supportedReleases } from '../../src/machines/openstack/releases.ts';
 import { multiValuedOptions, optionNamesForFile } from '../../src/machines/openstack/forbidden-options.ts';
-import { kindByConfigFile, formatOptionVerdicts, sharedOptionsFile, type ServiceOption } from '../support/options.ts';
+import {
+  isOptionAccepted,
+  kindByConfigFile,
+  formatOptionVerdicts,
+  sharedOptionsFile,
+  type ServiceOption,
+} from '../support/options.ts';
 import { type PackageOptionList, listPackageOptions, type OsloOptionName } from './package-options.ts';
 
 const packageOf = (kind: string): string => (kind === 'Placement' ? 'openstack-placement' : kind.toLowerCase());
@@ -35,7 +41,7 @@ it('extraConfig rejects every option that a service marks as secret', () => {
     fileOptions.flatMap(([section, key, isSecret]): ServiceOption[] => (isSecret ? [[file, section, key]] : [])),
   );
   expect(secrets.length).toBeGreaterThan(60);
-  expect(formatOptionVerdicts(secrets).match(/.* admitted: .*/g)).toBeNull();
+  expect(secrets.filter(isOptionAccepted)).toEqual([]);
 });
 
 it('no rejected option can be set indirectly through an accepted option that its default references', () => {
@@ -87,5 +93,5 @@ function mergeOptions(existing: PackageOptionList, additional: PackageOptionList
 }
 
 function isAccepted(file: string, ...[section, key]: OsloOptionName): boolean {
-  return formatOptionVerdicts([[file, section, key]]).includes(' admitted: ');
+  return isOptionAccepted([file, section, key]);
 }

@@ -32,7 +32,7 @@ const kettle = defineKind(
     checkpointSecret: 'password',
     steps: {
       Filled: {
-        description: 'There is water in it.',
+        description: 'The kettle is filled.',
         resources: [
           generatedSecret<Spec>({ id: 'password', keys: { password: passwordGenerator(16) } }),
           jobResource<Spec>({ id: 'fill', inputs: (scope) => ({ image: imageFor(scope, 'kettle') }), container }),

@@ -22,7 +22,7 @@ import { formatGuardClause, type GuardClause } from '../../src/machines/engine/m
 export type InputChange =
   | { readonly field: 'step'; readonly step: string; readonly value: StepProgress }
   | { readonly field: 'lifecycle'; readonly value: LifecyclePhase }
-  | { readonly field: 'health'; readonly value: 'ill' | 'well' }
+  | { readonly field: 'health'; readonly value: 'unhealthy' | 'healthy' }
   | { readonly field: 'deletion'; readonly step: DeletionStep; readonly value: StepProgress }
   | { readonly field: 'stored'; readonly value: string };
 
@@ -270,7 +270,7 @@ function eventsFrom(kind: KindDefinition, capabilities: FaultCapabilities, input
     case 'live':
       if (isUnhealthy && !kind.stepNames.some((name) => isReverted(input, name)))
         return [
-          toEvent({ field: 'health', value: 'well' }),
+          toEvent({ field: 'health', value: 'healthy' }),
           ...stepEvents(kind.stepNames, kind.stepNames.length, (step, progress) => ({
             field: 'step',
             step,
@@ -279,7 +279,7 @@ function eventsFrom(kind: KindDefinition, capabilities: FaultCapabilities, input
           ...lifecycleChanges(input).map((to) => toEvent(to)),
         ];
       return [
-        ...(allStepsDone ? [toEvent({ field: 'health', value: 'ill' })] : []),
+        ...(allStepsDone ? [toEvent({ field: 'health', value: 'unhealthy' })] : []),
         ...stepEvents(kind.stepNames, kind.stepNames.length, (step, progress) => ({
           field: 'step',
           step,
@@ -341,8 +341,8 @@ function applyChange(input: MachineInput, change: InputChange, timing: FaultTimi
         },
       };
     case 'health': {
-      const failure = { ...createStepStatus('done', 'ill'), healthy: false };
-      return { ...input, failure: change.value === 'ill' ? failure : undefined };
+      const failure = { ...createStepStatus('done', 'unhealthy'), healthy: false };
+      return { ...input, failure: change.value === 'unhealthy' ? failure : undefined };
     }
     case 'stored':
       return input;

@@ -219,7 +219,7 @@ class PathReplayer {
         }
         return true;
       case 'health':
-        if (change.value === 'well') await this.#releaseStep('health');
+        if (change.value === 'healthy') await this.#releaseStep('health');
         else
           this.#registerUndo(
             'health',
@@ -335,7 +335,7 @@ function hasTakenEffect({ machineInput }: ObservedState, change: InputChange): b
     case 'lifecycle':
       return machineInput.lifecycle === change.value;
     case 'health':
-      return (firstUnhealthyStep(machineInput) === undefined) === (change.value === 'well');
+      return (firstUnhealthyStep(machineInput) === undefined) === (change.value === 'healthy');
     case 'step':
       return hasProgress(machineInput.steps[change.step]);
     case 'deletion':

@@ -215,7 +215,7 @@ export function registerControlPlaneScenarios(
       const secrets = await ctx.generatedSecretData();
       const uuid = valueAtPath(await ctx.getOrThrow('Nova', 'cloud-nova'), 'status.cellUUID');
       for (const { metadata } of await ctx.list('Job')) await ctx.delete('Job', metadata.name);
-      await ctx.waitFor('the Jobs are gone', async () => (await ctx.list('Job')).length === 0);
+      await ctx.waitFor('the Jobs are deleted', async () => (await ctx.list('Job')).length === 0);
       for (const ref of [...resourcesByPhase.flat(), 'OpenStackControlPlane/cloud'])
         await ctx.wipeStatus(...(ref.split('/') as [string, string]));
       await harness.crashOperator();

@@ -229,7 +229,7 @@ async function expectRemainder(row: DeletionCase, { ctx, policy, before }: Stack
   if (row.keepsCustomResources !== true) {
     for (const kind of resources)
       await ctx.waitFor(
-        `${kind} is gone`,
+        `${kind} is deleted`,
         async () => (await undefinedIfNotFound(() => ctx.get(kind, kind.toLowerCase()))) === undefined,
       );
   }

@@ -143,7 +143,7 @@ export function registerDriftScenarios(
       const secrets = await ctx.generatedSecretData();
       if (deleted !== 'status') for (const job of keystoneJobNames) await ctx.delete('Job', job);
       if (deleted !== 'status')
-        await ctx.waitFor('the Jobs are gone', async () => (await ctx.list('Job')).length === 0);
+        await ctx.waitFor('the Jobs are deleted', async () => (await ctx.list('Job')).length === 0);
       if (deleted !== 'jobs') {
         for (const [kind, name] of [
           ['Keystone', 'keystone'],

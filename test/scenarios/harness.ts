@@ -153,7 +153,7 @@ export class ScenarioContext {
   }
 
   waitForDeletion(kind: string, name: string): Promise<void> {
-    return this.waitFor(`${kind}/${name} is gone`, async () => (await this.get(kind, name)) === undefined);
+    return this.waitFor(`${kind}/${name} is deleted`, async () => (await this.get(kind, name)) === undefined);
   }
 
   /** Creates a MariaDB, a Memcached and a Keystone, and waits until they are Ready. */

@@ -330,7 +330,7 @@ export function registerCoreScenarios(
         await ctx.delete('Keystone', 'keystone');
         await ctx.waitForDeletion('Keystone', 'keystone');
         await ctx.waitForDeletion('Deployment', 'keystone-api');
-        await ctx.waitFor('the Jobs are gone', async () => (await ctx.list('Job')).length === 0);
+        await ctx.waitFor('the Jobs are deleted', async () => (await ctx.list('Job')).length === 0);
         expect(await ctx.generatedSecretData()).toEqual(secrets);
         await ctx.create('Keystone', 'keystone');
         await ctx.waitForReady('Keystone', 'keystone');

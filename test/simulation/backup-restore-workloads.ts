@@ -65,7 +65,7 @@ async function destroyNamespace(ctx: ScenarioContext): Promise<void> {
       await ctx.userClient.mergePatch(ctx.typeOf(kind), metadata, { metadata: { finalizers: null } });
   }
   await ctx.remove(Builtin.Namespace, 'cloud');
-  await ctx.waitFor('the namespace is gone', () => ctx.find(Builtin.Namespace, 'cloud') === undefined);
+  await ctx.waitFor('the namespace is deleted', () => ctx.find(Builtin.Namespace, 'cloud') === undefined);
 }
 
 async function createAll(ctx: ScenarioContext, objects: Backup['managedObjects']): Promise<void> {

@@ -222,7 +222,7 @@ const specialWorkloads: readonly SimulationWorkload[] = [
     run: async (ctx) => {
       await ctx.remove(Builtin.Namespace, 'cloud');
       await ctx.waitForDeletion(cloud);
-      await ctx.waitFor('the namespace is gone', () => ctx.find(Builtin.Namespace, 'cloud') === undefined);
+      await ctx.waitFor('the namespace is deleted', () => ctx.find(Builtin.Namespace, 'cloud') === undefined);
     },
   }),
   controlPlaneWorkload('every status lost', {

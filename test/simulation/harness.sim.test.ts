@@ -33,7 +33,7 @@ describe('the simulation', () => {
         lagMs: () => 0,
       },
     });
-    expect(report.faults.map((fault) => fault.split(' at ')[0])).toEqual(['silent', 'pause after']);
+    expect(report.faults.map(({ fault }) => fault)).toEqual(['silent', 'pause after']);
     expect(report.violations).toEqual([]);
     // Only the Job of the old image is deleted.
     expect(report.counts.get('deleted Job/cloud/keystone-db-sync')).toBe(1);

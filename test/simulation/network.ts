@@ -138,7 +138,7 @@ export class SimulatedNetwork {
       case 'very late':
         void this.#processAfter(33_000, request, run).catch(() => undefined);
         return process.receive(
-          this.#after(30_000, () => Promise.reject(new ApiError('Timeout', `${description}: no answer in time`))),
+          this.#after(30_000, () => Promise.reject(new ApiError('Timeout', `${description}: the request timed out`))),
         );
       case 'slow': {
         const response = this.#processAfter(latency, request, run);

@@ -88,7 +88,7 @@ function normalizeObject(api: SandboxApi, object: KubeObject, secrets: ReadonlyM
       .replaceAll(/pvc-[0-9a-f-]{36}/g, '<volume>')
       .replaceAll(/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g, (uid) => nameOfUid(api, uid))
       // The Job that created a database may have been replaced since.
-      .replaceAll(/(db-create|dataID)(\W+)<uid of (Job\/[^>]*-db-create|one that is gone)>/g, '$1$2<uid of its Job>')
+      .replaceAll(/(db-create|dataID)(\W+)<uid of (Job\/[^>]*-db-create|a deleted object)>/g, '$1$2<uid of its Job>')
       .replaceAll(/\b10(\.\d{1,3}){3}\b/g, (address) => nameOfAddress(api, address))
   );
 }
@@ -114,7 +114,7 @@ function sortKeys(_: string, value: unknown): unknown {
 
 function nameOfUid(api: SandboxApi, uid: string): string {
   const found = api.store.byUid(uid);
-  if (found === undefined) return '<uid of one that is gone>';
+  if (found === undefined) return '<uid of a deleted object>';
   // Pod names are random, so a Pod is identified by its owner.
   const { kind, name } = found.metadata.ownerReferences?.[0] ?? {};
   return found.kind === 'Pod' ? `<uid of a Pod of ${kind}/${name}>` : `<uid of ${found.kind}/${found.metadata.name}>`;
@@ -123,7 +123,7 @@ function nameOfUid(api: SandboxApi, uid: string): string {
 /** Returns a placeholder with the name of the Service, because cluster IPs depend on the allocation order. */
 function nameOfAddress(api: SandboxApi, address: string): string {
   const found = api.list(Builtin.Service).items.find((service) => getPath(service, 'spec', 'clusterIP') === address);
-  return `<address of ${found?.metadata.name ?? 'one that is gone'}>`;
+  return `<address of ${found?.metadata.name ?? 'a deleted object'}>`;
 }
 
 function decodeSecretData(secret: KubeObject, secrets: ReadonlyMap<string, string>): void {

@@ -122,7 +122,7 @@ export function buildLifecycleWorkloads(fixture: KindFixture): SimulationWorkloa
       run: async (ctx) => {
         await ctx.remove(Builtin.Namespace, 'cloud');
         await ctx.waitForDeletion(...prerequisites, ...resources);
-        await ctx.waitFor('the namespace is gone', () => ctx.find(Builtin.Namespace, 'cloud') === undefined);
+        await ctx.waitFor('the namespace is deleted', () => ctx.find(Builtin.Namespace, 'cloud') === undefined);
       },
     }),
     defineWorkload('status lost', {

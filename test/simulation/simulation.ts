@@ -35,7 +35,7 @@ export interface SimulationReport extends RunOutcome {
   readonly requests: number;
   readonly events: number;
   readonly steps: number;
-  readonly faults: readonly string[];
+  readonly faults: SimulatedNetwork['faults'];
   readonly log: SimulatedNetwork['log'];
 }
 
@@ -194,7 +194,7 @@ export async function runSimulation(
     requests: network.requests,
     events: network.events,
     steps: network.steps,
-    faults: network.faults.map(({ at, fault }) => `${fault} at ${at}`),
+    faults: [...network.faults],
     log: network.log,
   };
 
@@ -287,7 +287,7 @@ function createScenarioContext(
     waitForReady: async (...ids) =>
       waitFor(`${ids.join(', ')} is Ready`, () => ids.every((id) => isReady(resource(id)))),
     waitForDeletion: async (...ids) =>
-      waitFor(`${ids.join(', ')} is gone`, () => ids.every((id) => resource(id) === undefined)),
+      waitFor(`${ids.join(', ')} is deleted`, () => ids.every((id) => resource(id) === undefined)),
   };
 }
 

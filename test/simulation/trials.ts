@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import { seededRandom } from '../../src/sandbox/test-fixtures.ts';
 import { simulationCampaigns, type CampaignName, type CampaignSampleSize } from './campaigns.ts';
+import { processPauseFaults, type RequestFault, type WatchEventFault } from './faults.ts';
 import { enumerateSingleFaults, singleFaultProfile, type SingleFault } from './single-faults.ts';
 import type { BugInjection } from './operator-replicas.ts';
 import type { InjectedBug } from './injected-bugs/bug.ts';
@@ -111,6 +112,9 @@ export async function runAndDescribeFailure(trial: SimulationTrial, bug?: Inject
   return [`${trial.title}:`, ...violations, `Replay: ${replay}`].join('\n  ');
 }
 
+/** The faults after which the API server can execute a write that the operator no longer waits for. */
+const lateWriteFaults = new Set<RequestFault | WatchEventFault>(['late', 'very late', ...processPauseFaults]);
+
 const baselines = {
   single: new Map<SimulationWorkload, Promise<SimulationReport>>(),
   withStandby: new Map<SimulationWorkload, Promise<SimulationReport>>(),
@@ -132,7 +136,7 @@ async function violationsOf(
   extra: readonly string[] = [],
 ): Promise<string[]> {
   const { always = [], afterLateWrite = [] } = workload.mayDiffer ?? {};
-  const hasLateWrite = report.faults.some((fault) => /^(late|very late|pause)/.test(fault));
+  const hasLateWrite = report.faults.some(({ fault }) => lateWriteFaults.has(fault));
   const allowed = [...always, ...extra, ...(hasLateWrite ? afterLateWrite : [])];
   const isAllowed = (id: string): boolean =>
     allowed.some((entry) => id === entry || id.startsWith(`${entry}.`)) ||

@@ -78,6 +78,11 @@ export function parseOptionList(list: string): ServiceOption[] {
     });
 }
 
+/** Returns true if the CRD accepts the option in `extraConfig`. */
+export function isOptionAccepted(option: ServiceOption): boolean {
+  return validateOptions(option[0], [option])[0] === 'accepted';
+}
+
 function validateOptions(file: string, options: readonly ServiceOption[]): string[] {
   if (file === sharedOptionsFile) {
     const verdictsByFile = Object.keys(kindByConfigFile).map((configFile) => validateOptions(configFile, options));
@@ -85,7 +90,7 @@ function validateOptions(file: string, options: readonly ServiceOption[]): strin
   }
   const kind = kindByConfigFile[file] ?? '';
   const extraConfig = options.map(([, section, key]) => ({ file, section, key, value: 'some.thing' }));
-  const verdicts = options.map(() => 'admitted');
+  const verdicts = options.map(() => 'accepted');
   try {
     admitCustomResource(
       getCrdForKind(kind),
@@ -98,7 +103,7 @@ function validateOptions(file: string, options: readonly ServiceOption[]): strin
     for (const { field, message } of error.causes) {
       const index = Number(/^spec\.extraConfig\[(\d+)\]$/.exec(field)?.[1]);
       const verdict = verdictFor(kind, message);
-      if (verdict === undefined || verdicts[index] !== 'admitted') throw error;
+      if (verdict === undefined || verdicts[index] !== 'accepted') throw error;
       verdicts[index] = verdict;
     }
   }

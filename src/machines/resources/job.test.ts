@@ -176,8 +176,8 @@ describe('a Job that succeeded', () => {
     ['has succeeded after the Job failed', 'failed', [terminatedJobPod('Succeeded')], finishedJobStatus('Failed')],
   ])(
     'derives its health from the Pod before the Job controller reports it: a Pod that %s',
-    (_, is, pods, status = {}) => {
-      expect(observeSyncJob({ objects: [buildLiveSyncJob('new', status), ...pods] }).health).toBe(is);
+    (_, expectedHealth, pods, status = {}) => {
+      expect(observeSyncJob({ objects: [buildLiveSyncJob('new', status), ...pods] }).health).toBe(expectedHealth);
     },
   );
 

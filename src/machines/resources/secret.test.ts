@@ -281,12 +281,12 @@ describe('a user-provided Secret', () => {
   const own = { spec: { own: 'mine' } };
 
   it.each([
-    { description: 'not referenced', overrides: {}, is: 'ready', reason: 'NotNeeded' },
-    { description: 'missing', overrides: own, is: 'blocked', reason: 'SecretNotFound' },
+    { description: 'not referenced', overrides: {}, expectedHealth: 'ready', reason: 'NotNeeded' },
+    { description: 'missing', overrides: own, expectedHealth: 'blocked', reason: 'SecretNotFound' },
     {
       description: 'without its key',
       overrides: { ...own, objects: [buildLiveObject(Builtin.Secret, 'mine', { digests: { other: 'x' } })] },
-      is: 'blocked',
+      expectedHealth: 'blocked',
       reason: 'SecretKeyNotFound',
     },
     {
@@ -295,18 +295,18 @@ describe('a user-provided Secret', () => {
         ...own,
         objects: [buildLiveObject(Builtin.Secret, 'mine', { digests: { password: 'x' }, invalidKeys: ['password'] })],
       },
-      is: 'blocked',
+      expectedHealth: 'blocked',
       reason: 'SecretInvalid',
     },
     {
       description: 'present',
       overrides: { ...own, objects: [buildLiveObject(Builtin.Secret, 'mine', { digests: { password: 'x' } })] },
-      is: 'ready',
+      expectedHealth: 'ready',
       reason: 'Exists',
     },
-  ])('is $health if it is $description', ({ overrides, is, reason }) => {
+  ])('is $expectedHealth if it is $description', ({ overrides, expectedHealth, reason }) => {
     const observation = secret.observe(createScope(overrides));
-    expect(observation).toMatchObject({ health: is, reason });
+    expect(observation).toMatchObject({ health: expectedHealth, reason });
     expect(observation.action).toBeUndefined();
   });
 

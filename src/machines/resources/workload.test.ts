@@ -386,37 +386,37 @@ describe('a DaemonSet', () => {
   };
 
   it.each([
-    { description: 'one Pod on each node', status: rolledOut, is: 'ready', counts: [2, 2] },
+    { description: 'one Pod on each node', status: rolledOut, expectedHealth: 'ready', counts: [2, 2] },
     {
       description: 'a node without a ready Pod',
       status: { ...rolledOut, numberAvailable: 1 },
-      is: 'progressing',
+      expectedHealth: 'progressing',
       counts: [1, 2],
     },
     {
       description: 'a node with an outdated Pod',
       status: { ...rolledOut, updatedNumberScheduled: 1 },
-      is: 'progressing',
+      expectedHealth: 'progressing',
       counts: [1, 2],
     },
     {
       description: 'an unobserved generation',
       status: { ...rolledOut, observedGeneration: 1 },
-      is: 'progressing',
+      expectedHealth: 'progressing',
       counts: [],
     },
     {
       description: 'no eligible node',
       status: { observedGeneration: 2 },
-      is: 'ready',
+      expectedHealth: 'ready',
       counts: [],
       data: ['openstack.k8s.io/network=ns.a'],
     },
-  ])('with $description is $health', ({ status, is, counts, data = [] }) => {
+  ])('with $description is $expectedHealth', ({ status, expectedHealth, counts, data = [] }) => {
     const observation = daemonSetUnderTest.observe(
       workloadRenderContext({ objects: [buildLiveWorkload(daemonSetUnderTest, {}, status)] }),
     );
-    expect(observation).toMatchObject({ health: is, message: mentioning('DaemonSet/a-api', ...data) });
+    expect(observation).toMatchObject({ health: expectedHealth, message: mentioning('DaemonSet/a-api', ...data) });
     expect(numbersIn(observation.message)).toEqual(counts);
   });
 });

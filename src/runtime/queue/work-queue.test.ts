@@ -212,8 +212,8 @@ describe('WorkQueue, per-group limits', () => {
   });
 
   it.each([
-    { beside: 'an occasionally active group', hasNeighbor: true, busy: 1 },
-    { beside: 'no other group', hasNeighbor: false, busy: 8 },
+    { description: 'an occasionally active group', hasNeighbor: true, busy: 1 },
+    { description: 'no other group', hasNeighbor: false, busy: 8 },
   ])('gives a constantly busy group $busy of 16 workers alongside $neighbor', async ({ hasNeighbor, busy }) => {
     queue = new WorkQueue({ clock, groupOf, workers: 16 });
     const work = async (): Promise<void> => {

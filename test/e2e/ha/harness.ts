@@ -99,6 +99,8 @@ export function runNodeJoinScript(...args: readonly (string | number)[]): void {
 
 export interface HaFault {
   readonly description: string;
+  /** If true, exactly one Galera member must have client sessions after the recovery. */
+  readonly canAffectMariaDB: boolean;
   readonly inject: () => unknown;
   /** How long the fault lasts before `revert` is called. */
   readonly durationSeconds?: number;
@@ -116,7 +118,7 @@ export async function expectFaultsTolerated(windowSeconds: number, faults: reado
   const longOutages: string[] = [];
   const times: { description: string; start: number; injectedAt: number; readyAt: number }[] = [];
   const firstStart = Date.now();
-  for (const { description, inject: injectFault, durationSeconds = 0, revert, pod } of faults) {
+  for (const { description, canAffectMariaDB, inject: injectFault, durationSeconds = 0, revert, pod } of faults) {
     const start = Date.now();
     await injectFault();
     const injectedAt = Date.now();
@@ -124,7 +126,7 @@ export async function expectFaultsTolerated(windowSeconds: number, faults: reado
     await revert?.();
     if (pod !== undefined) await waitForCondition(controlPlaneNamespace, `pod/${pod}`, 'Ready');
     const readyAt = pod === undefined ? await waitForStableReady(600) : Date.now();
-    if (/mariadb|node/.test(description)) {
+    if (canAffectMariaDB) {
       const writers = await waitFor('a session', 30, async () => (await countMembersWithSessions()) || false);
       expect.soft(writers, description).toBe(1);
     }

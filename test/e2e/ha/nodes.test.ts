@@ -85,7 +85,13 @@ it('stays available when two nodes can reach each other but not the API server',
   };
   await scale(3);
   await expectFaultsTolerated(nodeFailoverSeconds, [
-    { description, durationSeconds: 120, inject: changeFirewallRules('-I'), revert: changeFirewallRules('-D') },
+    {
+      description,
+      canAffectMariaDB: true,
+      durationSeconds: 120,
+      inject: changeFirewallRules('-I'),
+      revert: changeFirewallRules('-D'),
+    },
   ]);
   await scale(2);
 });
@@ -95,7 +101,11 @@ it('stays available when any single Pod is killed', async () => {
     kubectl(['delete', 'pod', '-n', controlPlaneNamespace, pod, '--grace-period=1', kubectlTimeoutFlag(60)]);
   await expectFaultsTolerated(
     failoverWindowSeconds,
-    (await listComponentPods()).map((pod) => ({ description: `${pod} killed`, inject: () => kill(pod) })),
+    (await listComponentPods()).map((pod) => ({
+      description: `${pod} killed`,
+      canAffectMariaDB: pod.includes('mariadb'),
+      inject: () => kill(pod),
+    })),
   );
 });
 
@@ -106,6 +116,7 @@ it('stays available when the process of any single container is killed', async (
         { containers: { name: string }[] } | undefined;
       return (spec?.containers ?? []).map((container) => ({
         description: `${container.name} of ${pod} crashed`,
+        canAffectMariaDB: pod.includes('mariadb'),
         pod,
         inject: () => crashPodContainer(pod, container.name, killContainerProcesses),
       }));
@@ -120,6 +131,7 @@ it.each(clusters)('gives each member of %s a new volume with all data after it l
     failoverWindowSeconds,
     members.map((member) => ({
       description: `volume of ${member} lost`,
+      canAffectMariaDB: member.includes('mariadb'),
       inject: async () => {
         // Wipe the volumes that were released earlier.
         if (member.endsWith('-0')) runNodeJoinScript(...workerNodeNumbers);
@@ -135,6 +147,7 @@ it('stays available when any node loses power for five minutes, including the no
   const leaderNode = Number(nodeOf(await getObject(operatorNamespace, 'pod', before)).replace('node', ''));
   const powerFailure = (node: number) => ({
     description: `node${node}${node === leaderNode ? ', which runs the operator leader,' : ''} has no power`,
+    canAffectMariaDB: true,
     durationSeconds: 300,
     inject: () => runNodeJoinScript('--power-off', node),
     revert: () => runNodeJoinScript(node),
@@ -152,6 +165,7 @@ it('stays available when a node is disconnected from the network', async () => {
   await expectFaultsTolerated(nodeFailoverSeconds, [
     {
       description: 'node3 is disconnected',
+      canAffectMariaDB: true,
       durationSeconds: 120,
       inject: setLinkState('down'),
       revert: setLinkState('up'),
@@ -162,6 +176,7 @@ it('stays available when a node is disconnected from the network', async () => {
 it('stays available while each node is drained', async () => {
   const drain = (node: number) => ({
     description: `node${node} is drained`,
+    canAffectMariaDB: true,
     inject: () => kubectl(['drain', `node${node}`, '--ignore-daemonsets', '--delete-emptydir-data', '--timeout=600s']),
     revert: () => kubectl(['uncordon', `node${node}`]),
   });

@@ -116,7 +116,7 @@ export function createDataSafetyChecker(ctx: InvariantContext): InvariantChecker
       for (const key of secretData.keys()) {
         const [namespace = '', name = ''] = key.split('/').slice(1);
         if (key.startsWith('Secret/') && findStoredObject(ctx, Builtin.Secret, namespace, name) === undefined)
-          ctx.reportViolation('I5', `Secret/${name} is gone at the end`);
+          ctx.reportViolation('I5', `Secret/${name} no longer exists at the end`);
       }
     },
   };

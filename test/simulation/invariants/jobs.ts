@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { Builtin, type KubeObject } from '../../../src/kube/object.ts';
 import { Annotation, Label } from '../../../src/machines/engine/annotations.ts';
 import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
@@ -29,6 +30,12 @@ const identityByJobId: Readonly<Record<string, (job: KubeObject) => string | und
   'cell-setup': (job) => getJobEnvValue(job, 'CELL'),
 };
 
+/** Identifies a Job run by its input, which is usually the image, and by the data that it ran on. */
+interface RunIdentity {
+  readonly input: string;
+  readonly dataId: string;
+}
+
 /** The kinds that must have been Ready before a Job or workload is created, if its resource depends on them. */
 const requiredDependencies: Readonly<Record<'database' | 'catalog' | 'workload', readonly string[]>> = {
   database: ['MariaDB'],
@@ -44,7 +51,7 @@ const workloadKinds: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSe
  */
 export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
   /** Maps each Job key to the identity of its last successful run. */
-  const lastSuccessfulRuns = new Map<string, string>();
+  const lastSuccessfulRuns = new Map<string, RunIdentity>();
   /** Maps each Job key to the inputs that the operator annotated on its last successful run. */
   const lastSuccessfulInputs = new Map<string, string>();
   /**
@@ -87,8 +94,10 @@ export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
     const kind = findManagingKind(ctx, object);
     return kind !== undefined && isDatabaseJob(kind, componentOf(object));
   };
-  const runIdentityOf = (object: KubeObject) =>
-    `${normalizeServiceImage((identityByJobId[componentOf(object)] ?? firstContainerImage)(object) ?? '')} on ${dataIdOf(object)}`;
+  const runIdentityOf = (object: KubeObject): RunIdentity => ({
+    input: normalizeServiceImage((identityByJobId[componentOf(object)] ?? firstContainerImage)(object) ?? ''),
+    dataId: dataIdOf(object),
+  });
 
   /**
    * Returns the `Kind/name` of each dependency of a Job or workload. It combines `requiredDependencies` with those that
@@ -126,17 +135,17 @@ export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
     if (
       !invalidatedJobs.has(job) &&
       componentOf(object) in identityByJobId &&
-      lastSuccessfulRuns.get(job) === runIdentityOf(object)
+      isDeepStrictEqual(lastSuccessfulRuns.get(job), runIdentityOf(object))
     )
       ctx.reportViolation(
         'I3',
-        `${formatKindAndName(object)} runs again with ${runIdentityOf(object)}, which had succeeded`,
+        `${formatKindAndName(object)} runs again with ${JSON.stringify(runIdentityOf(object))}, which had succeeded`,
       );
     if (!invalidatedJobs.has(job) && !isCleanUp && lastSuccessfulInputs.get(job) === key)
       ctx.reportViolation('I3', `${formatKindAndName(object)} runs again for ${key}, which had succeeded`);
     const hasDifferentInputs =
       componentOf(object) in identityByJobId
-        ? lastSuccessfulRuns.get(job) !== runIdentityOf(object)
+        ? !isDeepStrictEqual(lastSuccessfulRuns.get(job), runIdentityOf(object))
         : lastSuccessfulInputs.get(job) !== key;
     if (hasDifferentInputs) invalidatedJobs.add(job);
     if (!isCleanUp && usesDatabase(object)) {
@@ -224,9 +233,11 @@ export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
         type !== 'DELETED' &&
         firstContainerImage(object) !== (previous && firstContainerImage(previous));
       if (changesImage && kind.managedResources.some((managed) => managed.id === 'db-sync')) {
-        const [schemaImage = '', data] =
-          lastSuccessfulRuns.get(`${resourceKeyOf(object)}/db-sync`)?.split(' on ') ?? [];
-        if (data !== dataIdOf(object) || !isImageCompatibleWithSchema(firstContainerImage(object) ?? '', schemaImage))
+        const schemaRun = lastSuccessfulRuns.get(`${resourceKeyOf(object)}/db-sync`);
+        if (
+          schemaRun?.dataId !== dataIdOf(object) ||
+          !isImageCompatibleWithSchema(firstContainerImage(object) ?? '', schemaRun.input)
+        )
           ctx.reportViolation(
             'I1',
             `${formatKindAndName(object)} has ${firstContainerImage(object)} before its schema was created`,
