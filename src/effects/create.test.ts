@@ -116,7 +116,7 @@ describe('createObject', () => {
   it.each([
     { description: 'the Secret', data: undefined, expectedTerms: ['Secret/s'] },
     { description: 'its key', data: { other: 'eA==' }, expectedTerms: ['Secret/s', 'password'] },
-  ])('writes nothing if $missing is missing', async ({ data, expectedTerms }) => {
+  ])('writes nothing if $description is missing', async ({ data, expectedTerms }) => {
     const ctx = createTestEffectContext();
     if (data !== undefined) await ctx.admin.create(Builtin.Secret, buildSecret('s', data));
     const files = { f: [{ secret: 's', key: 'password', encoding: 'ini' } as const] };

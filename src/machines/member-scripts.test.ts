@@ -146,7 +146,7 @@ describe.each([
       ['leaves while another is down', ' && all_run;', ';'],
     ],
   },
-])('$subject', ({ script, expectedWithoutData, injectedBugs }) => {
+])('$description', ({ script, expectedWithoutData, injectedBugs }) => {
   const expectedActions = (scenario: ClusterScenario) =>
     scenario.hasData
       ? expectedScaleDownActions(scenario)

@@ -136,9 +136,9 @@ describe('A Gateway in front of APIs with TLS', () => {
   }
 
   it.each([
-    { back: 'when TLS is disabled', finalMode: 'none', revert: () => applyExposure(exposure) },
+    { fallback: 'when TLS is disabled', finalMode: 'none', revert: () => applyExposure(exposure) },
     {
-      back: 'when backendTLS is false',
+      fallback: 'when backendTLS is false',
       finalMode: 'Preferred',
       revert: () => applyExposure({ ...exposure, gateway: { ...gateway, backendTLS: false } }, tls),
     },

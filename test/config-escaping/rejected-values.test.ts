@@ -16,7 +16,7 @@ const rows = hostileValues.flatMap(({ description, value, rejected }) =>
 );
 
 it.each(rows.filter(({ value }) => value.isWellFormed()))(
-  'the $encoding encoding rejects $description',
+  'the $as encoding rejects $description',
   async ({ value, as }) => {
     await expectRejected(as, Buffer.from(value));
   },

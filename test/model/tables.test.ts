@@ -13,7 +13,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('$na
   it.each(
     rows.map((row) => ({
       ...row,
-      facts: JSON.stringify([row.doneUpTo, row.override, row.lifecycle, row.deletionDoneUpTo]),
+      input: JSON.stringify([row.doneUpTo, row.override, row.lifecycle, row.deletionDoneUpTo]),
     })),
   )('settles in $expectedState from $storedState with $input', (row) => {
     const { state, transitions } = nextStateFrom(

@@ -187,7 +187,7 @@ describe('a secret value', () => {
       expectedError: 'has a lone surrogate',
       symptom: 'causes a URIError that is retried forever',
     },
-  ] as const)('is rejected as $encoding if it $problem, which otherwise $symptom', ({ value, encoding }) => {
+  ] as const)('is rejected as $encoding if it $expectedError, which otherwise $symptom', ({ value, encoding }) => {
     expect(() => render(secret(encoding, '', ''), value)).toThrow(TerminalError);
     expect(() => render(secret(encoding, '', ''), value)).toThrow('Secret/s');
     expect(() => render(secret(encoding, '', ''), value)).toThrow(/\bk\b/);

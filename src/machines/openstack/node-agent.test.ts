@@ -68,7 +68,7 @@ describe('privileged node agent', () => {
       expectedMentions: [`DaemonSet/${'a'.repeat(61)}-switch`, `openstack.k8s.io/network=ns.${'a'.repeat(61)}`, '63'],
     },
   ])(
-    'is disabled if $displayName, completes its step and reports the reason',
+    'is disabled if $description, completes its step and reports the reason',
     ({ context, reason, expectedMentions }) => {
       const observation = agent.observe(context);
       expect(observation).toMatchObject({ health: 'ready', completed: true, reason });

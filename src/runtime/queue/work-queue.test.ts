@@ -214,7 +214,7 @@ describe('WorkQueue, per-group limits', () => {
   it.each([
     { description: 'an occasionally active group', hasNeighbor: true, busy: 1 },
     { description: 'no other group', hasNeighbor: false, busy: 8 },
-  ])('gives a constantly busy group $busy of 16 workers alongside $neighbor', async ({ hasNeighbor, busy }) => {
+  ])('gives a constantly busy group $busy of 16 workers alongside $description', async ({ hasNeighbor, busy }) => {
     queue = new WorkQueue({ clock, groupOf, workers: 16 });
     const work = async (): Promise<void> => {
       for (let key = await queue.get(); key !== undefined; key = await queue.get()) {

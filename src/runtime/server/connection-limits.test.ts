@@ -49,7 +49,7 @@ describe('an HTTP server with connection limits', () => {
     { description: 'sends nothing', request: '' },
     { description: 'does not finish its headers', request: 'GET / HTTP/1.1\r\nHost: x\r\n' },
     { description: 'does not finish its body', request: 'POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\n1' },
-  ])('closes a connection that $behavior', async ({ request }) => {
+  ])('closes a connection that $description', async ({ request }) => {
     await listen({ headerTimeoutMs: 100, requestTimeoutMs: 100, idleTimeoutMs: 300 });
     const { received } = await open('127.0.0.2', request);
     await received;

@@ -143,7 +143,7 @@ describe('Fernet key retention', () => {
       options: [configOption('receipt', 'expiration', '604800')],
       keys: 5,
     },
-  ])('keeps $keys daily keys if $scenario', ({ options, keys }) => {
+  ])('keeps $keys daily keys if $description', ({ options, keys }) => {
     const spec = { fernetKeyRotationInterval: 24, extraConfig: options };
     expect(requiredFernetKeyCount(spec)).toBe(keys);
     expect(renderConfig({ extraConfig: options })['fernet_tokens']?.['max_active_keys']).toBe(String(keys));
