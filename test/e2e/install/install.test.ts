@@ -7,7 +7,7 @@ import {
   uninstallOperator,
 } from '../support/cluster.ts';
 import { dumpClusterState } from '../support/dump.ts';
-import { getObject, kubectl, listObjects, kubectlTimeoutFlag } from '../support/kubectl.ts';
+import { getObject, kubectl, listObjects, kubectlTimeoutFlag, waitFor } from '../support/kubectl.ts';
 import { commandsUnderHeadings, helmInstallCommands, createDocsShell, type DocsShell } from '../support/docs-shell.ts';
 
 const namespace = 'installed';
@@ -20,6 +20,8 @@ let initialObjects: ReadonlySet<string>;
 describe('The documented installation commands', () => {
   beforeAll(async () => {
     await uninstallOperator();
+    // The kubelet creates its Lease a few seconds after the node is Ready. It must be part of the initial state.
+    await waitFor('the Lease of the node', 60, async () => (await listObjects('kube-node-lease', 'leases')).length > 0);
     initialObjects = await listAllObjects();
     shell = await createDocsShell();
   }, 600_000);
