@@ -39,9 +39,8 @@ export async function* watchWithFaults<T extends KubeObject>(
   const stop = (): void => abortController.abort();
   if (signal?.aborted === true) stop();
   else signal?.addEventListener('abort', stop, { once: true });
-  const events = server
-    .watch(type as ResourceType<T>, { ...options, signal: abortController.signal })
-    [Symbol.asyncIterator]();
+  const stream = server.watch(type as ResourceType<T>, { ...options, signal: abortController.signal });
+  const events = stream[Symbol.asyncIterator]();
   try {
     for (;;) {
       const next = await process.receive(events.next());
