@@ -35,7 +35,8 @@ async function readinessStatus(port?: number): Promise<number> {
       ? server.rewriteForHost(rewritten)
       : rewritten.replaceAll('mariadb.ns.svc:3306', `127.0.0.1:${port}`);
   });
-  for (const file of ['glance-api.conf', 'ready.py']) writeFileSync(join(folder, file), files[file] ?? '');
+  for (const file of ['glance-api.conf', 'ready.py', 'ready.json'])
+    writeFileSync(join(folder, file), files[file] ?? '');
   const command = [process.env['TEST_PYTHON'] ?? '', '-c', probe];
   const { code, stdout, stderr } = await runSubprocess(command, '', { PYTHONPATH: folder });
   if (code !== 0) throw new Error(stderr);

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { barbican } from '../../src/machines/kinds/barbican.ts';
@@ -5,7 +6,6 @@ import { renderTemplate } from '../../src/machines/engine/secret-template.ts';
 import { glance } from '../../src/machines/kinds/glance/index.ts';
 import { keystone } from '../../src/machines/kinds/keystone/index.ts';
 import { supportedReleases } from '../../src/machines/openstack/releases.ts';
-import { createCellScript } from '../../src/machines/kinds/nova/cell-scripts.ts';
 import { computeVersionCheckScript } from '../../src/machines/kinds/nova/upgrade.ts';
 import { placement } from '../../src/machines/kinds/placement.ts';
 import { acceptedBrokerUrls } from '../support/broker-urls.ts';
@@ -49,6 +49,7 @@ describe.each(upgrades)('OpenStack $to', ({ from, to }) => {
   );
 
   it('connects the Nova cell to the configured external broker', async () => {
+    const createCellScript = readFileSync('src/machines/kinds/nova/scripts/create_cell.sh', 'utf8');
     const template = /--transport-url '(.*)'/.exec(createCellScript)?.[1] ?? '';
     const urls = acceptedBrokerUrls.map((url) =>
       renderTemplate([{ secret: 's', key: 'k', encoding: 'broker' }], () => url),

@@ -1,21 +1,26 @@
-# nova-manage as far as scripts of Jobs use it, on the files of $STATE: what it passes over in silence, this does, too.
-#   tables/<database>   a database that has its tables     cells    name|uuid|transport_url|database_connection
-#   reported            computes that Nova knows of        mapped   those that the cell knows
-#   back                computes that it had forgotten
-[ "$1 $2" = '--config-file /etc/nova/nova.conf' ] || { echo "which configuration: $*"; exit 1; }
+# shellcheck shell=sh
+# Stub for the nova-manage commands that Nova's Jobs use. It reproduces the cases that Nova skips without an error.
+# The state is in these files in $STATE:
+#   tables/DATABASE  Exists if the schema of the database was migrated.
+#   cells            One line per cell: name|uuid|transport_url|database_connection
+#   registered       Compute hosts that have registered with Nova.
+#   mapped           Compute hosts that are mapped to the cell.
+#   returned         Compute hosts that were deregistered and have registered again.
+[ "$1 $2" = '--config-file /etc/nova/nova.conf' ] || { echo "Unexpected configuration: $*"; exit 1; }
 shift 2
 touch "$STATE/cells" "$STATE/mapped"
-rule=+-------+--------------------------------------+
+border=+-------+--------------------------------------+
 
-option() { # name words...
-  wanted=$1; shift
-  while [ $# -gt 1 ]; do [ "$1" != "$wanted" ] || { echo "$2"; return; }; shift; done
+# option NAME ARGUMENT...: prints the value of the option NAME.
+option() {
+  name=$1; shift
+  while [ $# -gt 1 ]; do [ "$1" != "$name" ] || { echo "$2"; return; }; shift; done
 }
 
 case "$1 $2" in
   'api_db sync') mkdir -p "$STATE/tables"; touch "$STATE/tables/nova_api";;
   'db sync')
-    # Without a mapping it warns, and ends well.
+    # Without a cell0 mapping, Nova prints a warning and exits with 0.
     cell0=$(grep '^cell0|' "$STATE/cells" | sed 's|.*/\(.*\)?.*|\1|') || echo 'WARNING: cell0 mapping not found - not syncing cell0.'
     for database in $cell0 nova; do mkdir -p "$STATE/tables"; touch "$STATE/tables/$database"; done;;
   'cell_v2 map_cell0')
@@ -23,29 +28,29 @@ case "$1 $2" in
     if grep -q '^cell0|' "$STATE/cells"; then echo 'Cell0 is already setup'; exit 0; fi
     echo "cell0|00000000-0000-0000-0000-000000000000|none:///|$(option --database_connection "$@")" >>"$STATE/cells";;
   'cell_v2 list_cells')
-    echo "$rule"; echo '|  Name | UUID | Transport URL | Database Connection |'; echo "$rule"
+    echo "$border"; echo '|  Name | UUID | Transport URL | Database Connection |'; echo "$border"
     awk -F '|' '{ printf "| %s | %s | %s | %s |\n", $1, $2, $3, $4 }' "$STATE/cells"
-    echo "$rule";;
+    echo "$border";;
   'cell_v2 create_cell')
-    # A name may be taken; what is refused is the way to a cell that has it already.
-    where="$(option --transport-url "$@")|$(option --database_connection "$@")"
-    if grep -qF "$where" "$STATE/cells"; then
+    # Nova accepts a duplicate name, but rejects URLs that another cell already uses.
+    urls="$(option --transport-url "$@")|$(option --database_connection "$@")"
+    if grep -qF "$urls" "$STATE/cells"; then
       echo 'The specified transport_url and/or database_connection combination already exists for cell cell1.'; exit 2
     fi
     uuid=$(printf '11111111-2222-3333-4444-%012d' "$(wc -l <"$STATE/cells")")
-    echo "$(option --name "$@")|$uuid|$where" >>"$STATE/cells"
+    echo "$(option --name "$@")|$uuid|$urls" >>"$STATE/cells"
     echo "$uuid";;
   'cell_v2 discover_hosts')
     grep -qF "|$(option --cell_uuid "$@")|" "$STATE/cells" || { echo 'Cell not found.'; exit 1; }
-    touch "$STATE/back"
+    touch "$STATE/returned"
     case "$*" in
-      *' --by-service') cp "$STATE/reported" "$STATE/mapped";;
-      *) grep -vxFf "$STATE/back" "$STATE/reported" >"$STATE/mapped" || :;;
+      *' --by-service') cp "$STATE/registered" "$STATE/mapped";;
+      *) grep -vxFf "$STATE/returned" "$STATE/registered" >"$STATE/mapped" || :;;
     esac;;
   'cell_v2 list_hosts')
     uuid=$(option --cell_uuid "$@")
-    echo "$rule"; echo '| Cell Name | Cell UUID | Hostname |'; echo "$rule"
+    echo "$border"; echo '| Cell Name | Cell UUID | Hostname |'; echo "$border"
     awk -v uuid="$uuid" '{ printf "| cell1 | %s | %s |\n", uuid, $1 }' "$STATE/mapped"
-    echo "$rule";;
-  *) echo "unknown: $*"; exit 1;;
+    echo "$border";;
+  *) echo "Unknown command: $*"; exit 1;;
 esac

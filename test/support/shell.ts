@@ -28,10 +28,20 @@ export class ShellScriptRunner {
    * temporary directory.
    */
   run(script: string, pathMap: Readonly<Record<string, string>> = {}, env: Readonly<Record<string, string>> = {}) {
+    return this.runCommand(['sh', '-ec', script], pathMap, env);
+  }
+
+  /** Like `run`, for the whole command of a container or a probe: `[SHELL, OPTIONS, SCRIPT, ...ARGUMENTS]`. */
+  runCommand(
+    command: readonly string[] = [],
+    pathMap: Readonly<Record<string, string>> = {},
+    env: Readonly<Record<string, string>> = {},
+  ) {
+    const [shell = '', options = '', script = '', ...args] = command;
     let text = script;
     for (const [containerPath, localName] of Object.entries(pathMap))
       text = text.replaceAll(containerPath, this.path(localName));
-    const { status, stdout } = spawnSync('sh', ['-ec', text], {
+    const { status, stdout } = spawnSync(shell, [options, text, ...args], {
       env: { PATH: `${this.folder}:${process.env['PATH']}`, STATE: this.folder, ...env },
       encoding: 'utf8',
     });

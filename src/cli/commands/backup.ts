@@ -3,6 +3,7 @@ import { createWriteStream } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { Argument, Option } from 'commander';
 import { Builtin, refOf } from '../../kube/object.ts';
+import { asset } from '../../machines/engine/asset.ts';
 import { sanitizeForTerminal } from '../../kube/sanitize.ts';
 import { Annotation, Label } from '../../machines/engine/annotations.ts';
 import { isPodReady } from '../../machines/resources/pods.ts';
@@ -12,18 +13,7 @@ import { selectResourceOfKind } from '../resource-entries.ts';
 import { CommandError, ExitCode, type CommandContext, type CommandDefinition } from '../command.ts';
 import { loadResources } from '../resources.ts';
 
-/**
- * Creates a consistent dump without blocking writes. The dump omits database users, which the operator manages. It drops each
- * database before it restores it, so that tables that a later migration created do not remain.
- *
- * `mariadb --one-database` runs every statement that follows the selected database, up to the next USE. A USE therefore
- * precedes each DROP DATABASE. Otherwise, restoring one database would drop others.
- */
-const dumpScript = `own=--defaults-file=/etc/mariadb/local.cnf
-names=$(mariadb $own -BNe "SELECT schema_name FROM information_schema.schemata WHERE schema_name NOT IN ('information_schema', 'performance_schema', 'mysql', 'sys')")
-[ -n "$names" ] || { echo 'The server has no databases to back up.' >&2; exit 1; }
-mariadb-dump $own --single-transaction --quick --routines --add-drop-database --databases $names |
-  LC_ALL=C sed '/^..!40000 DROP DATABASE /i USE mysql;'`;
+const dumpScript = asset(import.meta.url, 'scripts/dump_databases.sh');
 
 /**
  * The last line of a complete dump. The exit code is not sufficient, because `kubectl exec` can truncate its output and still

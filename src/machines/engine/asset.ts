@@ -16,6 +16,11 @@ export function asset(moduleUrl: string, path: `${string}.${'py' | 'sh'}`): stri
   return path.endsWith('.py') ? stripPython(source) : stripShell(source);
 }
 
+/** Returns a command that runs a shell script with these positional parameters. The script exits on any error. */
+export function shellCommand(script: string, ...args: readonly (string | number)[]): string[] {
+  return ['sh', '-ec', script, 'sh', ...args.map(String)];
+}
+
 /** Matches a line end with its comment (group 1), a string literal, an escaped line end or any other character. */
 const pythonToken = /([ \t]*(?:#[^\n]*)?\n)|("""|'''|"|')(?:\\.|[^\\])*?\2|\\\n|./gs;
 

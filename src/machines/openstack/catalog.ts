@@ -1,4 +1,5 @@
 import { Builtin } from '../../kube/object.ts';
+import { asset } from '../engine/asset.ts';
 import type { ManagedResource, FileTemplates } from '../engine/managed-resource.ts';
 import { invalidateForNewData, type CheckpointPatch } from '../engine/checkpoint.ts';
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
@@ -7,7 +8,7 @@ import { secretDigest } from '../resources/secret.ts';
 import { jobResource, getLiveJob, type BlockedResult } from '../resources/job.ts';
 import type { ContainerOptions } from '../resources/pod-spec.ts';
 import { kollaVenvBinary, configFileMounts } from './service-container.ts';
-import { keystoneClientPrelude } from './keystone-client-script.ts';
+import { withKeystoneClient } from './keystone-client-script.ts';
 import { resolvePublicUrl, type ApiEndpointSpec } from './api.ts';
 import { apiCABundleEnv } from '../tls/api-tls.ts';
 import { dependencyAdminPasswordRef, keystoneDependencyUrl, keystoneUid, getKeystoneRegion } from './identity.ts';
@@ -158,61 +159,4 @@ function catalogContainer<Spec>(scope: RenderContext<Spec>, verb: 'create' | 're
   };
 }
 
-const catalogScript = `${keystoneClientPrelude}
-
-wanted = json.loads(read("/etc/catalog/catalog.json"))
-name, region, owner = wanted["name"], wanted["region"], "openstack-operator: " + wanted["owner"]
-keystone = Keystone(wanted["auth_url"], read("/etc/catalog/admin-password"))
-service = keystone.only("service", "type=" + wanted["type"])
-described = service.get("description", "") if service else ""
-other = described[20:] if described.startswith("openstack-operator: ") and described != owner else None
-
-
-def create():
-    if other:
-        sys.exit(f"The catalog service of type {wanted['type']} is already managed by {other}. "
-                 "Use a different Keystone, or delete that resource and its catalog entry.")
-    password = read("/etc/catalog/service-password")
-    project = keystone.only("project", "name=service&domain_id=default")
-    if project is None:
-        sys.exit("Keystone has no project 'service'")
-    user = keystone.want("user", f"name={name}&domain_id=default", {
-        "name": name, "domain_id": "default", "password": password, "enabled": True,
-        "options": {"ignore_password_expiry": True},
-    })
-    roles = f"/projects/{project['id']}/users/{user['id']}/roles"
-    for role in wanted["roles"]:
-        found = keystone.only("role", "name=" + role)
-        if found is None:
-            sys.exit(f"Keystone has no role '{role}'")
-        keystone.request("PUT", f"{roles}/{found['id']}")
-    try:
-        login(wanted["auth_url"], name, password, "service").get_token()
-    except exceptions.Unauthorized:
-        # Set only where it differs: it takes every token of the user away.
-        keystone.request("PATCH", f"/users/{user['id']}", user={"password": password})
-        print("Updated the password of user", name)
-    made = keystone.want("service", "type=" + wanted["type"], {
-        "type": wanted["type"], "name": name, "description": owner, "enabled": True,
-    })
-    keystone.endpoints(made["id"], region, {"internal": wanted["url"], "public": wanted["public"]})
-
-
-def remove():
-    if other:
-        # So is the user, which has the same name.
-        print(f"The catalog service of type {wanted['type']} is managed by {other}. Skipping its removal.")
-        return
-    if service:
-        for endpoint in keystone.request("GET", f"/endpoints?service_id={service['id']}")["endpoints"]:
-            keystone.request("DELETE", "/endpoints/" + endpoint["id"])
-        keystone.request("DELETE", "/services/" + service["id"])
-        print("Deleted service", name)
-    user = keystone.only("user", f"name={name}&domain_id=default")
-    if user:
-        keystone.request("DELETE", "/users/" + user["id"])
-        print("Deleted user", name)
-
-
-{"create": create, "remove": remove}[sys.argv[1]]()
-`;
+const catalogScript = withKeystoneClient(asset(import.meta.url, 'scripts/catalog.py'));

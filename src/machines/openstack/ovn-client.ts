@@ -61,9 +61,8 @@ export function ovnClientLivenessProbe(
 ): { readonly liveness?: V1Probe } {
   const { northboundDBAddresses: nb = '', southboundDBAddresses: sb = '' } = network;
   if (!sb.includes(',')) return {};
-  const tlsOptions = ovnTlsArgs(tlsDirectory);
-  const remotes = databases.map((database) => ({ database, addresses: { nb, sb }[database], tlsOptions }));
-  return { liveness: staleOvsdbClientProbe(remotes, httpProbe) };
+  const remotes = databases.map((database) => ({ database, addresses: { nb, sb }[database] }));
+  return { liveness: staleOvsdbClientProbe(remotes, ovnTlsArgs(tlsDirectory), httpProbe) };
 }
 
 /** Maps the container path of each OVN client TLS file to its key in the `-config` Secret. */

@@ -56,7 +56,7 @@ afterEach(() => shell.dispose());
 
 /** Runs a probe, and returns its exit code and the reset commands that it sent. */
 function runProbe(probe: V1Probe | undefined) {
-  const { status } = shell.run(probe?.exec?.command?.at(-1) ?? '', { '/proc/net/': '' });
+  const { status } = shell.runCommand(probe?.exec?.command, { '/proc/net/': '' });
   return { status, resets: shell.calls().flatMap((call) => /\S+-cluster-state-reset$/.exec(call) ?? []) };
 }
 

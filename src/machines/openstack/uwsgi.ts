@@ -12,7 +12,7 @@ import { kollaVenvBinary } from './service-container.ts';
 import {
   databaseReadinessProbe,
   readinessPath,
-  databaseReadinessScript,
+  databaseReadinessFiles,
   type DatabaseConfigLocation,
 } from './database-readiness.ts';
 
@@ -36,7 +36,7 @@ export function uwsgiConfigFiles<Spec>(
 ): FileTemplates {
   return {
     [name]: renderUwsgiConfig(server, scope.cr.spec as TlsSpec),
-    'ready.py': [databaseReadinessScript(scope, server)],
+    ...databaseReadinessFiles(scope, server),
   };
 }
 
@@ -88,8 +88,7 @@ export function uwsgiContainerOptions<Spec>(
     ...probes,
     ...databaseReadinessProbe(probes),
     mounts: [
-      file(name),
-      file('ready.py'),
+      ...[name, 'ready.py', 'ready.json'].map(file),
       ...(tlsSpec.tls === undefined
         ? []
         : [{ path: apiCertificateDirectory, secret: apiCertificateSecretName(scope) }]),

@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
 import { isReady, createTestCluster } from '../../../test/support/test-cluster.ts';
+import { ShellScriptRunner } from '../../../test/support/shell.ts';
+import { withConnectionDraining } from './connection-draining.ts';
 import { Builtin } from '../../kube/object.ts';
 
 it('drains the connections of API Pods without HA mode, but not the pooled connections of Memcached and HAProxy', async () => {
@@ -40,6 +42,24 @@ it('drains the connections of API Pods without HA mode, but not the pooled conne
     'c-placement-api',
   ]);
   expect(withHook('sleep')).toEqual(['c-memcached', 'galera-proxy']);
-  // The hook waits for connections on port 5000, which /proc/net/tcp shows in hexadecimal.
-  expect(JSON.stringify(items.find(({ metadata }) => metadata.name === 'c-keystone-api'))).toContain('$2 ~ /:(1388)$/');
 });
+
+// /proc/net/tcp shows ports in hexadecimal (5000 is 1388). State 01 is ESTABLISHED.
+it.each([
+  { socket: '0100000A:1388 0200000A:9C40 01', seconds: 65 },
+  { socket: '0100000A:1388 0200000A:9C40 06', seconds: 5 },
+  { socket: '0100000A:9C40 0200000A:1388 01', seconds: 5 },
+])(
+  'delays the shutdown of a server on port 5000 by $seconds s if its only socket is $socket',
+  ({ socket, seconds }) => {
+    const { containers } = withConnectionDraining(
+      { containers: [{ name: 'api', ports: [{ containerPort: 5000 }] }] },
+      true,
+    );
+    const shell = new ShellScriptRunner({ sleep: '' });
+    shell.write('tcp', `0: ${socket}`);
+    expect(shell.runCommand(containers[0]?.lifecycle?.preStop?.exec?.command, { '/proc/net/': '' }).status).toBe(0);
+    expect(shell.calls().reduce((sum, call) => sum + Number(call.split(' ')[1]), 0)).toBe(seconds);
+    shell.dispose();
+  },
+);

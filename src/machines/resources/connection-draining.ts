@@ -1,9 +1,11 @@
 import type { V1ContainerPort, V1LifecycleHandler, V1PodSpec } from '@kubernetes/client-node';
+import { asset, shellCommand } from '../engine/asset.ts';
 
 /** Time for every node to remove a terminating Pod from its Service endpoints. */
 const propagationSeconds = 5;
 /** Longest wait for the connections that are still open after that. */
 const drainSeconds = 60;
+const drainScript = asset(import.meta.url, 'scripts/drain_connections.sh');
 
 /**
  * Adds preStop hooks that keep a terminating Pod serving until no node routes new connections to it. A Pod without ports is
@@ -23,20 +25,6 @@ export function withConnectionDraining(pod: V1PodSpec, drainsConnections: boolea
 }
 
 function drainHook(ports: readonly V1ContainerPort[]): V1LifecycleHandler {
-  const hasClients = tcpConnectionCheckCommand(
-    'local',
-    ports.map(({ containerPort }) => containerPort),
-  );
-  const script = `sleep ${propagationSeconds}; left=${drainSeconds}; while [ $left -gt 0 ] && ${hasClients}; do sleep 1; left=$((left - 1)); done`;
-  return { exec: { command: ['sh', '-c', script] } };
-}
-
-/**
- * Returns a shell command that succeeds while an established TCP connection uses one of these ports on the given side.
- * Connections in the accept queue also count.
- */
-export function tcpConnectionCheckCommand(side: 'local' | 'remote', ports: readonly number[]): string {
-  const hex = ports.map((port) => port.toString(16).toUpperCase().padStart(4, '0')).join('|');
-  const portFilter = hex === '' ? '' : ` && ${side === 'local' ? '$2' : '$3'} ~ /:(${hex})$/`;
-  return `cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | awk '$4 == "01"${portFilter} { found = 1 } END { exit !found }'`;
+  const numbers = ports.map(({ containerPort }) => containerPort);
+  return { exec: { command: shellCommand(drainScript, propagationSeconds, drainSeconds, ...numbers) } };
 }

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { supportedReleases } from '../../../src/machines/openstack/releases.ts';
-import { novaUpgradeCheckScript } from '../../../src/machines/kinds/nova/cell-scripts.ts';
+import { novaUpgradeCheckScript } from '../../../src/machines/kinds/nova/upgrade.ts';
 import { ImageChroot, buildImageLayers, type ChrootProcess } from './chroot.ts';
 import { schemaTestServices, type SendApiRequest, type SchemaTestService } from './services.ts';
 

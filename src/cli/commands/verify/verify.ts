@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { Argument } from 'commander';
 import type { KubeClient } from '../../../kube/client.ts';
+import { asset } from '../../../machines/engine/asset.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { sleep } from '../../../kube/clock.ts';
@@ -20,7 +21,6 @@ import {
 } from '../../command.ts';
 import { loadResources } from '../../resources.ts';
 import { adminClientPodSpec } from './admin-pod.ts';
-import { smokeTestScript } from './program.ts';
 import type { TlsSpec } from '../../../machines/tls/tls-spec.ts';
 
 interface Flags {
@@ -53,6 +53,8 @@ export const verifyCommand: CommandDefinition<Flags> = {
 };
 
 const appName = 'openstack-verify';
+
+const smokeTestScript = asset(import.meta.url, 'scripts/smoke_test.py');
 
 /** One JSON line that the smoke test script prints. */
 interface StepResult {
@@ -197,7 +199,7 @@ function buildVerifyJob(
   const password = keystoneAdminPasswordRef(keystone, spec);
   const scriptInput = {
     // The script also deletes the leftovers of runs that started before this time, in Unix seconds.
-    over: cleanupCutoffMs / 1000,
+    cleanupBefore: cleanupCutoffMs / 1000,
     password: `Secret/${password.secret}`,
     services: all.flatMap(({ kind }) => catalogTypeByKind[kind.declaration.kind] ?? []),
   };
@@ -225,7 +227,7 @@ function buildVerifyJob(
               name: 'verify',
               image: containers[0].image,
               command: [kollaVenvBinary('python3'), '-c', smokeTestScript],
-              env: { WANTED: JSON.stringify(scriptInput), PYTHONWARNINGS: 'ignore' },
+              env: { VERIFY_INPUT: JSON.stringify(scriptInput), PYTHONWARNINGS: 'ignore' },
               resources: { requests: { cpu: '50m', memory: '96Mi' } },
             },
           ),

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
+import { asset } from '../../engine/asset.ts';
 import { defineKind } from '../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { availabilityField } from '../../openstack/availability.ts';
@@ -25,7 +26,7 @@ import {
   ownServiceUrl,
   wsgiApiResources,
 } from '../../openstack/api.ts';
-import { keystoneBootstrapScript } from './bootstrap-script.ts';
+import { withKeystoneClient } from '../../openstack/keystone-client-script.ts';
 import { apiCertificateResources, certificateExpiryConditions } from '../../tls/api-certificate.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
 import { extraConfigField, extraConfigRule } from '../../openstack/extra-config.ts';
@@ -40,7 +41,7 @@ import { databaseCreationStep, withContractMigration, schemaMigrationStep } from
 import { ingressNetworkPolicy, networkPolicyField } from '../../resources/network-policy.ts';
 import { jobResource } from '../../resources/job.ts';
 import type { ContainerMount } from '../../resources/pod-spec.ts';
-import { kollaVenvBinary, configFileMounts } from '../../openstack/service-container.ts';
+import { kollaVenvBinary, withRelaxedPythonGc, configFileMounts } from '../../openstack/service-container.ts';
 import { uwsgiConfigFiles } from '../../openstack/uwsgi.ts';
 import {
   databaseCredentialsField,
@@ -248,7 +249,11 @@ export const keystone = defineKind(
               name: 'bootstrap',
               image: image(scope),
               user: serviceUid,
-              command: [kollaVenvBinary('python3'), '/etc/keystone/bootstrap.py'],
+              command: [
+                kollaVenvBinary('python3'),
+                '/etc/keystone/bootstrap.py',
+                ...withRelaxedPythonGc([kollaVenvBinary('keystone-manage'), '--config-file', configPath]),
+              ],
               env: {
                 OS_BOOTSTRAP_PASSWORD: adminPasswordRef(scope),
                 OS_BOOTSTRAP_REGION_ID: scope.cr.spec.region,
@@ -280,6 +285,7 @@ export const keystone = defineKind(
   },
 );
 
+const bootstrapScript = withKeystoneClient(asset(import.meta.url, 'scripts/bootstrap.py'));
 const configPath = '/etc/keystone/keystone.conf';
 
 function internalEndpoint(scope: RenderContext<Spec>): string {
@@ -318,7 +324,7 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
       ...commonOsloSections,
     }),
     ...uwsgiConfigFiles(scope, { module: 'keystone.wsgi.api:application', port, conf: configPath }),
-    'bootstrap.py': [keystoneBootstrapScript],
+    'bootstrap.py': [bootstrapScript],
     ...databaseSqlFiles(database),
   };
 }

@@ -1,6 +1,7 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { describe, expect, it } from 'vitest';
 import { digest, buildLiveObject, createRenderContext } from '../../../../test/support/render-context.ts';
+import { ShellScriptRunner } from '../../../../test/support/shell.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { renderTemplate } from '../../engine/secret-template.ts';
 import { neutron } from './index.ts';
@@ -74,10 +75,13 @@ describe('Neutron metadata agent', () => {
   it('maps the external bridge to physnet1 in an init container', () => {
     const [bridge] = renderPodSpec({ externalBridge: 'br-lan' }).initContainers ?? [];
     expect(bridge?.env).toEqual([{ name: 'BRIDGE', value: 'br-lan' }]);
-    expect(bridge?.command?.[2]).toMatch(
-      /^datapath=\$\(cat \/run\/openvswitch\/datapath\)\n.* --may-exist add-br "\$BRIDGE" -- set Bridge "\$BRIDGE" datapath_type="\$datapath" /m,
+    const shell = new ShellScriptRunner({ 'ovs-vsctl': '' });
+    shell.write('datapath', 'netdev');
+    shell.runCommand(bridge?.command, { '/run/openvswitch/': '' }, { BRIDGE: 'br-lan' });
+    expect(shell.calls().at(-1)).toContain(
+      '--may-exist add-br br-lan -- set Bridge br-lan datapath_type=netdev -- set Open_vSwitch . external_ids:ovn-bridge-mappings=physnet1:br-lan',
     );
-    expect(bridge?.command?.[2]).toContain('external_ids:ovn-bridge-mappings=physnet1:"$BRIDGE"');
+    shell.dispose();
   });
 
   it('runs privileged on the nodes of the OVNNetwork and shares their network namespaces', () => {

@@ -1,4 +1,6 @@
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
+import { relatedServiceImage } from '../../openstack/images.ts';
+import { asset } from '../../engine/asset.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { iniTemplate } from '../../engine/secret-template.ts';
 import { tlsPort } from '../../engine/ingress-rules.ts';
@@ -18,13 +20,7 @@ import type { TlsSpec } from '../../openstack/spec-fields.ts';
 import type { ImageSpec } from '../../openstack/releases.ts';
 import { daemonSetResource } from '../../resources/daemon-set.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/node-agent.ts';
-import {
-  readDatapathTypeScript,
-  openVSwitchDbAddresses,
-  openVSwitchRunMount,
-  ovsVsctlCommand,
-} from '../ovn/node-agents.ts';
-import { relatedServiceImage } from '../../openstack/images.ts';
+import { openVSwitchDbAddresses, openVSwitchRunMount } from '../ovn/node-agents.ts';
 
 /** The fields of the Neutron spec that the metadata agent depends on. */
 export interface MetadataAgentSpec extends ImageSpec, TlsSpec {
@@ -110,13 +106,7 @@ export function metadataAgentDaemonSet<Spec extends MetadataAgentSpec>(options: 
   );
 }
 
-const externalBridgeScript =
-  readDatapathTypeScript +
-  ovsVsctlCommand(
-    '--may-exist add-br "$BRIDGE"',
-    '-- set Bridge "$BRIDGE" datapath_type="$datapath"',
-    '-- set Open_vSwitch . external_ids:ovn-bridge-mappings=physnet1:"$BRIDGE"',
-  );
+const externalBridgeScript = asset(import.meta.url, 'scripts/map_external_bridge.sh');
 
 function networkNodeSelector<Spec>(scope: RenderContext<Spec>): Record<string, string> {
   return nodeRoleLabel('network', scope.namespace, scope.dependency('network').name);

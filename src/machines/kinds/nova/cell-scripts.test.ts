@@ -1,22 +1,25 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ShellScriptRunner } from '../../../../test/support/shell.ts';
-import { createCellScript, discoverComputeHostsScript, novaSchemaScript } from './cell-scripts.ts';
+import { asset } from '../../engine/asset.ts';
 
+const migrateSchemasScript = asset(import.meta.url, 'scripts/migrate_schemas.sh');
+const createCellScript = asset(import.meta.url, 'scripts/create_cell.sh');
+const discoverComputeHostsScript = asset(import.meta.url, 'scripts/discover_hosts.sh');
 const novaManageStub = readFileSync('test/support/nova-manage.sh', 'utf8');
 /** Stub for `sleep` that returns immediately and registers the next pending compute host. */
-const sleepStub = `[ -f "$STATE/coming" ] || exit 0
-head -n 1 "$STATE/coming" >>"$STATE/reported"
-tail -n +2 "$STATE/coming" >"$STATE/later"; mv "$STATE/later" "$STATE/coming"`;
+const sleepStub = `[ -f "$STATE/pending" ] || exit 0
+head -n 1 "$STATE/pending" >>"$STATE/registered"
+tail -n +2 "$STATE/pending" >"$STATE/rest"; mv "$STATE/rest" "$STATE/pending"`;
 
-/** Stub for `python3` that ignores the inline program and runs each `+`-separated `nova-manage` command. */
-const pythonStub = `shift 2
+/** Stub for `python3` that ignores `manage_batch.py` and runs each `+`-separated `nova-manage` command. */
+const pythonStub = `shift
 set -f
 rest=$*
 while :; do
-  one=\${rest%% + *}
-  nova-manage --config-file /etc/nova/nova.conf $one
-  [ "$one" != "$rest" ] || exit 0
+  command=\${rest%% + *}
+  nova-manage --config-file /etc/nova/nova.conf $command
+  [ "$command" != "$rest" ] || exit 0
   rest=\${rest#* + }
 done`;
 
@@ -27,17 +30,18 @@ beforeEach(
 afterEach(() => shell.dispose());
 
 const run = (script: string, env: Record<string, string> = {}) =>
-  shell.run(script, { '/var/lib/kolla/venv/bin/python3': 'python3', '/dev/termination-log': 'said' }, env);
+  shell.run(script, { '/var/lib/kolla/venv/bin/python3': 'python3', '/dev/termination-log': 'termination-log' }, env);
 
 describe('Nova schema script', () => {
   // detects-mutation: cell0-mapped-after-db-sync
   it('migrates all three databases, including cell0, which Nova silently skips unless it is mapped', () => {
-    expect(run(novaSchemaScript('a__nova_cell0')).status).toBe(0);
+    expect(run(migrateSchemasScript, { CELL0_DATABASE: 'a__nova_cell0' }).status).toBe(0);
     expect(readdirSync(shell.path('tables')).toSorted()).toEqual(['a__nova_cell0', 'nova', 'nova_api']);
   });
 
   it('is idempotent', () => {
-    for (const _ of [1, 2]) expect(run(novaSchemaScript('nova_cell0'))).toMatchObject({ status: 0 });
+    for (const _ of [1, 2])
+      expect(run(migrateSchemasScript, { CELL0_DATABASE: 'nova_cell0' })).toMatchObject({ status: 0 });
     expect(shell.lines('cells')).toHaveLength(1);
   });
 });
@@ -49,10 +53,10 @@ describe('cell creation script', () => {
 
   // detects-mutation: cell-duplicated
   it('creates the cell only once, and reports its UUID on every run', () => {
-    run(novaSchemaScript('nova_cell0'));
+    run(migrateSchemasScript, { CELL0_DATABASE: 'nova_cell0' });
     const reportedUuids = [1, 2, 3].map(() => {
       expect(setUp()).toMatchObject({ status: 0 });
-      return shell.read('said');
+      return shell.read('termination-log');
     });
     const [, cell, ...others] = shell.lines('cells').map((line) => line.split('|'));
     expect(others).toEqual([]);
@@ -64,7 +68,7 @@ describe('cell creation script', () => {
     shell.write('cells', 'cell11|u11|rabbit://a|mysql://a');
     expect(setUp()).toMatchObject({ status: 0 });
     expect(shell.lines('cells').map((line) => line.split('|')[0])).toEqual(['cell11', 'cell1']);
-    expect(shell.read('said')).not.toBe('u11');
+    expect(shell.read('termination-log')).not.toBe('u11');
   });
 
   it('fails with the error output of Nova if the cell is rejected', () => {
@@ -80,27 +84,27 @@ describe('cell creation script', () => {
 });
 
 describe('host discovery script', () => {
-  const scriptWithShortTimeout = discoverComputeHostsScript.replace('left=90', 'left=4');
+  const scriptWithShortTimeout = discoverComputeHostsScript.replace('-lt 90', '-lt 4');
   const discover = (...hosts: string[]) => run(scriptWithShortTimeout, { CELL_UUID: 'u1', HOSTS: hosts.join(' ') });
   beforeEach(() => shell.write('cells', 'cell1|u1|rabbit://a|mysql://a'));
 
   // detects-mutation: hosts-not-discovered
   it('maps all hosts to the cell, including hosts that register late', () => {
-    shell.write('reported', 'one');
-    shell.write('coming', 'two', 'three');
+    shell.write('registered', 'one');
+    shell.write('pending', 'two', 'three');
     expect(discover('one', 'two', 'three')).toMatchObject({ status: 0 });
     expect(shell.lines('mapped')).toEqual(['one', 'two', 'three']);
   });
 
   it('maps a returned host that an older Nova wrongly treats as mapped', () => {
-    shell.write('reported', 'one', 'two');
-    shell.write('back', 'two');
+    shell.write('registered', 'one', 'two');
+    shell.write('returned', 'two');
     expect(run(discoverComputeHostsScript, { CELL_UUID: 'u1', HOSTS: 'one two' })).toMatchObject({ status: 0 });
     expect(shell.lines('mapped')).toEqual(['one', 'two']);
   });
 
   it('fails and names the hosts that never register', () => {
-    shell.write('reported', 'node-a', 'node-b-2');
+    shell.write('registered', 'node-a', 'node-b-2');
     const { status, stdout } = discover('node-a', 'node-b');
     expect({ status, named: stdout.match(/node-[\w-]+/g) }).toEqual({ status: 1, named: ['node-b'] });
   });

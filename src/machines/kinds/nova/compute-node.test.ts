@@ -12,7 +12,7 @@ import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { Observation } from '../../engine/managed-resource.ts';
 import type { SecretTemplate } from '../../engine/secret-template.ts';
 import { nova } from './index.ts';
-import { checkNodeOwnershipScript } from './compute-node.ts';
+import { prepareNodeScript } from './compute-node.ts';
 
 const namespace = buildLiveObject(Builtin.Namespace, 'ns', {
   metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } },
@@ -196,13 +196,12 @@ describe('host discovery Job', () => {
 
 describe('node that is relabeled for another cloud', () => {
   const pathMappings = { '/var/lib/nova': 'nova' };
-  const run = (shell: ShellScriptRunner, cloud: string) =>
-    shell.run(checkNodeOwnershipScript, pathMappings, { CLOUD: cloud });
+  const run = (shell: ShellScriptRunner, cloud: string) => shell.run(prepareNodeScript, pathMappings, { CLOUD: cloud });
   const computeIdPath = (shell: ShellScriptRunner): string => shell.path('nova/compute_id');
 
   /** Creates a simulated node that has a compute ID and the given instances, but no marker file yet. */
   function createNode(...instanceIds: readonly string[]): ShellScriptRunner {
-    const shell = new ShellScriptRunner({});
+    const shell = new ShellScriptRunner({ install: '' });
     for (const instanceId of ['', ...instanceIds])
       mkdirSync(shell.path(`nova/instances/${instanceId}`), { recursive: true });
     writeFileSync(computeIdPath(shell), 'id');

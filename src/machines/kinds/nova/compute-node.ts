@@ -1,4 +1,5 @@
 import { Builtin } from '../../../kube/object.ts';
+import { asset } from '../../engine/asset.ts';
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { IniSections } from '../../engine/secret-template.ts';
@@ -71,7 +72,7 @@ export function computeNodeDaemonSet<Spec extends ComputeNodeSpec>(options: {
             {
               name: 'instances',
               image: relatedServiceImage(scope, 'nova-api', 'nova-compute'),
-              script: checkNodeOwnershipScript + createInstancesDirScript,
+              script: prepareNodeScript,
               env: { CLOUD: `${scope.namespace}/${scope.name}` },
               mounts: [{ path: novaStateMount.path }],
             },
@@ -125,26 +126,8 @@ function computeContainers<Spec extends ComputeNodeSpec>(
  */
 const novaStateMount: HostMount = { path: '/var/lib/nova', shared: true };
 
-/**
- * Init script that refuses to start on a node that has instances of another cloud.
- *
- * A node that is relabeled for another cloud still has the instance disks and the compute ID of the previous cloud. A
- * marker file names that cloud. A node without the marker is assigned to this cloud.
- */
-export const checkNodeOwnershipScript = `mark=/var/lib/nova/.openstack-cloud
-last=$(cat "$mark" 2>/dev/null || echo "$CLOUD")
-if [ "$last" != "$CLOUD" ]; then
-  if ls -d /var/lib/nova/instances/*-*-*-*-* >/dev/null 2>&1; then
-    echo "This node has instances that belong to another Nova ($last). Delete those instances, and then remove /var/lib/nova, /var/lib/libvirt and /etc/libvirt/qemu from the node. Alternatively, remove the compute label from the node."
-    exit 1
-  fi
-  rm -f /var/lib/nova/compute_id
-fi
-echo "$CLOUD" >"$mark"
-`;
-
-/** Creates the instances directory, because nova-compute checks its free space before the first instance is created. */
-const createInstancesDirScript = 'install -d -o nova -g nova /var/lib/nova /var/lib/nova/instances\n';
+/** Init script that assigns the node to this cloud. It fails if the node has instances of another cloud. */
+export const prepareNodeScript = asset(import.meta.url, 'scripts/prepare_node.sh');
 
 /**
  * Host directories that libvirt and nova-compute share. Instances outlive the Pod, so their state must be stored on the

@@ -1,4 +1,5 @@
 import type { FileTemplates } from '../../engine/managed-resource.ts';
+import { asset } from '../../engine/asset.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { IniSections, SecretTemplate } from '../../engine/secret-template.ts';
 import { databaseSqlFiles, getServiceDatabase } from '../../openstack/database.ts';
@@ -10,7 +11,6 @@ import { dependencyApiRef, neutronApiUrl, type ApiEndpointSpec } from '../../ope
 import { apiCAFileOption } from '../../tls/api-tls.ts';
 import { opensslErrorWorkaroundFiles } from './openssl-workaround.ts';
 import { type CatalogEntry, catalogJobFiles } from '../../openstack/catalog.ts';
-import { createCellScript, discoverComputeHostsScript, novaSchemaScript } from './cell-scripts.ts';
 import { proxyVncConfigSection, computeVncConfigSection } from './consoles.ts';
 import { keystoneAuthtokenSection, keystoneAuthOptions, getKeystoneRegion } from '../../openstack/identity.ts';
 import { fakeChassisCertificateFiles } from './fake-chassis.ts';
@@ -35,6 +35,22 @@ export const novaConfigPath = '/etc/nova/nova.conf';
 export const novaApiPorts = { api: 8774, metadata: 8775 };
 const databases = { api: 'nova_api', cell0: 'nova_cell0', cell: 'nova' };
 export const novaDatabaseNames = [databases.api, databases.cell, databases.cell0];
+
+/** The programs of Nova's Jobs, by their key in the `-config` Secret. */
+const jobScripts: FileTemplates = {
+  'manage_batch.py': [asset(import.meta.url, 'scripts/manage_batch.py')],
+  'migrate_schemas.sh': [asset(import.meta.url, 'scripts/migrate_schemas.sh')],
+  'create_cell.sh': [asset(import.meta.url, 'scripts/create_cell.sh')],
+  'discover_hosts.sh': [asset(import.meta.url, 'scripts/discover_hosts.sh')],
+  'deregister_hosts.py': [deregisterComputeHostsScript],
+};
+
+/** Returns the name of the cell0 database on the database server. */
+export function cell0DatabaseName<Spec extends NovaConfigSpec>(scope: RenderContext<Spec>): string {
+  return (
+    getServiceDatabase(scope, novaDatabaseNames).names[novaDatabaseNames.indexOf(databases.cell0)] ?? databases.cell0
+  );
+}
 
 /** Returns the name of the uWSGI configuration file of the compute API or the metadata API. */
 export function novaUwsgiFileName(id: 'api' | 'metadata'): string {
@@ -141,10 +157,7 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(
       { module: 'nova.wsgi.metadata:application', port: novaApiPorts.metadata, conf: novaConfigPath },
       novaUwsgiFileName('metadata'),
     ),
-    'schema.sh': [novaSchemaScript(actualDatabaseName(databases.cell0))],
-    'cell.sh': [createCellScript],
-    'discover.sh': [discoverComputeHostsScript],
-    'forget.py': [deregisterComputeHostsScript],
+    ...jobScripts,
     ...opensslErrorWorkaroundFiles,
     ...catalogJobFiles(scope, entry),
     ...databaseSqlFiles(database),

@@ -1,4 +1,5 @@
 import { Builtin } from '../../../kube/object.ts';
+import { asset } from '../../engine/asset.ts';
 import { Annotation } from '../../engine/annotations.ts';
 import { jobOutputPatterns } from '../../engine/job-outputs.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
@@ -7,7 +8,7 @@ import { managedResourceName, type RenderContext } from '../../engine/render-con
 import { databaseJobMutex } from '../../openstack/database.ts';
 import { buildDeleteAction } from '../../resources/delete-action.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
-import { keystoneClientPrelude } from '../../openstack/keystone-client-script.ts';
+import { withKeystoneClient } from '../../openstack/keystone-client-script.ts';
 import { keystoneDependencyUrl } from '../../openstack/identity.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { jobResource, getLiveJob } from '../../resources/job.ts';
@@ -48,7 +49,7 @@ export function computeHostJobs<Spec>(options: ComputeHostJobOptions<Spec>): rea
       after: options.computes,
       inputs: (scope) => discoveryJobInputs(scope, options.desiredHosts(scope)),
       container: (scope) =>
-        options.buildContainer(scope, 'discover-hosts', 'discover.sh', {
+        options.buildContainer(scope, 'discover-hosts', 'discover_hosts.sh', {
           CELL_UUID: getCellUuid(scope),
           HOSTS: options.desiredHosts(scope).join(' '),
         }),
@@ -259,7 +260,7 @@ function deregistrationContainer<Spec>(
   options: ComputeHostJobOptions<Spec>,
   hosts: readonly string[],
 ): ContainerOptions {
-  const container = options.buildContainer(scope, 'forget-hosts', 'forget.py', {
+  const container = options.buildContainer(scope, 'forget-hosts', 'deregister_hosts.py', {
     AUTH_URL: `${keystoneDependencyUrl(scope)}/v3`,
     NOVA_URL: options.apiUrl(scope),
     HOSTS: hosts.join(' '),
@@ -268,66 +269,13 @@ function deregistrationContainer<Spec>(
   const secret = managedResourceName(scope, 'service-password');
   return {
     ...container,
-    command: [kollaVenvBinary('python3'), '/etc/nova/forget.py'],
+    command: [kollaVenvBinary('python3'), '/etc/nova/deregister_hosts.py'],
     mounts: [
-      ...configFileMounts(scope, { '/etc/nova/forget.py': 'forget.py' }),
+      ...configFileMounts(scope, { '/etc/nova/deregister_hosts.py': 'deregister_hosts.py' }),
       { path: '/etc/nova/service-password', secret, file: 'password' },
     ],
   };
 }
 
-/**
- * Python script that deletes the compute services of the hosts in `$HOSTS`.
- *
- * Nova deletes the service together with its cell mapping, aggregate memberships and Placement resource provider. It
- * rejects the request while the host has instances. The script skips a service that is still up, because its process
- * would keep running without a service record until it restarts.
- */
-export const deregisterComputeHostsScript = `${keystoneClientPrelude}
-import os
-import signal
-
-hosts = os.environ["HOSTS"].split()
-url = os.environ["NOVA_URL"] + "/os-services"
-session = login(os.environ["AUTH_URL"], "nova", read("/etc/nova/service-password"), "service")
-signal.signal(signal.SIGTERM, lambda *_: sys.exit("Terminated before all compute services were deregistered"))
-
-
-def ask(method, url):
-    return session.request(url, method, connect_retries=6, timeout=60, headers={"OpenStack-API-Version": "compute 2.69"})
-
-
-kept = {}
-# A compute that has ended counts as up for a minute.
-deadline = time.monotonic() + 120
-while hosts:
-    services = {each["host"]: each for each in ask("GET", url + "?binary=nova-compute").json()["services"]}
-    for host in list(hosts):
-        service = services.get(host, {"state": "gone"})
-        if "state" not in service:
-            sys.exit(f"Nova cannot report the state of compute host {host}, because its cell database does not respond")
-        if service["state"] == "up":
-            if time.monotonic() < deadline:
-                continue
-            kept[host] = "up"
-        elif service["state"] == "down":
-            try:
-                ask("DELETE", f"{url}/{service['id']}")
-                print("Deleted the compute service of host", host)
-            except exceptions.NotFound:
-                pass
-            except exceptions.Conflict as error:
-                print(f"Cannot delete the compute service of host {host}: {error}")
-                kept[host] = "servers"
-        hosts.remove(host)
-    if hosts:
-        time.sleep(2)
-
-said = ""
-for host, why in kept.items():
-    # Kubernetes cuts what is longer than 4096 bytes.
-    if len(said) < 3800:
-        said += f",{host}={why}"
-with open("/dev/termination-log", "w", encoding="utf-8") as file:
-    file.write(said[1:] or "none")
-`;
+/** The Python program of the Job that deregisters compute hosts. */
+export const deregisterComputeHostsScript = withKeystoneClient(asset(import.meta.url, 'scripts/deregister_hosts.py'));

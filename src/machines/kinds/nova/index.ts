@@ -20,7 +20,6 @@ import {
   verifyDatabaseDataID,
   databasePasswordSecrets,
 } from '../../openstack/database.ts';
-import { novaUpgradeCheckScript } from './cell-scripts.ts';
 import { configSecret, configSourceDigest } from '../../openstack/config-secret.ts';
 import { perReplicaVolumes } from '../../resources/volume.ts';
 import { countReadyNodes, nodeAvailabilityCondition, toNodesStatus } from '../../openstack/node-availability.ts';
@@ -38,7 +37,14 @@ import { apiCertificateResources, certificateExpiryConditions } from '../../tls/
 import { apiPortsForTlsMode } from '../../tls/api-tls.ts';
 import { checkKeystoneExists, servicePasswordSecret } from '../../openstack/identity.ts';
 import { messagingProbePorts, externalMessageQueueSecret, messagingDependency } from '../../openstack/messaging.ts';
-import { novaConfigPath, novaDatabaseNames, renderNovaConfigFiles, novaApiPorts, novaUwsgiFileName } from './config.ts';
+import {
+  cell0DatabaseName,
+  novaConfigPath,
+  novaDatabaseNames,
+  renderNovaConfigFiles,
+  novaApiPorts,
+  novaUwsgiFileName,
+} from './config.ts';
 import {
   computeVersionCheckJob,
   hasRunLaterRelease,
@@ -47,6 +53,7 @@ import {
   checkPreviousUpgradeFinished,
   upgradedAfter,
   withReleaseRecorded,
+  novaUpgradeCheckScript,
 } from './upgrade.ts';
 import { checkFakeChassisAddress, withFakeChassisSidecar } from './fake-chassis.ts';
 import {
@@ -102,7 +109,7 @@ const cellSetupJob: ManagedResource<Spec> = jobResource<Spec>({
     return typeof database === 'string' ? { database, cell: scope.cr.spec.cellName } : database;
   },
   output: { description: 'the UUID of the Nova cell', pattern: jobOutputPatterns.uuid },
-  container: (scope) => novaManageContainer(scope, 'cell-setup', 'cell.sh', { CELL: scope.cr.spec.cellName }),
+  container: (scope) => novaManageContainer(scope, 'cell-setup', 'create_cell.sh', { CELL: scope.cr.spec.cellName }),
 });
 
 const fakeComputes: ManagedResource<Spec> = statefulSetResource<Spec>({
@@ -234,7 +241,8 @@ export const nova = defineKind(
         ],
         upgradeBlocker: checkPreviousUpgradeFinished,
         hasRunLaterRelease,
-        container: (scope) => novaManageContainer(scope, 'db-sync', 'schema.sh'),
+        container: (scope) =>
+          novaManageContainer(scope, 'db-sync', 'migrate_schemas.sh', { CELL0_DATABASE: cell0DatabaseName(scope) }),
         rollbackGuardImages: (scope) =>
           Object.fromEntries(Object.entries(controlServiceImages).map(([id, name]) => [id, novaImage(scope, name)])),
       }),
@@ -387,16 +395,18 @@ function novaManageContainer(
   script: string,
   env: Record<string, string> = {},
 ): ContainerOptions {
+  const mountScript = (file: string) => ({
+    path: `/etc/nova/${file}`,
+    secret: managedResourceName(scope, 'config'),
+    file,
+  });
   return {
     name,
     image: image(scope),
     user: serviceUid,
     command: ['sh', `/etc/nova/${script}`],
     env,
-    mounts: [
-      ...serviceMounts(scope),
-      { path: `/etc/nova/${script}`, secret: managedResourceName(scope, 'config'), file: script },
-    ],
+    mounts: [...serviceMounts(scope), ...[script, 'manage_batch.py'].map(mountScript)],
   };
 }
 

@@ -1,33 +1,13 @@
 import type { FileTemplates } from '../../engine/managed-resource.ts';
+import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { KollaFile } from '../../openstack/kolla-pod.ts';
 import type { ContainerMount } from '../../resources/pod-spec.ts';
 
 const scriptFileName = 'sitecustomize.py';
 
-/**
- * Clears OpenSSL's error queue before each TLS read and write. OpenSSL requires the thread's queue to be empty, but
- * Python does not ensure that (python/cpython#148594), and under eventlet all connections share one thread. This was
- * observed to make nova-conductor spin indefinitely while it stayed connected and ready.
- */
-export const opensslErrorWorkaroundScript = `import _ssl
-import ctypes
-import ssl
-
-clear = ctypes.CDLL(getattr(_ssl, "__file__", None)).ERR_clear_error
-
-
-def clearing(method):
-    def call(*args, **named):
-        clear()
-        return method(*args, **named)
-
-    return call
-
-
-for name in ("read", "write", "send", "do_handshake"):
-    setattr(ssl.SSLSocket, name, clearing(getattr(ssl.SSLSocket, name)))
-`;
+/** Python module that clears OpenSSL's error queue before each TLS read and write. */
+export const opensslErrorWorkaroundScript = asset(import.meta.url, 'scripts/sitecustomize.py');
 
 /** The workaround script, as a file for the configuration Secret. */
 export const opensslErrorWorkaroundFiles: FileTemplates = { [scriptFileName]: [opensslErrorWorkaroundScript] };

@@ -230,7 +230,6 @@ function clientCertificateFiles<Spec>(scope: RenderContext<Spec>): FileTemplates
 
 function ovnControllerContainer(image: string): KollaContainer {
   const tlsDirectory = '/etc/ovn';
-  const addresses = `$(ovs-vsctl --db=${openVSwitchDbAddresses.socket} --timeout=3 get Open_vSwitch . external_ids:ovn-remote | tr -d '"')`;
   return {
     name: 'ovn-controller',
     image,
@@ -246,9 +245,7 @@ function ovnControllerContainer(image: string): KollaContainer {
     mounts: [openVSwitchRunMount, { path: '/run/ovn', empty: true }],
     readiness: execProbe(['sh', '-c', 'ovn-appctl -t ovn-controller connection-status | grep -qx connected'], 5),
     liveness: {
-      ...livenessProbe(
-        ovnControllerLivenessCommand({ database: 'sb', addresses, tlsOptions: ovnTlsArgs(tlsDirectory) }),
-      ),
+      ...livenessProbe(ovnControllerLivenessCommand(openVSwitchDbAddresses.socket, ovnTlsArgs(tlsDirectory))),
       timeoutSeconds: 10,
     },
   };

@@ -1,7 +1,8 @@
 import { changedJobInputs, isJobRunInvalidated } from '../../engine/checkpoint.ts';
+import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { secretDigest } from '../../resources/secret.ts';
-import { keystoneClientPrelude } from '../keystone-client-script.ts';
+import { withKeystoneClient } from '../keystone-client-script.ts';
 import {
   applicationCredentialSecretId as id,
   applicationCredentialName,
@@ -78,35 +79,4 @@ function hasKeystoneUser(scope: RenderContext<LeastPrivilegeSpec>, keystone: str
   );
 }
 
-const applicationCredentialScript = `${keystoneClientPrelude}
-import os
-
-url, name = os.environ["AUTH_URL"], os.environ.get("CREDENTIAL")
-keystone = Keystone(url, read("/etc/catalog/service-password"), os.environ["SERVICE_USER"], "service")
-path = f"/users/{keystone.session.get_user_id()}/application_credentials"
-there = {each["name"]: each["id"] for each in keystone.request("GET", path)["application_credentials"]}
-
-
-def grant():
-    secret = read("/etc/catalog/secret")
-    if name in there:
-        auth = v3.ApplicationCredential(url, application_credential_id=there[name], application_credential_secret=secret)
-        try:
-            Session(auth=auth).get_token()
-            return
-        except exceptions.Unauthorized:
-            keystone.request("DELETE", f"{path}/{there[name]}")
-    keystone.request("POST", path, application_credential={"name": name, "secret": secret})
-    print("Created application credential", name)
-
-
-def revoke():
-    for other, id in there.items():
-        # Whatever else the user has, a person made.
-        if other != name and other.startswith("openstack-operator-"):
-            keystone.request("DELETE", f"{path}/{id}")
-            print("Deleted application credential", other)
-
-
-{"grant": grant, "revoke": revoke, "remove": revoke}[sys.argv[1]]()
-`;
+const applicationCredentialScript = withKeystoneClient(asset(import.meta.url, 'scripts/application_credential.py'));

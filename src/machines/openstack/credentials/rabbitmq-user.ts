@@ -1,4 +1,5 @@
 import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { observeSkippedCleanup } from '../cleanup.ts';
 import {
@@ -100,7 +101,7 @@ function userJobContainer(
   roles: readonly BrokerUserRole[],
 ): Omit<ContainerOptions, 'name'> {
   const broker = scope.dependency('messaging');
-  const logins = roles.map((role) => ({ ...currentBrokerLogin(scope, role), rights: permissionsByRole[role] }));
+  const logins = roles.map((role) => ({ ...currentBrokerLogin(scope, role), permissions: permissionsByRole[role] }));
   const mountSecretKey = (secret: string, key: string) => ({ path: `/etc/broker/${key}`, secret, file: key });
   return {
     image: dependencyImage(scope, 'messaging', 'rabbitmq'),
@@ -120,51 +121,4 @@ function userJobContainer(
   };
 }
 
-const rabbitmqUserScript = `import base64
-import json
-import os
-import ssl
-import sys
-import urllib.error
-import urllib.parse
-import urllib.request
-
-
-def read(name):
-    with open("/etc/broker/" + name, encoding="utf-8") as file:
-        return file.read()
-
-
-login = base64.b64encode(f"{read('username')}:{read('password')}".encode()).decode()
-trust = ssl.create_default_context(cadata=read("ca.crt"))
-verb, vhost, users = sys.argv[1], os.environ["VHOST"], json.loads(os.environ["USERS"])
-
-
-def ask(method, *path, **body):
-    url = "/".join([os.environ["URL"], *(urllib.parse.quote(each, safe="") for each in path)])
-    headers = {"Authorization": "Basic " + login, "Content-Type": "application/json"}
-    request = urllib.request.Request(url, json.dumps(body).encode() if method == "PUT" else None, headers, method=method)
-    try:
-        with urllib.request.urlopen(request, timeout=60, context=trust) as answer:
-            return json.loads(answer.read() or "null")
-    except urllib.error.URLError as error:
-        if method != "DELETE" or getattr(error, "code", None) != 404:
-            sys.exit(f"{method} {url}: {error}")
-
-
-if verb == "grant":
-    if vhost not in [each["name"] for each in ask("GET", "vhosts")]:
-        ask("PUT", "vhosts", vhost)
-    for user in users:
-        ask("PUT", "users", user["name"], password=read(user["key"]), tags="")
-        for kind, rights in user["rights"].items():
-            ask("PUT", kind, vhost, user["name"], **rights)
-        print("Configured RabbitMQ user", user["name"])
-else:
-    for other in {each["name"] for each in ask("GET", "users")} - {user["name"] for user in users}:
-        if other.startswith(os.environ["PREFIX"]):
-            ask("DELETE", "users", other)
-            print("Deleted RabbitMQ user", other)
-if verb == "remove" and vhost != "/":
-    ask("DELETE", "vhosts", vhost)
-`;
+const rabbitmqUserScript = asset(import.meta.url, 'scripts/rabbitmq_user.py');

@@ -1,0 +1,214 @@
+"""The smoke test of `kubectl openstack verify`. Prints one JSON line per step: {step, ok, seconds, message}.
+
+$VERIFY_INPUT is a JSON object:
+  services       The service types that the catalog must contain.
+  password       The name of the Secret with the admin password, for error messages.
+  cleanupBefore  Test resources of runs that started before this time, in Unix seconds, are also deleted.
+
+Before the script exits, it deletes the OpenStack resources that it created, even after SIGTERM.
+"""
+
+import json
+import os
+import re
+import signal
+import sys
+import time
+from collections.abc import Callable
+from typing import Any, Optional
+
+import openstack
+
+NAME_PREFIX = "openstack-verify-"
+
+name = f"{NAME_PREFIX}{int(time.time())}-{os.environ['HOSTNAME'][-5:]}"
+settings = json.loads(os.environ["VERIFY_INPUT"])
+cloud = openstack.connect(app_name="kubectl-openstack", api_timeout=30)
+send_request = cloud.session.request
+passed: dict[str, bool] = {}
+created: dict[str, Any] = {}
+requests_in_flight, is_exit_pending = 0, False
+
+
+class CheckError(Exception):
+    """A failed check whose message needs no further diagnosis."""
+
+
+def handle_sigterm(*_: object) -> None:
+    global is_exit_pending
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)
+    is_exit_pending = True
+    exit_if_pending()
+
+
+def exit_if_pending() -> None:
+    """Exits only between requests. An abandoned request could create its resource after the cleanup."""
+    global is_exit_pending
+    if is_exit_pending and not requests_in_flight:
+        is_exit_pending = False
+        sys.exit("The test was terminated.")
+
+
+def send_tracked_request(*args: Any, **kwargs: Any) -> Any:
+    global requests_in_flight
+    requests_in_flight += 1
+    try:
+        return send_request(*args, **kwargs)
+    finally:
+        requests_in_flight -= 1
+        exit_if_pending()
+
+
+def describe_error(error: Exception, service: Optional[str] = None) -> str:
+    """Returns one line that includes the URL of the service. A connection error is shortened to its cause."""
+    text = " ".join(str(error).split()) or type(error).__name__
+    text = re.sub(r""": HTTPConnectionPool.*?(\[Errno [^'")]+|Read timed out).*""", r": \1", text)
+    if service is None or isinstance(error, CheckError) or "http" in text:
+        return text
+    return f"{text} ({probe_endpoint(service)})"
+
+
+def probe_endpoint(service: str) -> str:
+    """Describes how the internal endpoint of the service responds."""
+    url = cloud.session.get_endpoint(service_type=service, interface="internal")
+    try:
+        return f"{url} returns HTTP {cloud.session.get(url, authenticated=False, raise_exc=False).status_code}"
+    except Exception as error:
+        return describe_error(error)
+
+
+def run_step(step: str, check: Callable[[], str], service: Optional[str] = None) -> None:
+    start = time.monotonic()
+    try:
+        passed[step], message = True, check()
+    except Exception as error:
+        passed[step], message = False, describe_error(error, service)
+    seconds = round(time.monotonic() - start, 1)
+    print(json.dumps({"step": step, "ok": passed[step], "seconds": seconds, "message": message}), flush=True)
+
+
+def list_service_types() -> set[str]:
+    return {service["type"] for service in cloud.service_catalog}
+
+
+def check_token() -> str:
+    try:
+        cloud.authorize()
+    except Exception as error:
+        if "401" not in str(error):
+            raise
+        raise CheckError(f"Keystone rejected the password in {settings['password']} (HTTP 401)") from error
+    registered = list_service_types()
+    if missing := [service for service in settings["services"] if service not in registered]:
+        raise CheckError(f"The catalog has no entry for {', '.join(missing)}")
+    return f"Catalog entries: {', '.join(sorted(registered))}"
+
+
+def check_image() -> str:
+    data = os.urandom(1 << 20)
+    formats = {"disk_format": "raw", "container_format": "bare"}
+    created["image"] = cloud.image.create_image(name, data=data, allow_duplicates=True, **formats)
+    size = len(downloaded := cloud.image.download_image(created["image"]).content)
+    if downloaded != data:
+        raise CheckError(f"The downloaded image ({size} bytes) differs from the uploaded image ({len(data)} bytes)")
+    return "Uploaded and downloaded a 1 MiB image"
+
+
+def check_network() -> str:
+    network = cloud.network.create_network(name=name)
+    cloud.network.create_subnet(name=name, network_id=network.id, ip_version=4, cidr="192.0.2.0/24")
+    created["port"] = cloud.network.create_port(name=name, network_id=network.id)
+    return f"Created a port with the address {created['port'].fixed_ips[0]['ip_address']}"
+
+
+def describe_down_services() -> str:
+    """Names the Nova services that are required to boot an instance and are down. Returns "" if all are up."""
+    up = {service.binary for service in cloud.compute.services() if service.state == "up"}
+    down = [binary for binary in ("nova-scheduler", "nova-conductor", "nova-compute") if binary not in up]
+    hint = " (nova-compute reports through RabbitMQ and nova-conductor)" if "nova-compute" in down else ""
+    return f"no heartbeat in the last minute from {', '.join(down)}{hint}" if down else ""
+
+
+def check_server() -> str:
+    flavor = cloud.compute.create_flavor(name=name, ram=64, vcpus=1, disk=0)
+    port = created.get("port")
+    networks = [{"port": port.id}] if port else "none"
+    image_id = created["image"].id
+    server = cloud.compute.create_server(name=name, image_id=image_id, flavor_id=flavor.id, networks=networks)
+    start = time.monotonic()
+    while server.status != "ACTIVE":
+        waited = time.monotonic() - start
+        if server.status == "ERROR":
+            fault = (server.fault or {}).get("message") or "Nova reports ERROR without a fault message"
+            raise CheckError(f"{fault} ({describe_down_services() or probe_endpoint('placement')})")
+        # A service that has just started has not sent a heartbeat yet.
+        down = describe_down_services() if waited > 20 else ""
+        if down or waited > 240:
+            cause = f": {down}" if down else ""
+            raise CheckError(f"The instance is still in status {server.status} after {waited:.0f} s{cause}")
+        time.sleep(1)
+        server = cloud.compute.get_server(server.id)
+    return f"The instance is ACTIVE on {server.hypervisor_hostname or server.compute_host}"
+
+
+def check_volume() -> str:
+    volume = cloud.block_storage.create_volume(name=name, size=1)
+    cloud.block_storage.wait_for_status(volume, "available", ["error"], wait=120)
+    return "Created a 1 GiB volume"
+
+
+def is_test_resource(resource: Any) -> bool:
+    """Returns true if the resource belongs to this run, or to an earlier run that can no longer be active."""
+    if not (resource.name or "").startswith(NAME_PREFIX):
+        return False
+    start = resource.name[len(NAME_PREFIX) :].split("-")[0]
+    return resource.name == name or (start.isdigit() and int(start) < settings["cleanupBefore"])
+
+
+def delete_server(server: Any) -> None:
+    cloud.compute.delete_server(server)
+    cloud.compute.wait_for_delete(server, wait=120)
+
+
+def clean_up() -> str:
+    registered = list_service_types()
+    # Dependents come first. The lambdas defer the access to a service, which fails if it is not in the catalog.
+    resource_types: list[tuple[str, Callable[[], Any], Callable[[Any], Any]]] = [
+        ("compute", lambda: cloud.compute.servers(all_projects=True), delete_server),
+        ("compute", lambda: cloud.compute.flavors(is_public=None), lambda flavor: cloud.compute.delete_flavor(flavor)),
+        ("image", lambda: cloud.image.images(), lambda image: cloud.image.delete_image(image)),
+        ("network", lambda: cloud.network.ports(), lambda port: cloud.network.delete_port(port)),
+        ("network", lambda: cloud.network.networks(), lambda network: cloud.network.delete_network(network)),
+        ("volumev3", lambda: cloud.block_storage.volumes(), lambda volume: cloud.block_storage.delete_volume(volume)),
+    ]
+    count = 0
+    errors: dict[str, str] = {}
+    for service, list_resources, delete in resource_types:
+        if service not in registered:
+            continue
+        try:
+            for resource in list(filter(is_test_resource, list_resources())):
+                delete(resource)
+                count += 1
+        except Exception as error:
+            errors.setdefault(service, describe_error(error, service))
+    if errors:
+        raise CheckError("; ".join(f"{service}: {message}" for service, message in errors.items()))
+    return f"Deleted {count} test resources"
+
+
+cloud.session.request = send_tracked_request
+signal.signal(signal.SIGTERM, handle_sigterm)
+try:
+    run_step("token", check_token)
+    if passed["token"]:
+        run_step("image", check_image, "image")
+        run_step("network", check_network, "network")
+        if passed["image"]:
+            run_step("server", check_server, "compute")
+        if list_service_types() & {"block-storage", "volumev3"}:
+            run_step("volume", check_volume, "volumev3")
+finally:
+    if passed.get("token"):
+        run_step("clean", clean_up)
+sys.exit(0 if all(passed.values()) else 1)

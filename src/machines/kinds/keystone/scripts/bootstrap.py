@@ -1,0 +1,26 @@
+"""Runs `keystone-manage bootstrap`, creates the `service` project and updates endpoints whose URL has changed.
+
+Usage: bootstrap.py KEYSTONE_MANAGE_COMMAND...
+
+The admin password, the region and the URLs are in the OS_BOOTSTRAP_* variables, which keystone-manage also reads.
+"""
+
+import os
+import subprocess
+import sys
+
+from keystone_client import Keystone
+
+url, region = os.environ["OS_BOOTSTRAP_INTERNAL_URL"], os.environ["OS_BOOTSTRAP_REGION_ID"]
+admin = ["--bootstrap-username", "admin", "--bootstrap-project-name", "admin", "--bootstrap-role-name", "admin"]
+subprocess.run([*sys.argv[1:], "bootstrap", *admin, "--bootstrap-service-name", "keystone"], check=True)
+
+keystone = Keystone(url, os.environ["OS_BOOTSTRAP_PASSWORD"])
+description = "Users of the OpenStack services"
+keystone.ensure(
+    "project", "name=service&domain_id=default", {"name": "service", "domain_id": "default", "description": description}
+)
+service = keystone.find_one("service", "type=identity")
+if service is None:
+    sys.exit("keystone-manage bootstrap succeeded, but the catalog has no service of type identity")
+keystone.ensure_endpoints(service["id"], region, {"internal": url, "public": os.environ["OS_BOOTSTRAP_PUBLIC_URL"]})

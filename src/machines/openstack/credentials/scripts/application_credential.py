@@ -1,0 +1,45 @@
+"""Manages the Keystone application credentials of the user $SERVICE_USER at $AUTH_URL.
+
+Usage: application_credential.py grant|revoke|remove
+
+`grant` creates the credential $CREDENTIAL. `revoke` deletes all other credentials that the operator created. `remove`
+runs without $CREDENTIAL and therefore deletes all of them.
+"""
+
+import os
+import sys
+
+from keystone_client import Keystone, read_file
+from keystoneauth1 import exceptions
+from keystoneauth1.identity import v3
+from keystoneauth1.session import Session
+
+url, name = os.environ["AUTH_URL"], os.environ.get("CREDENTIAL")
+keystone = Keystone(url, read_file("/etc/catalog/service-password"), os.environ["SERVICE_USER"], "service")
+path = f"/users/{keystone.session.get_user_id()}/application_credentials"
+ids = {each["name"]: each["id"] for each in keystone.request("GET", path)["application_credentials"]}
+
+
+def grant() -> None:
+    secret = read_file("/etc/catalog/secret")
+    if name in ids:
+        auth = v3.ApplicationCredential(url, application_credential_id=ids[name], application_credential_secret=secret)
+        try:
+            Session(auth=auth).get_token()
+            return
+        except exceptions.Unauthorized:
+            # Keystone cannot update the secret of a credential.
+            keystone.request("DELETE", f"{path}/{ids[name]}")
+    keystone.request("POST", path, application_credential={"name": name, "secret": secret})
+    print("Created application credential", name)
+
+
+def revoke() -> None:
+    for other_name, credential_id in ids.items():
+        # Credentials without the prefix were created by an administrator.
+        if other_name != name and other_name.startswith("openstack-operator-"):
+            keystone.request("DELETE", f"{path}/{credential_id}")
+            print("Deleted application credential", other_name)
+
+
+{"grant": grant, "revoke": revoke, "remove": revoke}[sys.argv[1]]()

@@ -1,0 +1,59 @@
+"""Manages the RabbitMQ users of one service through the management API at $URL.
+
+Usage: rabbitmq_user.py grant|revoke|remove
+
+$USERS is a JSON list of {name, key, permissions}, where `key` is the name of the password file. `grant` creates these
+users and the virtual host $VHOST. `revoke` deletes all other users whose name starts with $PREFIX. `remove` also
+deletes the virtual host.
+"""
+
+import base64
+import json
+import os
+import ssl
+import sys
+import urllib.error
+import urllib.parse
+import urllib.request
+from typing import Any
+
+
+def read_secret(key: str) -> str:
+    with open("/etc/broker/" + key, encoding="utf-8") as file:
+        return file.read()
+
+
+basic_auth = base64.b64encode(f"{read_secret('username')}:{read_secret('password')}".encode()).decode()
+tls_context = ssl.create_default_context(cadata=read_secret("ca.crt"))
+verb, vhost, users = sys.argv[1], os.environ["VHOST"], json.loads(os.environ["USERS"])
+
+
+def call_api(method: str, *path: str, **body: Any) -> Any:
+    """Returns the parsed response body. Exits on any error, except when an object to delete does not exist."""
+    url = "/".join([os.environ["URL"], *(urllib.parse.quote(segment, safe="") for segment in path)])
+    headers = {"Authorization": "Basic " + basic_auth, "Content-Type": "application/json"}
+    data = json.dumps(body).encode() if method == "PUT" else None
+    request = urllib.request.Request(url, data, headers, method=method)
+    try:
+        with urllib.request.urlopen(request, timeout=60, context=tls_context) as response:
+            return json.loads(response.read() or "null")
+    except urllib.error.URLError as error:
+        if method != "DELETE" or getattr(error, "code", None) != 404:
+            sys.exit(f"{method} {url}: {error}")
+
+
+if verb == "grant":
+    if vhost not in [each["name"] for each in call_api("GET", "vhosts")]:
+        call_api("PUT", "vhosts", vhost)
+    for user in users:
+        call_api("PUT", "users", user["name"], password=read_secret(user["key"]), tags="")
+        for endpoint, permissions in user["permissions"].items():
+            call_api("PUT", endpoint, vhost, user["name"], **permissions)
+        print("Configured RabbitMQ user", user["name"])
+else:
+    for other_name in {each["name"] for each in call_api("GET", "users")} - {user["name"] for user in users}:
+        if other_name.startswith(os.environ["PREFIX"]):
+            call_api("DELETE", "users", other_name)
+            print("Deleted RabbitMQ user", other_name)
+if verb == "remove" and vhost != "/":
+    call_api("DELETE", "vhosts", vhost)

@@ -1,0 +1,80 @@
+"""Keystone client for Jobs. `withKeystoneClient` prepends this module to each script that imports it.
+
+The `ensure` methods are idempotent: they read the current state and change only what differs. A request that Keystone
+rejects raises a keystoneauth1 exception, which fails the Job.
+"""
+
+import sys
+import time
+from typing import Any
+
+from keystoneauth1 import exceptions
+from keystoneauth1.identity import v3
+from keystoneauth1.session import Session
+
+
+def read_file(path: str) -> str:
+    with open(path, encoding="utf-8") as file:
+        return file.read()
+
+
+def create_session(url: str, username: str, password: str, project: str) -> Session:
+    """Returns a session for a user and a project in the default domain. It authenticates on first use."""
+    domains = {"user_domain_id": "default", "project_domain_id": "default"}
+    return Session(auth=v3.Password(url, username=username, password=password, project_name=project, **domains))
+
+
+class Keystone:
+    def __init__(self, url: str, password: str, user: str = "admin", project: str = "admin") -> None:
+        """Authenticates. Waits up to five minutes, because the API or its Service may not be available yet."""
+        self.url = url
+        self.session = create_session(url, user, password, project)
+        deadline = time.monotonic() + 300
+        while True:
+            try:
+                self.session.get_token()
+                return
+            except (exceptions.ConnectFailure, exceptions.RetriableConnectionFailure) as error:
+                if time.monotonic() > deadline:
+                    sys.exit(f"Keystone at {url} is unreachable: {error}")
+                time.sleep(0.5)
+
+    def request(self, method: str, path: str, **body: Any) -> Any:
+        """Returns the parsed response body, or None if it is empty."""
+        reply = self.session.request(self.url + path, method, json=body or None, authenticated=True, connect_retries=6)
+        return reply.json() if reply.content else None
+
+    def find_one(self, kind: str, query: str) -> Any:
+        """Returns the object that matches the query, or None. Exits if several objects match."""
+        found = self.request("GET", f"/{kind}s?{query}")[kind + "s"]
+        if (count := len(found)) > 1:
+            sys.exit(f"Expected one {kind} matching {query} in Keystone, but found {count}. Delete the duplicates.")
+        return found[0] if found else None
+
+    def ensure(self, kind: str, query: str, body: dict[str, Any]) -> Any:
+        """Returns the object that matches the query. Creates it, or updates the fields that differ from `body`."""
+        found = self.find_one(kind, query)
+        if found is None:
+            print("Created", kind, query)
+            return self.request("POST", f"/{kind}s", **{kind: body})[kind]
+        changes = {name: value for name, value in body.items() if name in found and found[name] != value}
+        if changes:
+            print("Updated", kind, query, sorted(changes))
+            self.request("PATCH", f"/{kind}s/{found['id']}", **{kind: changes})
+        return found
+
+    def ensure_endpoints(self, service_id: str, region: str, urls_by_interface: dict[str, str]) -> None:
+        """Ensures that the service has exactly one endpoint for each given interface in the region."""
+        endpoints = self.request("GET", f"/endpoints?service_id={service_id}")["endpoints"]
+        for interface, url in urls_by_interface.items():
+            desired = {"service_id": service_id, "interface": interface, "region_id": region, "url": url}
+            existing = [each for each in endpoints if each["interface"] == interface and each["region_id"] == region]
+            if not existing:
+                self.request("POST", "/endpoints", endpoint=desired)
+                print("Created endpoint", interface)
+            elif existing[0]["url"] != url:
+                self.request("PATCH", "/endpoints/" + existing[0]["id"], endpoint={"url": url})
+                print("Updated endpoint", interface)
+            for duplicate in existing[1:]:
+                self.request("DELETE", "/endpoints/" + duplicate["id"])
+                print("Deleted duplicate endpoint", interface)

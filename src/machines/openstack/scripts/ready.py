@@ -1,0 +1,68 @@
+"""WSGI application that responds with 204 while the database is reachable, and with 503 otherwise.
+
+uWSGI loads it after the service's application, in the same interpreter. It reads {conf, section, connectTimeoutSeconds}
+from ready.json in the same directory.
+"""
+
+import importlib
+import json
+import sys
+from pathlib import Path
+from typing import Any, Optional
+
+import sqlalchemy
+from oslo_config import cfg
+
+try:
+    import uwsgi
+except ImportError:
+    service_module = ""
+else:
+    service_module = uwsgi.opt["module"].decode().split(":")[0]
+    # uWSGI would otherwise keep running and route all requests to this application.
+    if service_module not in sys.modules:
+        raise ImportError("The WSGI application failed to load. See the previous error.")
+
+# These services load their policy during the first request, without a lock, so a concurrent request can see an
+# incomplete policy and be denied. Neutron and Placement load theirs at startup.
+service = service_module.split(".")[0]
+if service == "keystone":
+    from keystone.common.rbac_enforcer.enforcer import RBACEnforcer
+
+    enforcer = RBACEnforcer()._enforcer
+    enforcer.suppress_deprecation_warnings = True
+    enforcer.load_rules()
+elif service in ("nova", "barbican"):
+    importlib.import_module("nova.policy" if service == "nova" else "barbican.common.policy").init()
+
+settings = json.loads(Path(__file__).with_suffix(".json").read_text(encoding="utf-8"))
+conf = cfg.ConfigOpts()
+conf.register_opt(cfg.StrOpt("connection", secret=True), settings["section"])
+conf([], default_config_files=[settings["conf"]], default_config_dirs=[])
+url = conf[settings["section"]].connection
+timeouts = {"connect_timeout": settings["connectTimeoutSeconds"], "read_timeout": 3, "write_timeout": 3}
+engine = sqlalchemy.create_engine(url, poolclass=sqlalchemy.pool.NullPool, connect_args=timeouts)
+last_error: Optional[str] = None
+
+
+def find_database_error() -> Optional[str]:
+    try:
+        with engine.connect() as connection:
+            connection.execute(sqlalchemy.text("SELECT 1"))
+    except Exception as error:
+        return str(getattr(error, "orig", None) or type(error).__name__)
+    return None
+
+
+def application(environ: Any, start_response: Any) -> list[bytes]:
+    global last_error
+    error = find_database_error()
+    if (error is None) != (last_error is None):
+        message = "The database is reachable again" if error is None else f"The database is unreachable: {error}"
+        print(message, file=sys.stderr)
+    last_error = error
+    if error is None:
+        start_response("204 No Content", [])
+        return []
+    start_response("503 Service Unavailable", [("Content-Type", "text/plain")])
+    return [b"The database is unreachable"]

@@ -1,0 +1,15 @@
+"""Runs the Python program in the arguments with less frequent garbage collection.
+
+Collection otherwise takes a third of the time that a service needs to load and exit. It stays enabled, because a
+migration may process millions of rows.
+"""
+
+import atexit
+import gc
+import runpy
+import sys
+
+gc.set_threshold(50_000)
+atexit.register(gc.freeze)
+del sys.argv[0]
+runpy.run_path(sys.argv[0], run_name="__main__")
