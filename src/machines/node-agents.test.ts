@@ -88,16 +88,16 @@ describe('node agents', () => {
     ).toBe(true);
 
     await labelNode(cloud, 'two', { 'openstack.k8s.io/compute': null });
-    const forgetHostsJob = () => cloud.get(Builtin.Job, 'nova-forget-hosts');
-    expect(await cloud.clock.advanceUntil(() => forgetHostsJob() !== undefined)).toBe(true);
-    expect(forgetHostsJob()?.metadata.annotations?.['openstack.k8s.io/key']).toContain('"hosts":"two"');
-    const { uid } = forgetHostsJob()?.metadata ?? {};
+    const deregisterHostsJob = () => cloud.get(Builtin.Job, 'nova-deregister-hosts');
+    expect(await cloud.clock.advanceUntil(() => deregisterHostsJob() !== undefined)).toBe(true);
+    expect(deregisterHostsJob()?.metadata.annotations?.['openstack.k8s.io/key']).toContain('"hosts":"two"');
+    const { uid } = deregisterHostsJob()?.metadata ?? {};
     // Restarting the operator without `--allow-privileged` must not deregister any compute.
     operator.kill();
     const unprivilegedOperator = await cloud.start({ identity: 'other' });
     expect(await cloud.clock.advanceUntil(() => existingDaemonSets(cloud).length === 0 && allReady(cloud))).toBe(true);
     await cloud.clock.advance(60_000);
-    expect(forgetHostsJob()?.metadata.uid).toBe(uid);
+    expect(deregisterHostsJob()?.metadata.uid).toBe(uid);
     unprivilegedOperator.kill();
     cloud.world.stop();
   });

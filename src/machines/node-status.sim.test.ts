@@ -67,14 +67,14 @@ describe('a lost node', () => {
     await cloud.waitFor(() => ![uid, undefined].includes(podOnLostNode()?.metadata.uid));
     await cloud.waitFor(() => condition('ComputesAvailable')?.reason === 'NodeUnreachable' && computes() === '3/4');
     await cloud.waitFor(() => isReady(cloud.controlPlane()));
-    expect(cloud.get(Builtin.Job, 'c-nova-forget-hosts')).toBeUndefined();
+    expect(cloud.get(Builtin.Job, 'c-nova-deregister-hosts')).toBeUndefined();
   });
 
   it('does not prevent the removal of another compute', async () => {
     cloud = await startComputeCluster();
     cloud.loseNode('n4');
     await labelNode('n1', { 'openstack.k8s.io/compute': null });
-    const key = () => cloud.get(Builtin.Job, 'c-nova-forget-hosts')?.metadata.annotations?.[Annotation.key];
+    const key = () => cloud.get(Builtin.Job, 'c-nova-deregister-hosts')?.metadata.annotations?.[Annotation.key];
     await cloud.waitFor(() => key() !== undefined && computes() === '2/3');
     expect(JSON.parse(key() ?? '')).toMatchObject({ hosts: 'n1' });
   });

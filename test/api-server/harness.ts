@@ -57,7 +57,7 @@ export async function startApiServerHarness(
       // The termination messages of these Jobs on success. The simulated nodes do not run containers.
       const annotations = {
         'cell-setup.sim/message': '0c9d4f0e-6f0f-4a55-9d3c-5b2f3f6f1a77',
-        'forget-hosts.sim/message': 'none',
+        'deregister-hosts.sim/message': 'none',
       };
       await client.create(Builtin.Namespace, {
         apiVersion: 'v1',

@@ -323,7 +323,7 @@ export function registerControlPlaneScenarios(
       await waitForControlPlaneReady(ctx);
       const after = await ctx.jobUids();
       expect(Object.keys(after).filter((job) => after[job] !== before[job])).toEqual(['cloud-nova-discover-hosts']);
-      const deregisterJob = 'cloud-nova-forget-hosts';
+      const deregisterJob = 'cloud-nova-deregister-hosts';
       for (const _ of ['first', 'again']) {
         const { [deregisterJob]: before, ...others } = await ctx.jobUids();
         expect(before).toBeUndefined();

@@ -311,7 +311,10 @@ const computeRemovedAndReadded: SimulationWorkload = {
   run: async (ctx) => {
     for (const _ of ['first', 'again']) {
       await ctx.patch('Nova', 'nova', { spec: { computeReplicas: 1 } });
-      await ctx.waitFor('the forget-hosts Job exists', () => ctx.find(Builtin.Job, 'nova-forget-hosts') !== undefined);
+      await ctx.waitFor(
+        'the deregister-hosts Job exists',
+        () => ctx.find(Builtin.Job, 'nova-deregister-hosts') !== undefined,
+      );
       await ctx.patch('Nova', 'nova', { spec: { computeReplicas: 2 } });
       await ctx.waitForReady('Nova/nova');
     }

@@ -8,7 +8,7 @@ import type { PodBehavior } from './behavior.ts';
  */
 const terminationMessages: Readonly<Record<string, (pod: KubeObject) => string>> = {
   'cell-setup': ({ metadata: { uid = '' } }) => uid,
-  'forget-hosts': () => 'none',
+  'deregister-hosts': () => 'none',
 };
 
 /** The name suffix of the Secret that holds the desired member count of a StatefulSet. */

@@ -106,7 +106,7 @@ export const injectedCloudBugs: readonly InjectedBug[] = [
     name: 'a deregistered compute node still counts as mapped',
     workloadPattern: /^nova compute removed/,
     injection: injectIntoRenderContext(['discover-hosts'], (scope) => {
-      const { 'forget-hosts': _, ...jobs } = scope.checkpoint.jobs;
+      const { 'deregister-hosts': _, ...jobs } = scope.checkpoint.jobs;
       return { ...scope, checkpoint: { ...scope.checkpoint, jobs } };
     }),
   },

@@ -88,7 +88,7 @@ const haDefaults: Readonly<Record<string, Readonly<Record<string, unknown>>>> = 
 const schemaJobIds: readonly string[] = ['db-sync', 'online-migrations'];
 
 /** Jobs that run only after a release upgrade, the removal of a compute node or the loss of OVN's data. */
-const conditionalJobIds: readonly string[] = ['compute-versions', 'db-contract', 'forget-hosts', 'ovn-sync'];
+const conditionalJobIds: readonly string[] = ['compute-versions', 'db-contract', 'deregister-hosts', 'ovn-sync'];
 
 /** Records the history of a run to verify that a resource that reports Ready really is ready. */
 export interface ReadinessVerifier {
@@ -235,7 +235,7 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
       mappedHosts.set(`${namespace}/${labels[Label.instance]}`, hostsInCell);
       const hosts = (getJobEnvValue(job, 'HOSTS') ?? '').split(' ');
       if (labels[Label.component] === 'discover-hosts') for (const host of hosts) hostsInCell.add(host);
-      if (labels[Label.component] === 'forget-hosts') for (const host of hosts) hostsInCell.delete(host);
+      if (labels[Label.component] === 'deregister-hosts') for (const host of hosts) hostsInCell.delete(host);
     },
     clearHistory: ({ kind, metadata: { namespace, name } }) => {
       if (kind === 'Nova') mappedHosts.delete(`${namespace}/${name}`);

@@ -121,17 +121,17 @@ function harnessWithMappedHosts(): NovaHarness {
 describe('removed compute host', () => {
   it('is deregistered once, and triggers no further Job', () => {
     const harness = harnessWithMappedHosts();
-    expect(harness.runJob('forget-hosts', bothNodes, 'none')).toBeUndefined();
-    expect(harness.runJob('forget-hosts', oneNode, 'none')).toBe('two');
-    expect(harness.runJob('forget-hosts', oneNode, 'none')).toBeUndefined();
+    expect(harness.runJob('deregister-hosts', bothNodes, 'none')).toBeUndefined();
+    expect(harness.runJob('deregister-hosts', oneNode, 'none')).toBe('two');
+    expect(harness.runJob('deregister-hosts', oneNode, 'none')).toBeUndefined();
     expect(harness.runJob('discover-hosts', oneNode, '')).toBeUndefined();
   });
 
   it('is mapped and deregistered again each time it returns and is removed', () => {
     const harness = harnessWithMappedHosts();
     for (const _ of ['first', 'again', 'and again']) {
-      expect(harness.runJob('forget-hosts', oneNode, 'none')).toBe('two');
-      expect(harness.runJob('forget-hosts', bothNodes, 'none')).toBeUndefined();
+      expect(harness.runJob('deregister-hosts', oneNode, 'none')).toBe('two');
+      expect(harness.runJob('deregister-hosts', bothNodes, 'none')).toBeUndefined();
       expect(harness.runJob('discover-hosts', bothNodes, '')).toBe('one two');
       expect(harness.runJob('discover-hosts', bothNodes, '')).toBeUndefined();
     }
@@ -140,9 +140,9 @@ describe('removed compute host', () => {
   it('is also deregistered if another host has replaced it', () => {
     const harness = harnessWithMappedHosts();
     const replacedNodes = { ready: ['one', 'three'] };
-    expect(harness.observe('forget-hosts', replacedNodes).action).toBeUndefined();
+    expect(harness.observe('deregister-hosts', replacedNodes).action).toBeUndefined();
     expect(harness.runJob('discover-hosts', replacedNodes, '')).toBe('one three');
-    expect(harness.runJob('forget-hosts', replacedNodes, 'none')).toBe('two');
+    expect(harness.runJob('deregister-hosts', replacedNodes, 'none')).toBe('two');
   });
 
   // detects-mutation: compute-removed-during-rollout
@@ -152,7 +152,7 @@ describe('removed compute host', () => {
     { description: 'another node is not ready', nodes: { ready: [], notReady: ['one'] } },
     { description: 'the DaemonSet status is newer than the cached Pods', nodes: { ready: [], selected: 1 } },
   ])('is not deregistered while $description', ({ nodes }) => {
-    expect(harnessWithMappedHosts().observe('forget-hosts', nodes)).toMatchObject({
+    expect(harnessWithMappedHosts().observe('deregister-hosts', nodes)).toMatchObject({
       reason: 'NotNeeded',
       nonBlocking: true,
     });
@@ -160,28 +160,28 @@ describe('removed compute host', () => {
 
   it('is mapped again after a deregistration has started, whatever its outcome', () => {
     const harness = harnessWithMappedHosts();
-    expect(harness.runJob('forget-hosts', oneNode)).toBe('two');
-    expect(isJobRunInvalidated(harness.checkpoint.jobs['forget-hosts'] ?? {})).toBe(true);
-    const { action } = harness.observe('forget-hosts', bothNodes);
+    expect(harness.runJob('deregister-hosts', oneNode)).toBe('two');
+    expect(isJobRunInvalidated(harness.checkpoint.jobs['deregister-hosts'] ?? {})).toBe(true);
+    const { action } = harness.observe('deregister-hosts', bothNodes);
     expect(action).toMatchObject({ verb: 'delete', why: mentioning('two') });
-    harness.runJob('forget-hosts', bothNodes);
+    harness.runJob('deregister-hosts', bothNodes);
     expect(harness.runJob('discover-hosts', bothNodes, '')).toBe('one two');
   });
 
   it('stays registered while it has instances, is reported, and is retried on request', () => {
     const harness = harnessWithMappedHosts();
-    expect(harness.runJob('forget-hosts', oneNode, 'two=servers')).toBe('two');
+    expect(harness.runJob('deregister-hosts', oneNode, 'two=servers')).toBe('two');
     const message = mentioning('two', 'kubectl openstack retry nova/a');
-    expect(harness.observe('forget-hosts', oneNode)).toMatchObject({
+    expect(harness.observe('deregister-hosts', oneNode)).toMatchObject({
       health: 'ready',
       message,
       events: [{ type: 'Warning', reason: 'ComputeRemovalBlocked', message }],
     });
-    expect(harness.observe('forget-hosts', oneNode).message).toMatchSnapshot();
+    expect(harness.observe('deregister-hosts', oneNode).message).toMatchSnapshot();
     const withRetry = { ...oneNode, annotations: { [Annotation.retry]: 'now' } };
-    expect(harness.runJob('forget-hosts', withRetry, 'none')).toBe('two');
-    expect(harness.runJob('forget-hosts', withRetry, 'none')).toBeUndefined();
-    const after = harness.observe('forget-hosts', oneNode);
+    expect(harness.runJob('deregister-hosts', withRetry, 'none')).toBe('two');
+    expect(harness.runJob('deregister-hosts', withRetry, 'none')).toBeUndefined();
+    const after = harness.observe('deregister-hosts', oneNode);
     expect(after.reason).toBe('Succeeded');
     expect(after.message).not.toEqual(message);
     expect(after.events).toBeUndefined();

@@ -38,7 +38,7 @@ interface ComputeHostJobOptions<Spec> {
 }
 
 /**
- * Returns two Jobs: `-discover-hosts` maps new compute hosts to the cell, and `-forget-hosts` deregisters permanently
+ * Returns two Jobs: `-discover-hosts` maps new compute hosts to the cell, and `-deregister-hosts` deregisters permanently
  * removed hosts.
  */
 export function computeHostJobs<Spec>(options: ComputeHostJobOptions<Spec>): readonly ManagedResource<Spec>[] {
@@ -90,7 +90,7 @@ function readHostMappingState<Spec>(scope: RenderContext<Spec>): HostMappingStat
   const cell = getCellUuid(scope);
   const [discoveryInputs = {}, deregistrationInputs = {}] = [
     checkpoint.jobs['discover-hosts'],
-    checkpoint.jobs['forget-hosts'],
+    checkpoint.jobs['deregister-hosts'],
   ];
   const isSameCell = discoveryInputs['cell'] === cell;
   const isSameRound =
@@ -98,7 +98,7 @@ function readHostMappingState<Spec>(scope: RenderContext<Spec>): HostMappingStat
   const deregistrationRequested = isSameRound ? splitHostList(deregistrationInputs['hosts']) : [];
   const isResultValid = isSameRound && !isJobRunInvalidated(deregistrationInputs);
   const retained = isResultValid
-    ? parseRetainedHosts(checkpoint.jobOutputs['forget-hosts'])
+    ? parseRetainedHosts(checkpoint.jobOutputs['deregister-hosts'])
     : new Map<string, string>();
   return {
     mapped: isSameCell ? splitHostList(discoveryInputs['hosts']) : [],
@@ -136,7 +136,7 @@ function discoveryJobInputs<Spec>(scope: RenderContext<Spec>, desiredHosts: read
 }
 
 /**
- * Returns the Job `-forget-hosts`, which removes permanently deleted compute hosts from Nova's service list, the cell
+ * Returns the Job `-deregister-hosts`, which removes permanently deleted compute hosts from Nova's service list, the cell
  * and Placement. The Job does not block readiness.
  *
  * The run is written to the checkpoint before the Job is created. A host that returns is therefore mapped again,
@@ -151,7 +151,7 @@ function deregistrationJob<Spec>(
     return readHostMappingState(scope).mapped.filter((host) => !presentHosts.includes(host));
   };
   const baseJob = jobResource<Spec>({
-    id: 'forget-hosts',
+    id: 'deregister-hosts',
     mutex: databaseJobMutex,
     after: discoveryJob,
     inputs: (scope) => {
@@ -260,7 +260,7 @@ function deregistrationContainer<Spec>(
   options: ComputeHostJobOptions<Spec>,
   hosts: readonly string[],
 ): ContainerOptions {
-  const container = options.buildContainer(scope, 'forget-hosts', 'deregister_hosts.py', {
+  const container = options.buildContainer(scope, 'deregister-hosts', 'deregister_hosts.py', {
     AUTH_URL: `${keystoneDependencyUrl(scope)}/v3`,
     NOVA_URL: options.apiUrl(scope),
     HOSTS: hosts.join(' '),
