@@ -64,6 +64,11 @@ export type Ingress = ApiObject<'Ingress', k8s.V1Ingress>;
 export type Lease = ApiObject<'Lease', k8s.V1Lease>;
 export type Workload = Deployment | StatefulSet | DaemonSet;
 
+/** An object of any kind, seen as one that may have a Pod template. */
+export interface WithPodTemplate extends KubeObject {
+  spec?: Partial<Pick<Wire<k8s.V1DeploymentSpec>, 'template' | 'replicas'>>;
+}
+
 /** A status condition, as defined by `metav1.Condition`. */
 export interface Condition {
   type: string;
@@ -84,6 +89,11 @@ export interface KindRef<T extends KubeObject> {
 /** Returns the object with its specific type if it is of the given kind. Otherwise returns undefined. */
 export function ofType<T extends KubeObject>({ kind }: KindRef<T>, object: KubeObject | undefined): T | undefined {
   return object?.kind === kind ? (object as T) : undefined;
+}
+
+/** Returns the object if it is a Deployment, StatefulSet or DaemonSet. Otherwise returns undefined. */
+export function asWorkload(object: KubeObject | undefined): Workload | undefined {
+  return ofType(Builtin.Deployment, object) ?? ofType(Builtin.StatefulSet, object) ?? ofType(Builtin.DaemonSet, object);
 }
 
 /** Identifies a Kubernetes resource type. Reads of it return `T`. `group` is empty for the core API group. */
@@ -190,20 +200,39 @@ export const Builtin = {
   ),
 } as const satisfies Record<string, ResourceType>;
 
+/** The fields of an HTTPRoute that the operator reads. `@kubernetes/client-node` has no models for CRDs. */
+export interface HTTPRoute extends KubeObject {
+  spec?: { hostnames?: string[]; rules?: { backendRefs?: { port?: number }[] }[] };
+  status?: { parents?: GatewayStatus[] };
+}
+
+/** The status that one Gateway reports for a route or policy. */
+export interface GatewayStatus {
+  conditions?: Condition[];
+}
+
+export interface BackendTLSPolicy extends KubeObject {
+  status?: { ancestors?: GatewayStatus[] };
+}
+
+export interface Certificate extends KubeObject {
+  status?: { conditions?: Condition[] };
+}
+
 /** The HTTPRoute type of the Gateway API, which may not be installed. */
-export const HTTPRoute: ResourceType = {
-  ...builtin('gateway.networking.k8s.io', 'v1', 'HTTPRoute', 'httproutes'),
+export const HTTPRoute: ResourceType<HTTPRoute> = {
+  ...builtin<HTTPRoute>('gateway.networking.k8s.io', 'v1', 'HTTPRoute', 'httproutes'),
   isOptional: true,
 };
 
 /** The BackendTLSPolicy type, available since Gateway API 1.4. */
-export const BackendTLSPolicy: ResourceType = {
-  ...builtin('gateway.networking.k8s.io', 'v1', 'BackendTLSPolicy', 'backendtlspolicies'),
+export const BackendTLSPolicy: ResourceType<BackendTLSPolicy> = {
+  ...builtin<BackendTLSPolicy>('gateway.networking.k8s.io', 'v1', 'BackendTLSPolicy', 'backendtlspolicies'),
   isOptional: true,
 };
 
 /** The Certificate type of cert-manager. */
-export const Certificate: ResourceType = {
-  ...builtin('cert-manager.io', 'v1', 'Certificate', 'certificates'),
+export const Certificate: ResourceType<Certificate> = {
+  ...builtin<Certificate>('cert-manager.io', 'v1', 'Certificate', 'certificates'),
   isOptional: true,
 };

@@ -1,8 +1,7 @@
 import { createTestCli } from '../support/cli.ts';
 import { runCli } from '../../src/cli/run.ts';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import type { Outage } from '../../src/machines/engine/status/outages.ts';
-import type { NotReadyCause, CustomResourceStatus } from '../../src/machines/engine/status/stored-status.ts';
+import type { NotReadyCause, CustomResourceStatus, Outage } from '../../src/machines/engine/status/stored-status.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { createLogger } from '../../src/runtime/server/log.ts';
 import { crdTablePrinter } from '../../src/sandbox/http/tables/table-custom.ts';

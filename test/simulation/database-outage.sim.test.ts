@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
+import type { Outage } from '../../src/machines/engine/status/stored-status.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { selectorLabels } from '../../src/machines/engine/ownership.ts';
-import type { Outage } from '../../src/machines/engine/status/outages.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { hasLabels } from '../model/cluster.ts';
 import { conditionOf, isReady, createTestCluster } from '../support/test-cluster.ts';

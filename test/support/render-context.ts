@@ -1,15 +1,11 @@
+import type { FailedJobAttempts } from '../../src/machines/engine/status/stored-status.ts';
 import { apiVersionOf, Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import { Annotation, pruneProtectionAnnotations } from '../../src/machines/engine/annotations.ts';
 import type { KeyedDigestFn } from '../../src/machines/engine/digest.ts';
 import { emptyCheckpoint, type Checkpoint } from '../../src/machines/engine/checkpoint.ts';
 import { ownershipSignature } from '../../src/machines/engine/signature.ts';
-import { API_GROUP, API_VERSION } from '../../src/machines/engine/custom-resource.ts';
-import type {
-  FailedJobAttempts,
-  RenderContext,
-  OperatorConfig,
-  Cached,
-} from '../../src/machines/engine/render-context.ts';
+import { API_GROUP, API_VERSION, type CommonSpec } from '../../src/machines/engine/custom-resource.ts';
+import type { RenderContext, OperatorConfig, Cached } from '../../src/machines/engine/render-context.ts';
 import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
 import { createDigestFunction } from '../../src/runtime/digest.ts';
 
@@ -61,7 +57,7 @@ export function createRenderContext<Spec = object>(
       apiVersion: `${API_GROUP}/${API_VERSION}`,
       kind,
       metadata: { name, namespace: 'ns', uid: 'uid-of-a', generation: 1, annotations },
-      spec: overrides.spec ?? ({} as Spec),
+      spec: (overrides.spec ?? {}) as Spec & CommonSpec,
     },
     settings: { ...defaultOperatorConfig, ...overrides.settings },
     now: overrides.now ?? now,
@@ -122,14 +118,18 @@ export function ownershipAnnotationsFor(
 }
 
 /** Builds an object in the namespace `ns` as the API server would return it. */
-export function buildLiveObject(type: ResourceType, name: string, rest: Record<string, unknown> = {}): KubeObject {
+export function buildLiveObject<T extends KubeObject>(
+  type: ResourceType<T>,
+  name: string,
+  rest: Record<string, unknown> = {},
+): T {
   const { metadata, ...fields } = rest;
   return {
     apiVersion: apiVersionOf(type),
     kind: type.kind,
     metadata: { name, namespace: 'ns', uid: `uid-of-${name}`, ...(metadata as object) },
     ...fields,
-  };
+  } as T;
 }
 
 /** Builds a Pod of one component of the Keystone `a`. */

@@ -1,9 +1,10 @@
+import type { FailedJobAttempts } from './status/stored-status.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import type { EventSpec } from './managed-resource.ts';
 import type { KeyedDigestFn } from './digest.ts';
 import type { KindDefinition } from './kind.ts';
 import type { Checkpoint } from './checkpoint.ts';
-import type { FailedJobAttempts, CacheReader, OperatorConfig } from './render-context.ts';
+import type { CacheReader, OperatorConfig } from './render-context.ts';
 
 /** The cluster state and operator settings that are the input for observing one custom resource. */
 export interface ClusterSnapshot {
@@ -32,6 +33,9 @@ export interface ClusterSnapshot {
   /** Events that report a checkpoint annotation without a valid signature. */
   readonly unsignedCheckpointEvents?: readonly EventSpec[];
 }
+
+/** The part of a snapshot from which a `RenderContext` is created. */
+export type RenderInputs = Omit<ClusterSnapshot, 'checkpoint' | 'dependents' | 'referrer' | 'crdTerminating'>;
 
 /** A custom resource whose spec refers to a resource that is being deleted. */
 export interface ReferringResource {

@@ -31,9 +31,9 @@ const deployment = (image: string, uid: string): KubeObject =>
   });
 const trustedImages = (cr: KubeObject, ...objects: readonly KubeObject[]) =>
   trustedCompletedImages(keystone, cr, {
-    sign: digest,
-    lookup: createRenderContext({ objects }).lookup,
-    settings: defaultOperatorConfig,
+    ...createRenderContext({ objects }),
+    digest,
+    kinds: [keystone],
   });
 
 describe('a completed image in the status', () => {

@@ -1,13 +1,14 @@
+import type { RenderInputs } from './cluster-snapshot.ts';
+import { createRenderContext } from './observe.ts';
 import { isSameImage } from '../../kube/difference.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import { expandInstances } from './managed-resource.ts';
-import { namespacedDigest, type KeyedDigestFn } from './digest.ts';
+import type { KeyedDigestFn } from './digest.ts';
 import { podTemplateImages, isImageAllowed } from './images.ts';
 import type { KindDefinition } from './kind.ts';
 import type { Checkpoint } from './checkpoint.ts';
 import { getControllerRef } from './ownership.ts';
 import { API_GROUP } from './custom-resource.ts';
-import type { CacheReader, RenderContext, OperatorConfig } from './render-context.ts';
 import { readStatusCheckpoint, readStoredStatus } from './status/stored-status.ts';
 
 type CompletedImages = Checkpoint['completed'];
@@ -26,23 +27,16 @@ export function signCompletedImages(sign: KeyedDigestFn, cr: KubeObject, complet
  * valid signature, all entries are trusted. Without one, as after the loss of the digest key, only images that are
  * allowed or currently running are trusted.
  */
-export function trustedCompletedImages(
-  kind: KindDefinition,
-  cr: KubeObject,
-  {
-    sign,
-    lookup,
-    settings,
-  }: { readonly sign: KeyedDigestFn; readonly lookup: CacheReader; readonly settings: OperatorConfig },
-): CompletedImages {
-  const completed = readStatusCheckpoint(cr)?.completed ?? {};
+export function trustedCompletedImages(kind: KindDefinition, cr: KubeObject, inputs: RenderInputs): CompletedImages {
+  const { digest: sign, lookup, settings } = inputs;
+  const statusCheckpoint = readStatusCheckpoint(cr);
+  if (statusCheckpoint === undefined) return {};
+  const { completed } = statusCheckpoint;
   const entries = Object.entries(completed);
   if (entries.length === 0 || readStoredStatus(cr)?.machine.signature === signCompletedImages(sign, cr, completed))
     return completed;
   // The instances of a resource, such as cluster members, can depend on the spec, the live objects and the checkpoint.
-  const { name, namespace = '' } = cr.metadata;
-  const [checkpoint, digest] = [readStatusCheckpoint(cr), namespacedDigest(sign, namespace)];
-  const scope = { kind: cr.kind, name, namespace, cr, lookup, settings, checkpoint, digest } as RenderContext<unknown>;
+  const scope = createRenderContext(kind, { spec: {}, ...cr }, { ...inputs, statusCheckpoint }, statusCheckpoint);
   const resources = expandInstances(kind.managedResources, scope);
   const isTrusted = ([id, image]: readonly [string, string]): boolean => {
     const managed = resources.find((candidate) => candidate.id === id);

@@ -3,14 +3,15 @@ import type { KubeObject } from '../../kube/object.ts';
 export const API_GROUP = 'openstack.k8s.io';
 export const API_VERSION = 'v1alpha1';
 
-/** The spec fields that the engine reads from any kind that has them. */
+/** The spec fields that shared code reads from any kind that has them. */
 export interface CommonSpec {
   readonly deletionPolicy?: string | undefined;
   readonly image?: string | undefined;
+  readonly release?: string | undefined;
 }
 
 /** A custom resource whose spec has been validated and has all defaults applied. */
 export interface CustomResource<Spec> extends KubeObject {
-  spec: Spec;
+  spec: Spec & CommonSpec;
   status?: Record<string, unknown>;
 }

@@ -1,4 +1,4 @@
-import { refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import { refOf, type ResourceType } from '../../kube/object.ts';
 import { Annotation } from './annotations.ts';
 import {
   expandInstances,
@@ -21,7 +21,7 @@ import { getControllerRef, isOwnedOrAdoptable, buildManagedMetadata } from './ow
 import { transferOwnershipToParent, willBeRecreated } from './recreation.ts';
 import { API_GROUP } from './custom-resource.ts';
 import type { RenderContext } from './render-context.ts';
-import { readStoredStatus } from './status/stored-status.ts';
+import { readStoredStatus, type StoredResource } from './status/stored-status.ts';
 import type { ReferringResource, ClusterSnapshot } from './cluster-snapshot.ts';
 
 /** The progress of a custom resource's deletion, and the pending actions of each deletion step. */
@@ -51,7 +51,7 @@ export function planDeletion(
   if (isOrphaned(kind, scope)) return planOrphanDeletion(scope);
   if (snapshot.crdTerminating) return planCrdDeletion(kind, scope, findOwned);
   const unreferenced = unreferencedStatus(scope, snapshot.referrer);
-  const policy = (scope.cr.spec as { deletionPolicy?: string }).deletionPolicy;
+  const policy = scope.cr.spec.deletionPolicy;
   const resources = lastNestedResources(kind, findOwned);
   if (policy !== 'Delete') {
     const kept = createStepStatus('done', 'Data is kept because deletionPolicy is Retain');
@@ -276,7 +276,7 @@ function withJobInvalidation(
 /** A live object that belongs to the custom resource, with its resource type. */
 export interface OwnedObject {
   readonly type: ResourceType;
-  readonly object: KubeObject;
+  readonly object: StoredResource;
   /** For a nested custom resource: the `deletionPolicy` that it must have when it is deleted. */
   readonly policy?: string;
 }
@@ -325,7 +325,7 @@ function removalStatus(remaining: readonly OwnedObject[], pastParticiple: string
   const first = stalled ?? remaining[0];
   if (first === undefined) return createStepStatus('done', `All affected objects have been ${pastParticiple}`);
   const involvedObject = { kind: first.object.kind, name: first.object.metadata.name };
-  const waitingFor = (first.object['status'] as { waitingFor?: unknown } | undefined)?.waitingFor;
+  const waitingFor = first.object.status?.waitingFor;
   const detail = first.type.group === API_GROUP && typeof waitingFor === 'string' ? `: ${waitingFor}` : '';
   const message = `Waiting for ${involvedObject.kind}/${involvedObject.name} to be deleted${detail}`;
   return {
@@ -340,7 +340,7 @@ function removalStatus(remaining: readonly OwnedObject[], pastParticiple: string
 
 function removalActions({ type, object, policy }: OwnedObject): Action[] {
   // The parent's policy may have changed while it was not propagated, or after the deletion started.
-  if (policy !== undefined && (object['spec'] as { deletionPolicy?: string }).deletionPolicy !== policy) {
+  if (policy !== undefined && object.spec?.deletionPolicy !== policy) {
     const patch = { metadata: { uid: object.metadata.uid }, spec: { deletionPolicy: policy } };
     const why = `deletionPolicy set to ${policy} to match the parent resource, which is being deleted`;
     return [{ verb: 'patch', type, ref: refOf(object), patch, why }];

@@ -1,5 +1,6 @@
+import type { StoredResource } from './status/stored-status.ts';
 import { isSameImage } from '../../kube/difference.ts';
-import type { KubeObject } from '../../kube/object.ts';
+import type { KubeObject, WithPodTemplate } from '../../kube/object.ts';
 import { expandInstances, type ManagedResource, type Observation } from './managed-resource.ts';
 import type { KindDefinition } from './kind.ts';
 import type { RenderContext, OperatorConfig } from './render-context.ts';
@@ -69,10 +70,8 @@ function wasImageDeployed(kind: KindDefinition, scope: RenderContext<unknown>, i
  * Names the field in which the user must change the image. For a nested resource, that field is in the control plane.
  */
 function describeImageField(kind: KindDefinition, scope: RenderContext<unknown>, image: string): string {
-  const other = dependencyObjects(kind, scope).find(
-    (object) => (object['spec'] as { image?: string } | undefined)?.image === image,
-  );
-  const isSetInOwnSpec = (scope.cr.spec as { image?: string }).image === image;
+  const other = dependencyObjects(kind, scope).find((object) => object.spec?.image === image);
+  const isSetInOwnSpec = scope.cr.spec.image === image;
   const source = other === undefined || isSetInOwnSpec ? scope.cr : other;
   const controller = source.metadata.ownerReferences?.find(({ controller: isController }) => isController === true);
   const objectName = `${source.kind}/${source.metadata.name}`;
@@ -81,7 +80,7 @@ function describeImageField(kind: KindDefinition, scope: RenderContext<unknown>,
     : `the image of ${objectName} in ${controller.kind}/${controller.name}`;
 }
 
-function dependencyObjects(kind: KindDefinition, scope: RenderContext<unknown>): readonly KubeObject[] {
+function dependencyObjects(kind: KindDefinition, scope: RenderContext<unknown>): readonly StoredResource[] {
   const dependencyNames = Object.keys(kind.plan.dependencies ?? {}).filter((name) => scope.hasDependency(name));
   return dependencyNames.flatMap((name) => scope.dependency(name).object ?? []);
 }
@@ -108,15 +107,9 @@ export function imageRewriteHint(
 }
 
 /** Returns the images of all containers and init containers in an object's Pod template. */
-export function podTemplateImages(object: KubeObject | undefined): readonly string[] {
-  const { template } = (object?.['spec'] ?? {}) as { template?: { spec?: PodImages } };
-  const { initContainers = [], containers = [] } = template?.spec ?? {};
+export function podTemplateImages(object: WithPodTemplate | undefined): readonly string[] {
+  const { initContainers = [], containers = [] } = object?.spec?.template?.spec ?? {};
   return [...initContainers, ...containers].flatMap(({ image }) => image ?? []);
-}
-
-interface PodImages {
-  initContainers?: { image?: string }[];
-  containers?: { image?: string }[];
 }
 
 /** An upper bound for a registry host with port, path, tag and digest. No registry accepts a longer name. */

@@ -4,7 +4,7 @@ import type { ResourceType } from '../../kube/object.ts';
 import type { ManagedResource } from './managed-resource.ts';
 import { tlsPort, type IngressRules, type ResolvedIngressRules } from './ingress-rules.ts';
 import type { CheckpointPatch } from './checkpoint.ts';
-import { API_GROUP, API_VERSION, type CommonSpec } from './custom-resource.ts';
+import { API_GROUP, API_VERSION } from './custom-resource.ts';
 import type { PodDefaults, RenderContext } from './render-context.ts';
 
 /** The user-facing API of a kind: its names, fields and printer columns. The CRD is generated from it. */
@@ -149,7 +149,7 @@ export interface KindDefinition<Spec = unknown> {
 
 /** A kind whose `type` makes reads return the spec and status that its schemas describe. */
 export interface TypedKind<Spec, Status> extends Omit<KindDefinition, 'type'> {
-  readonly type: ResourceType<StoredResource<Spec & CommonSpec, Status>>;
+  readonly type: ResourceType<StoredResource<Spec, Status>>;
 }
 
 /**

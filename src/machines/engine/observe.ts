@@ -1,4 +1,5 @@
-import type { KubeObject } from '../../kube/object.ts';
+import type { FailedJobAttempts } from './status/stored-status.ts';
+import { type KubeObject, type WithPodTemplate, Builtin } from '../../kube/object.ts';
 import { Annotation } from './annotations.ts';
 import { invalidAnnotationEvents } from './request-annotations.ts';
 import {
@@ -34,10 +35,10 @@ import { selectorLabels } from './ownership.ts';
 import { completeOwnershipTransfer, trackMissingDependencies } from './recreation.ts';
 import type { CustomResource } from './custom-resource.ts';
 import { isGatedRotation, rotationPendingCondition } from './rotation-gate.ts';
-import { type FailedJobAttempts, type RenderContext, type CachedSecret } from './render-context.ts';
+import type { RenderContext } from './render-context.ts';
 import { dependencyNotReady, type ServiceAvailability } from './status/dependencies.ts';
 import { computeAvailability } from './status/availability.ts';
-import type { ClusterSnapshot } from './cluster-snapshot.ts';
+import type { ClusterSnapshot, RenderInputs } from './cluster-snapshot.ts';
 import { collectActions, type ObservedResource } from './action-gates.ts';
 
 /** The state of a custom resource and its managed resources at one instant, with the pending actions. */
@@ -172,10 +173,13 @@ function withoutGatedRotation(observed: ObservedResource): ObservedResource {
 function scaleStatus(kind: KindDefinition, scope: RenderContext<unknown>): { replicas?: number; selector?: string } {
   const workload = kind.managedResources.find(({ id }) => id === kind.plan.scaleTarget);
   if (workload === undefined) return {};
-  const live = scope.lookup.get(workload.type, { namespace: scope.namespace, name: workload.name(scope) });
+  const live: WithPodTemplate | undefined = scope.lookup.get(workload.type, {
+    namespace: scope.namespace,
+    name: workload.name(scope),
+  });
   const labels = Object.entries(selectorLabels(scope, workload.id));
   return {
-    replicas: (live?.['spec'] as { replicas?: number } | undefined)?.replicas ?? 0,
+    replicas: live?.spec?.replicas ?? 0,
     selector: labels.map(([name, value]) => `${name}=${value}`).join(','),
   };
 }
@@ -201,7 +205,7 @@ function lifecycleOf(cr: KubeObject): LifecyclePhase {
 export function createRenderContext(
   kind: KindDefinition,
   cr: CustomResource<unknown>,
-  snapshot: ClusterSnapshot,
+  snapshot: RenderInputs,
   checkpoint: Checkpoint,
 ): RenderContext<unknown> {
   const scope: RenderContext<unknown> = {
@@ -300,7 +304,7 @@ function patchForRestoredSecrets(kind: KindDefinition, scope: RenderContext<unkn
   const writes = expandInstances(kind.managedResources, scope).flatMap((managed) => {
     if (managed.verb !== 'generate') return [];
     const name = managed.name(scope);
-    const secret = lookup.get(managed.type, { namespace, name }) as CachedSecret | undefined;
+    const secret = lookup.get(Builtin.Secret, { namespace, name });
     return secret?.externallyModifiedAt === undefined ? [] : [`${managed.id} ${secret.externallyModifiedAt}`];
   });
   const handledWrites = checkpoint.handledRequests['restoredSecrets']?.split(', ') ?? [];

@@ -30,8 +30,8 @@ export function willBeRecreated(
   return parentKind.managedResources.some(
     (managed) =>
       managed.type === kind.type &&
-      managed.name(parentScope as RenderContext<unknown>) === scope.name &&
-      managed.isDesired?.(parentScope as RenderContext<unknown>) === true,
+      managed.name(parentScope) === scope.name &&
+      managed.isDesired?.(parentScope) === true,
   );
 }
 

@@ -1,4 +1,5 @@
 import type { V1PodStatus } from '@kubernetes/client-node';
+import type { StoredResource, FailedJobAttempts } from './status/stored-status.ts';
 import type { KubeObject, ObjectRef, ResourceType, Job, Secret, Wire } from '../../kube/object.ts';
 import type { Annotation } from './annotations.ts';
 import type { SecretCertificates } from './certificates.ts';
@@ -82,15 +83,12 @@ export interface OversizedObject extends KubeObject {
   readonly unreadBytes: number;
 }
 
-/** Maps a resource ID to the serialized inputs of its Job and the number of failed runs with those inputs. */
-export type FailedJobAttempts = Readonly<Record<string, { readonly key: string; readonly failures: number }>>;
-
 /** A dependency of a custom resource, together with its cached object. */
-export interface ResolvedDependency {
+export interface ResolvedDependency<Spec = unknown, Status = unknown> {
   readonly kind: string;
   readonly name: string;
   /** Undefined if the dependency does not exist. */
-  readonly object: KubeObject | undefined;
+  readonly object: StoredResource<Spec, Status> | undefined;
 }
 
 /** Read-only access to the cache at one instant. Pure code reads the cluster only through this interface. */
@@ -160,7 +158,7 @@ export interface RenderContext<Spec> {
   /** Resolves the named dependency. Throws if the spec does not refer to it. */
   readonly dependency: (name: string) => ResolvedDependency;
   /** Returns any custom resource in the namespace, even one that is not a dependency. */
-  readonly getCustomResource: (kind: string, name: string) => KubeObject | undefined;
+  readonly getCustomResource: (kind: string, name: string) => StoredResource | undefined;
   readonly namespaceTerminating: boolean;
   /** The digest function for content. Its results differ between namespaces. */
   readonly digest: KeyedDigestFn;

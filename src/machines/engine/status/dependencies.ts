@@ -16,19 +16,6 @@ export interface ServiceAvailability {
   readonly interruptedAt?: number;
 }
 
-interface DependencyStatus {
-  readonly state?: string;
-  readonly conditions?: readonly {
-    readonly type: string;
-    readonly status: string;
-    readonly message?: string;
-    readonly observedGeneration?: number;
-    readonly lastTransitionTime?: string;
-  }[];
-  readonly waitingFor?: string;
-  readonly cause?: { readonly reason?: string };
-}
-
 /** Returns a blocked status if the dependency is not Ready at its current generation. Otherwise returns undefined. */
 export function dependencyNotReady(dependency: ResolvedDependency): StepStatus | undefined {
   const involvedObject = { kind: dependency.kind, name: dependency.name };
@@ -42,7 +29,7 @@ export function dependencyNotReady(dependency: ResolvedDependency): StepStatus |
     ...(since === undefined || Number.isNaN(since) ? {} : { since }),
   });
   if (dependency.object === undefined) return blocked(`${objectName} does not exist`);
-  const status = statusOf(dependency);
+  const status = dependency.object.status ?? {};
   if (dependency.object.metadata.deletionTimestamp !== undefined)
     return blocked(`${objectName} is being deleted${status.waitingFor === undefined ? '' : `: ${status.waitingFor}`}`);
   const ready = status.conditions?.find(({ type }) => type === 'Ready');
@@ -63,17 +50,13 @@ export function dependencyUnavailable(
 ): Omit<ServiceAvailability, 'available'> | undefined {
   const involvedObject = { kind: dependency.kind, name: dependency.name };
   const objectName = `${dependency.kind}/${dependency.name}`;
-  const { conditions = [] } = statusOf(dependency);
+  const { conditions = [] } = dependency.object?.status ?? {};
   const condition =
     conditions.find(({ type }) => type === 'Available') ?? conditions.find(({ type }) => type === 'Ready');
   if (condition?.status === 'True') return undefined;
   const since = Date.parse(condition?.lastTransitionTime ?? '');
   const message = dependency.object === undefined ? `${objectName} does not exist` : `${objectName} is not Available`;
   return { reason: 'DependencyNotAvailable', message, involvedObject, ...(Number.isNaN(since) ? {} : { since }) };
-}
-
-function statusOf({ object }: ResolvedDependency): DependencyStatus {
-  return (object?.['status'] ?? {}) as DependencyStatus;
 }
 
 /** Returns true unless the custom resource is Ready at its current generation. */

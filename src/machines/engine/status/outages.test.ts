@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { outageRecordingTime, updateOutages, type OutageInput, type Outage } from './outages.ts';
+import type { Outage } from './stored-status.ts';
+import { outageRecordingTime, updateOutages, type OutageInput } from './outages.ts';
 
 const start = Date.parse('2026-01-01T00:00:00Z');
 const time = (seconds: number): string => new Date(start + seconds * 1000).toISOString().replace('.000Z', 'Z');

@@ -1,23 +1,7 @@
+import type { Outage } from './stored-status.ts';
 import type { StepStatus } from '../machine/machine-input.ts';
 import type { ServiceAvailability } from './dependencies.ts';
 import { truncateMessage } from './truncate.ts';
-
-/** A period in which a previously Ready custom resource was not Ready. */
-export interface Outage {
-  /** An RFC 3339 time, taken from the objects' own timestamps. Omitted if the start is unknown. */
-  readonly startTime?: string;
-  /** Omitted while the outage is ongoing. */
-  readonly endTime?: string;
-  /** `kind` and `name` identify the object that caused the outage. */
-  readonly kind: string;
-  readonly name: string;
-  readonly reason: string;
-  readonly message: string;
-  /** The number of occurrences, if the outage recurred within a few minutes. */
-  readonly count?: number;
-  /** Set if the service kept serving requests throughout the outage. */
-  readonly remainedAvailable?: true;
-}
 
 /** The state of a custom resource in one reconcile, as needed to update its outages. */
 export interface OutageInput {

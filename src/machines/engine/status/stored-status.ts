@@ -1,13 +1,13 @@
 import type { CommonSpec } from '../custom-resource.ts';
 import type { Condition, KubeObject } from '../../../kube/object.ts';
 import { readCheckpoint, type Checkpoint } from '../checkpoint.ts';
-import type { PersistedState } from '../machine/next-state.ts';
-import type { FailedJobAttempts } from '../render-context.ts';
-import type { Outage } from './outages.ts';
 import type { BlockerCategory } from './blocker-category.ts';
 
 /** The field `status.machine`: the state that the machine resumes from, and its recent history. */
-export interface MachineStatus extends PersistedState {
+export interface MachineStatus {
+  /** The `version` of the reconcile plan that `state` belongs to. */
+  readonly version: number;
+  readonly state: string;
   readonly since: string;
   readonly attempts?: FailedJobAttempts;
   readonly retryAt?: string;
@@ -17,6 +17,26 @@ export interface MachineStatus extends PersistedState {
   /** Proves that the operator wrote the images in `checkpoint.completed`. */
   readonly signature?: string;
   readonly history: readonly TransitionRecord[];
+}
+
+/** Maps a resource ID to the serialized inputs of its Job and the number of failed runs with those inputs. */
+export type FailedJobAttempts = Readonly<Record<string, { readonly key: string; readonly failures: number }>>;
+
+/** A period in which a previously Ready custom resource was not Ready. */
+export interface Outage {
+  /** An RFC 3339 time, taken from the objects' own timestamps. Omitted if the start is unknown. */
+  readonly startTime?: string;
+  /** Omitted while the outage is ongoing. */
+  readonly endTime?: string;
+  /** `kind` and `name` identify the object that caused the outage. */
+  readonly kind: string;
+  readonly name: string;
+  readonly reason: string;
+  readonly message: string;
+  /** The number of occurrences, if the outage recurred within a few minutes. */
+  readonly count?: number;
+  /** Set if the service kept serving requests throughout the outage. */
+  readonly remainedAvailable?: true;
 }
 
 /** A history entry for one transition, with its cause. */
@@ -38,6 +58,8 @@ export interface CustomResourceStatus {
   /** The periods in which the previously Ready resource was not Ready, oldest first. */
   readonly outages?: readonly Outage[];
   readonly machine: MachineStatus;
+  /** For a kind that stores data: an ID that changes when the data is replaced. */
+  readonly dataID?: string;
   readonly [field: string]: unknown;
 }
 
@@ -45,8 +67,8 @@ export interface CustomResourceStatus {
  * A custom resource as the API server stores it. The spec has not been validated, and the cache drops the large fields
  * of an oversized spec, so every field is optional.
  */
-export interface StoredResource<Spec = CommonSpec, Status = unknown> extends KubeObject {
-  spec?: Partial<Spec>;
+export interface StoredResource<Spec = unknown, Status = unknown> extends KubeObject {
+  spec?: CommonSpec & Partial<Spec>;
   status?: Partial<CustomResourceStatus> & Partial<Status>;
 }
 
@@ -72,8 +94,8 @@ export function readStatusCheckpoint(cr: KubeObject): Checkpoint | undefined {
  * version.
  */
 export function readStoredStatus(cr: KubeObject): CustomResourceStatus | undefined {
-  const status = cr['status'] as Partial<CustomResourceStatus> | undefined;
-  const machine = status?.machine as Partial<MachineStatus> | undefined;
+  const { status }: StoredResource = cr;
+  const machine = status?.machine;
   if (typeof machine?.state !== 'string' || typeof machine.version !== 'number') return undefined;
   return {
     ...status,
@@ -82,10 +104,7 @@ export function readStoredStatus(cr: KubeObject): CustomResourceStatus | undefin
     state: machine.state,
     machine: {
       ...machine,
-      version: machine.version,
-      state: machine.state,
       since: typeof machine.since === 'string' ? machine.since : new Date(0).toISOString(),
-      checkpoint: machine.checkpoint as Checkpoint,
       history: Array.isArray(machine.history) ? machine.history : [],
     },
   };
