@@ -1,9 +1,9 @@
-import { Builtin } from '../../kube/object.ts';
+import { Builtin, type Secret } from '../../kube/object.ts';
 import { Annotation } from '../engine/annotations.ts';
 import type { ManagedResource, FileTemplates } from '../engine/managed-resource.ts';
 import { isSameInputValue } from '../engine/checkpoint.ts';
 import { buildManagedObject } from '../engine/ownership.ts';
-import { type RenderContext, type CachedSecret, secretContentDigest } from '../engine/render-context.ts';
+import { type RenderContext, secretContentDigest } from '../engine/render-context.ts';
 import { listSecretRefs, type SecretValueRef, type SecretTemplate } from '../engine/secret-template.ts';
 import { serverSideAppliedResource, isLastApplied, type UndeterminedState } from '../resources/applied-resource.ts';
 import { removeForeignFields } from '../resources/drift.ts';
@@ -21,7 +21,7 @@ export function configSecret<Spec>(options: {
   /** Returns the reason why the files cannot be rendered yet, or undefined if they can. */
   readonly blocker?: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
 }): ManagedResource<Spec> {
-  return serverSideAppliedResource<Spec>({
+  return serverSideAppliedResource<Spec, Secret>({
     id: options.id,
     type: Builtin.Secret,
     desired: (scope, self) => {
@@ -48,7 +48,7 @@ export function configSecret<Spec>(options: {
       const name = live.metadata.name;
       const recordedDigest = live.metadata.annotations?.[Annotation.content];
       const [expectedEntries, extraEntries] = [true, false].map((isExpected) =>
-        Object.entries((live as CachedSecret).digests).filter(([key]) => key in files === isExpected),
+        Object.entries(live.digests).filter(([key]) => key in files === isExpected),
       ) as [[string, string][], [string, string][]];
       const liveDigest = secretContentDigest(scope, { digests: Object.fromEntries(expectedEntries) });
       const message = `Secret/${name} contains the configuration files`;
@@ -75,7 +75,7 @@ function isDamagedPem<Spec>(
   { lookup, namespace }: RenderContext<Spec>,
   { secret, key, encoding }: SecretValueRef,
 ): boolean {
-  const source = lookup.get(Builtin.Secret, { namespace, name: secret }) as CachedSecret | undefined;
+  const source = lookup.get(Builtin.Secret, { namespace, name: secret });
   return encoding === 'pem' && source?.invalidKeys?.includes(key) === true;
 }
 

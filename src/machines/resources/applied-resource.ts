@@ -13,16 +13,16 @@ import type {
 import { imageRewriteHint } from '../engine/images.ts';
 import { isSameInputValue } from '../engine/checkpoint.ts';
 import { findOwnershipConflict } from '../engine/ownership.ts';
-import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
+import { managedResourceName, type RenderContext, type Cached } from '../engine/render-context.ts';
 import { buildDeleteAction } from './delete-action.ts';
 import { detectForeignFields, revertDrift, removeForeignFields, type SpecDefaulter } from './drift.ts';
 
 /** Declares the desired state of a managed resource and how to assess the health of its live object. */
-export interface AppliedResourceOptions<Spec> {
+export interface AppliedResourceOptions<Spec, T extends KubeObject = KubeObject> {
   readonly id: string;
   /** The object is named `<cr>-<suffix>`. Defaults to `id`. */
   readonly suffix?: string;
-  readonly type: ResourceType;
+  readonly type: ResourceType<T>;
   readonly verb?: ManagedResourceVerb;
   readonly retain?: boolean;
   /** Returns the desired object without a status, or the reason why it cannot be computed yet. */
@@ -32,7 +32,7 @@ export interface AppliedResourceOptions<Spec> {
    */
   readonly withDefaults?: SpecDefaulter;
   /** Assesses the health of the live object. If omitted, the object is ready as soon as it exists. */
-  readonly assessHealth?: (scope: RenderContext<Spec>, live: KubeObject, desired: DesiredObject) => HealthResult;
+  readonly assessHealth?: (scope: RenderContext<Spec>, live: Cached<T>, desired: DesiredObject) => HealthResult;
 }
 
 /** The desired state of one Kubernetes object. */
@@ -72,7 +72,9 @@ export type HealthResult = Pick<Observation, 'health' | 'completed' | 'reason' |
  * Declares a resource that the operator manages with server-side apply. The object is created if it is missing, and
  * drift is reverted. An object with another owner is reported as a conflict and left unchanged.
  */
-export function serverSideAppliedResource<Spec>(options: AppliedResourceOptions<Spec>): ManagedResource<Spec> {
+export function serverSideAppliedResource<Spec, T extends KubeObject = KubeObject>(
+  options: AppliedResourceOptions<Spec, T>,
+): ManagedResource<Spec> {
   const resource: ManagedResource<Spec> = {
     id: options.id,
     type: options.type,
@@ -84,9 +86,9 @@ export function serverSideAppliedResource<Spec>(options: AppliedResourceOptions<
   return resource;
 }
 
-function observeAppliedResource<Spec>(
+function observeAppliedResource<Spec, T extends KubeObject>(
   scope: RenderContext<Spec>,
-  options: AppliedResourceOptions<Spec>,
+  options: AppliedResourceOptions<Spec, T>,
   resource: ManagedResource<Spec>,
 ): Observation {
   const name = resource.name(scope);
@@ -190,10 +192,10 @@ function crdNotInstalled(
   };
 }
 
-function assessLiveObject<Spec>(
+function assessLiveObject<Spec, T extends KubeObject>(
   scope: RenderContext<Spec>,
-  options: AppliedResourceOptions<Spec>,
-  live: KubeObject,
+  options: AppliedResourceOptions<Spec, T>,
+  live: Cached<T>,
   desired: DesiredObject,
 ): HealthResult {
   if (options.assessHealth !== undefined) return options.assessHealth(scope, live, desired);
@@ -273,5 +275,5 @@ export function findObjectDifference(live: object, desired: KubeObject): Differe
 
 function withoutStatus(object: KubeObject): KubeObject {
   const { status: _, ...rest } = object;
-  return rest as KubeObject;
+  return rest;
 }

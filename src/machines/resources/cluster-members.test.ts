@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { numbersIn } from '../../../test/support/messages.ts';
-import type { KubeObject } from '../../kube/object.ts';
+import type { KubeObject, StatefulSet } from '../../kube/object.ts';
 import {
   nextMemberCount,
   clusterRolloutStatus,
@@ -31,7 +31,7 @@ function pod(ordinal: number, state: MemberState): KubeObject {
   return { apiVersion: 'v1', kind: 'Pod', metadata: { name: `m-${ordinal}`, labels }, status: statuses[state] };
 }
 
-function statefulSet(replicas: number, type = 'OnDelete'): KubeObject {
+function statefulSet(replicas: number, type = 'OnDelete'): StatefulSet {
   const counts = { replicas, readyReplicas: replicas, updatedReplicas: replicas };
   return {
     apiVersion: 'apps/v1',
@@ -39,7 +39,7 @@ function statefulSet(replicas: number, type = 'OnDelete'): KubeObject {
     metadata: { name: 'm', generation: 1 },
     spec: { replicas, updateStrategy: { type } },
     status: { observedGeneration: 1, updateRevision: 'now', currentRevision: 'now', ...counts },
-  };
+  } as StatefulSet;
 }
 
 function cluster(states: readonly MemberState[], rest: Partial<QuorumClusterState>): QuorumClusterState {
@@ -153,7 +153,7 @@ describe('a quorum-based cluster', () => {
 
   it('counts all ready members while one is down, although currentRevision is stale', () => {
     const live = statefulSet(3);
-    live['status'] = { ...(live['status'] as object), currentRevision: 'first', readyReplicas: 2, updatedReplicas: 2 };
+    live.status = { ...live.status, replicas: 3, currentRevision: 'first', readyReplicas: 2, updatedReplicas: 2 };
     expect(numbersIn(clusterRolloutStatus(live, [pod(0, ready), pod(1, ready), pod(2, lost)], 3).message)).toEqual([
       2, 3,
     ]);
@@ -161,7 +161,7 @@ describe('a quorum-based cluster', () => {
 
   it('reports that it has no quorum', () => {
     const live = statefulSet(3);
-    live['status'] = { ...(live['status'] as object), readyReplicas: 1 };
+    live.status = { ...live.status, replicas: 3, readyReplicas: 1 };
     const { message } = clusterRolloutStatus(live, [pod(0, ready), pod(1, lost), pod(2, lost)], 3);
     expect(numbersIn(message)).toEqual([1, 3]);
     expect(message).not.toBe(statefulSetRolloutStatus(live).message);

@@ -1,4 +1,5 @@
-import type { KubeObject } from '../../kube/object.ts';
+import type { CachedPod } from '../engine/render-context.ts';
+import type { KubeObject, StatefulSet } from '../../kube/object.ts';
 import { KubernetesLabel } from '../engine/annotations.ts';
 import {
   hasAnyPodStarted,
@@ -8,7 +9,7 @@ import {
   findPodFailure,
   type PodFailure,
 } from './pods.ts';
-import { type WorkloadStatus, type RolloutStatus, statefulSetRolloutStatus, specReplicas } from './rollout.ts';
+import { type RolloutStatus, statefulSetRolloutStatus, specReplicas } from './rollout.ts';
 
 /**
  * Scaling and rolling updates for quorum-based clusters. To preserve the quorum, the operator replaces or removes one
@@ -17,8 +18,8 @@ import { type WorkloadStatus, type RolloutStatus, statefulSetRolloutStatus, spec
 
 /** The observed and the desired state of a quorum-based cluster that runs as a StatefulSet. */
 export interface QuorumClusterState {
-  readonly live: KubeObject | undefined;
-  readonly pods: readonly KubeObject[];
+  readonly live: StatefulSet | undefined;
+  readonly pods: readonly CachedPod[];
   /** The final number of members that the spec requests. */
   readonly desired: number;
   /**
@@ -101,16 +102,16 @@ function canRemoveMember({ live, pods, holdsData }: QuorumClusterState, ordinal:
 }
 
 /** Returns true if the Pod has never started and cannot start, for example because it is unschedulable. */
-export function isPodUnableToStart(pod: KubeObject): boolean {
+export function isPodUnableToStart(pod: CachedPod): boolean {
   return !hasAnyPodStarted([pod]) && findPodFailure([pod]) !== undefined;
 }
 
 /** Returns true if all Pods exist, are up to date and satisfy `isHealthy`. */
 function isStable(
-  live: KubeObject | undefined,
-  pods: readonly KubeObject[],
-  isHealthy: (pod: KubeObject) => boolean,
-): live is KubeObject {
+  live: StatefulSet | undefined,
+  pods: readonly CachedPod[],
+  isHealthy: (pod: CachedPod) => boolean,
+): live is StatefulSet {
   return (
     live !== undefined &&
     usesOnDeleteStrategy(live) &&
@@ -121,11 +122,11 @@ function isStable(
   );
 }
 
-function isServing(pod: KubeObject): boolean {
+function isServing(pod: CachedPod): boolean {
   return isPodReady(pod) && !isNodeUnreachable(pod);
 }
 
-function memberAt(pods: readonly KubeObject[], ordinal: number): KubeObject | undefined {
+function memberAt(pods: readonly CachedPod[], ordinal: number): CachedPod | undefined {
   return pods.find((pod) => ordinalOf(pod) === ordinal);
 }
 
@@ -133,7 +134,7 @@ function memberAt(pods: readonly KubeObject[], ordinal: number): KubeObject | un
  * Returns the outdated Pod to replace next, or undefined if none can be replaced safely. An unready Pod comes first.
  * Ready Pods follow in descending ordinal order.
  */
-export function nextMemberToReplace(live: KubeObject, pods: readonly KubeObject[]): KubeObject | undefined {
+export function nextMemberToReplace(live: StatefulSet, pods: readonly CachedPod[]): CachedPod | undefined {
   const outdatedMembers = outdatedPods(live, pods);
   const unavailable = pods.filter((pod) => !isServing(pod));
   if (!isGenerationObserved(live) || pods.length < specReplicas(live) || unavailable.length > 1) return undefined;
@@ -146,19 +147,19 @@ export function nextMemberToReplace(live: KubeObject, pods: readonly KubeObject[
  * Returns true if the operator replaces the Pods of this StatefulSet itself. This is false for a former standalone
  * server until its StatefulSet has been recreated.
  */
-export function usesOnDeleteStrategy(live: KubeObject): boolean {
-  return (live['spec'] as { updateStrategy?: { type?: string } } | undefined)?.updateStrategy?.type === 'OnDelete';
+export function usesOnDeleteStrategy(live: StatefulSet): boolean {
+  return live.spec?.updateStrategy?.type === 'OnDelete';
 }
 
 /**
  * Returns the rollout status of a cluster. The operator scales it in steps, so the rollout is incomplete until the
  * final size is reached, even if the StatefulSet is complete.
  */
-export function clusterRolloutStatus(live: KubeObject, pods: readonly KubeObject[], desired: number): RolloutStatus {
+export function clusterRolloutStatus(live: StatefulSet, pods: readonly CachedPod[], desired: number): RolloutStatus {
   // With `OnDelete`, `currentRevision` never catches up with `updateRevision`, so the Pod labels are compared instead.
   const hasOutdatedPods = outdatedPods(live, pods).length > 0;
   const state = statefulSetRolloutStatus(live, hasOutdatedPods);
-  const { replicas = 0, readyReplicas = 0 } = (live['status'] ?? {}) as WorkloadStatus;
+  const { replicas = 0, readyReplicas = 0 } = live.status ?? {};
   const isScaling = specReplicas(live) !== desired;
   const isMinority = readyReplicas > 0 && !hasQuorum(live, pods);
   const message = isMinority ? `${state.message}, which is not a quorum` : state.message;
@@ -174,8 +175,8 @@ export function clusterRolloutStatus(live: KubeObject, pods: readonly KubeObject
  * Returns true if more than half of the members are ready. During a scale-up, new Pods count only after they have
  * joined.
  */
-export function hasQuorum(live: KubeObject, pods: readonly KubeObject[]): boolean {
-  const { readyReplicas = 0 } = (live['status'] ?? {}) as WorkloadStatus;
+export function hasQuorum(live: StatefulSet, pods: readonly CachedPod[]): boolean {
+  const { readyReplicas = 0 } = live.status ?? {};
   const joined = Math.max(0, ...pods.filter((pod) => !isJoining(pod)).map((pod) => ordinalOf(pod) + 1));
   return readyReplicas * 2 > Math.min(joined, specReplicas(live));
 }
@@ -184,7 +185,7 @@ export function hasQuorum(live: KubeObject, pods: readonly KubeObject[]): boolea
  * Reports the members on unreachable nodes, for a cluster without quorum. Only an administrator can determine whether
  * those nodes will return.
  */
-export function findUnreachableMembers(live: KubeObject, pods: readonly KubeObject[]): PodFailure | undefined {
+export function findUnreachableMembers(live: StatefulSet, pods: readonly CachedPod[]): PodFailure | undefined {
   const missing = pods.filter(isNodeUnreachable).toSorted((a, b) => ordinalOf(a) - ordinalOf(b));
   const [first] = missing;
   if (first === undefined) return undefined;
@@ -199,22 +200,22 @@ export function findUnreachableMembers(live: KubeObject, pods: readonly KubeObje
 const firstPodStatusDelayMs = 15_000;
 
 /** Returns true if the Pod is not ready and has never been ready. */
-function isJoining(pod: KubeObject): boolean {
+function isJoining(pod: CachedPod): boolean {
   const { since } = podReadinessTimes(pod, false);
   const createdAt = Date.parse(pod.metadata.creationTimestamp ?? '');
   return !isPodReady(pod) && (since === undefined || since - createdAt < firstPodStatusDelayMs);
 }
 
-function outdatedPods(live: KubeObject, pods: readonly KubeObject[]): readonly KubeObject[] {
-  const { updateRevision } = (live['status'] ?? {}) as WorkloadStatus;
+function outdatedPods(live: StatefulSet, pods: readonly CachedPod[]): readonly CachedPod[] {
+  const { updateRevision } = live.status ?? {};
   return pods.filter(({ metadata: { labels, deletionTimestamp } }) => {
     const revision = labels?.[KubernetesLabel.revision];
     return deletionTimestamp === undefined && updateRevision !== undefined && revision !== updateRevision;
   });
 }
 
-function isGenerationObserved(live: KubeObject): boolean {
-  return (((live['status'] ?? {}) as WorkloadStatus).observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
+function isGenerationObserved(live: StatefulSet): boolean {
+  return ((live.status ?? {}).observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
 }
 
 function ordinalOf({ metadata: { name } }: KubeObject): number {

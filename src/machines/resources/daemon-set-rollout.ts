@@ -1,12 +1,13 @@
-import type { KubeObject } from '../../kube/object.ts';
+import type { CachedPod } from '../engine/render-context.ts';
+import type { DaemonSet } from '../../kube/object.ts';
 import { KubernetesLabel } from '../engine/annotations.ts';
 import { isPodTerminating, isPodReady } from './pods.ts';
-import { daemonSetRolloutStatus, type DaemonSetCounts, type RolloutStatus } from './rollout.ts';
+import { daemonSetRolloutStatus, type RolloutStatus } from './rollout.ts';
 
 /** The Pods of one DaemonSet, split by the state of their nodes. */
 export interface DaemonSetPods {
-  readonly reachable: readonly KubeObject[];
-  readonly unreachable: readonly KubeObject[];
+  readonly reachable: readonly CachedPod[];
+  readonly unreachable: readonly CachedPod[];
   /** Sorted node names. */
   readonly unreachableNodes: readonly string[];
   /** Number of nodes, including the unreachable ones. */
@@ -14,9 +15,9 @@ export interface DaemonSetPods {
 }
 
 /** Returns the progress of a DaemonSet's rollout on its reachable nodes. */
-export function rollingDaemonSetStatus(live: KubeObject, pods: DaemonSetPods): RolloutStatus {
+export function rollingDaemonSetStatus(live: DaemonSet, pods: DaemonSetPods): RolloutStatus {
   const { reachable, unreachable, unreachableNodes, total } = pods;
-  const status = (live['status'] ?? {}) as DaemonSetCounts;
+  const status: Partial<DaemonSet['status']> = live.status ?? {};
   const isObserved = (status.observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
   if (unreachable.length === 0 || !isObserved) return { ...daemonSetRolloutStatus(live), pods: reachable };
 
@@ -40,10 +41,10 @@ export function rollingDaemonSetStatus(live: KubeObject, pods: DaemonSetPods): R
 
 /** Returns the state of a DaemonSet with the `OnDelete` strategy. It is complete when its Pods are ready, even outdated ones. */
 export function onDeleteDaemonSetStatus(
-  live: KubeObject,
+  live: DaemonSet,
   { reachable, unreachable, unreachableNodes, total }: DaemonSetPods,
 ): RolloutStatus {
-  const status = (live['status'] ?? {}) as DaemonSetCounts;
+  const status: Partial<DaemonSet['status']> = live.status ?? {};
   const { observedGeneration = 0, desiredNumberScheduled = 0, updatedNumberScheduled = 0 } = status;
   if (observedGeneration < (live.metadata.generation ?? 0) || total === 0)
     return { ...daemonSetRolloutStatus(live), pods: reachable };

@@ -1,7 +1,7 @@
 import type { V1PodSpec, V1Toleration } from '@kubernetes/client-node';
-import { Builtin, type KubeObject } from '../../kube/object.ts';
+import { Builtin, type DaemonSet } from '../../kube/object.ts';
 import type { ManagedResource, Observation } from '../engine/managed-resource.ts';
-import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
+import { managedResourceName, type RenderContext, type CachedPod } from '../engine/render-context.ts';
 import {
   rollingDaemonSetStatus,
   hasTooManyUnreachableNodes,
@@ -60,12 +60,12 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
 export function getDaemonSetPods<Spec>(
   scope: RenderContext<Spec>,
   component: string,
-  live: KubeObject | undefined,
+  live: DaemonSet | undefined,
 ): DaemonSetPods {
   const pods = listComponentPods(scope, component);
   const unreachable = pods.filter((pod) => isPodNodeDown(scope, pod));
   const reachable = pods.filter((pod) => !unreachable.includes(pod));
-  const { desiredNumberScheduled = 0 } = (live?.['status'] ?? {}) as { desiredNumberScheduled?: number };
+  const { desiredNumberScheduled = 0 } = live?.status ?? {};
   // The DaemonSet does not count a node that has an untolerated NoSchedule taint, although its Pod stays.
   const occupied = nodeNamesOf(pods).length;
   return {
@@ -77,21 +77,17 @@ export function getDaemonSetPods<Spec>(
 }
 
 /** Returns the sorted names of the nodes that these Pods are bound to. */
-export function nodeNamesOf(pods: readonly KubeObject[]): string[] {
-  return [...new Set(pods.map((pod) => pod['nodeName']).filter((name) => typeof name === 'string'))].sort();
+export function nodeNamesOf(pods: readonly CachedPod[]): string[] {
+  return [...new Set(pods.map((pod) => pod.nodeName).filter((name) => typeof name === 'string'))].sort();
 }
 
 /** Returns true if the Pod's status, or its Node if the operator watches it, shows that the node is down. */
-export function isPodNodeDown<Spec>({ lookup }: RenderContext<Spec>, pod: KubeObject): boolean {
+export function isPodNodeDown<Spec>({ lookup }: RenderContext<Spec>, pod: CachedPod): boolean {
   if (isNodeUnreachable(pod)) return true;
-  const name = pod['nodeName'];
+  const name = pod.nodeName;
   if (typeof name !== 'string' || isPodReady(pod)) return false;
-  const status = lookup.get(Builtin.Node, { name })?.['status'] as NodeStatus | undefined;
+  const status = lookup.get(Builtin.Node, { name })?.status;
   return status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status !== 'True') === true;
-}
-
-interface NodeStatus {
-  readonly conditions?: readonly { readonly type: string; readonly status: string }[];
 }
 
 /** Bounds the number of watches while many Pods are starting or failing. */
@@ -101,7 +97,7 @@ const MAX_WATCHED_NODES = 16;
  * Returns the nodes whose Pods are not ready. Kubernetes marks only ready Pods when it loses a node, so for these Pods
  * only the Node shows the difference between a failing container and a lost node.
  */
-function suspectNodes(pods: readonly KubeObject[]): string[] {
+function suspectNodes(pods: readonly CachedPod[]): string[] {
   return nodeNamesOf(pods.filter((pod) => !isPodReady(pod) && !isNodeUnreachable(pod))).slice(0, MAX_WATCHED_NODES);
 }
 
@@ -139,7 +135,7 @@ function withNodeDiagnosis<Spec>(
   if (observation.reason === 'PodStuckTerminating') return { ...observation, reason: 'NodePodStuckTerminating' };
   const pods = listComponentPods(scope, options.id).filter((pod) => !isPodNodeDown(scope, pod));
   const hasPolicies = (scope.cr.spec as DaemonSpec).networkPolicy !== undefined && options.isNodeLocal !== true;
-  const isBinding = pods.some((pod) => pod['nodeName'] === undefined && findPodFailure([pod]) === undefined);
+  const isBinding = pods.some((pod) => pod.nodeName === undefined && findPodFailure([pod]) === undefined);
   return {
     ...observation,
     ...(hasPolicies && findUnreadyPod(pods) !== undefined

@@ -1,12 +1,12 @@
-import { Builtin, type KubeObject } from '../../kube/object.ts';
+import { Builtin } from '../../kube/object.ts';
 import { Annotation } from '../engine/annotations.ts';
 import type { Action, Observation } from '../engine/managed-resource.ts';
-import type { RenderContext } from '../engine/render-context.ts';
+import type { RenderContext, CachedPod, CachedJob } from '../engine/render-context.ts';
 import { buildDeleteAction } from './delete-action.ts';
 import { findPodFailure } from './pods.ts';
 
 /** Returns the action that deletes a Job and its Pods. A later reconcile recreates the Job. */
-export function deleteJobForRerun(live: KubeObject, why: string): { action: Action } {
+export function deleteJobForRerun(live: CachedJob, why: string): { action: Action } {
   return { action: buildDeleteAction(Builtin.Job, live, 'Foreground', why) };
 }
 
@@ -23,9 +23,9 @@ const stalledAfterAttempts = 3;
 /** Reports a failed Job. The Job is deleted for a retry when its back-off has elapsed or a user requests a retry. */
 export function observeFailedJob<Spec>(
   scope: RenderContext<Spec>,
-  live: KubeObject,
+  live: CachedJob,
   failed: { reason?: string; message?: string; lastTransitionTime?: string },
-  pods: readonly KubeObject[],
+  pods: readonly CachedPod[],
   involvedObject: Observation['involvedObject'],
 ): Observation {
   const attempt = attemptOf(live);
@@ -59,7 +59,7 @@ export function observeFailedJob<Spec>(
 }
 
 /** Returns the attempt number of a Job. Any client can write the annotation, so an invalid value counts as 1. */
-function attemptOf(live: KubeObject): number {
+function attemptOf(live: CachedJob): number {
   const text = live.metadata.annotations?.[Annotation.attempt] ?? '';
   return /^[1-9][0-9]{0,5}$/.test(text) ? Number(text) : 1;
 }

@@ -1,6 +1,5 @@
-import type { KubeObject } from '../../kube/object.ts';
 import type { Observation } from '../engine/managed-resource.ts';
-import type { RenderContext } from '../engine/render-context.ts';
+import type { RenderContext, CachedPod, CachedJob } from '../engine/render-context.ts';
 
 /** Most Jobs complete within a minute. A slower Job usually waits for a lock or for an unresponsive server. */
 const slowJobThresholdMs = 10 * 60_000;
@@ -11,13 +10,13 @@ const slowJobThresholdMs = 10 * 60_000;
  */
 export function describeRunningJob<Spec>(
   scope: RenderContext<Spec>,
-  live: KubeObject,
-  pods: readonly KubeObject[],
+  live: CachedJob,
+  pods: readonly CachedPod[],
   isMigration: boolean,
 ): Pick<Observation, 'reason' | 'message' | 'since' | 'requeueAt' | 'stalled'> {
   const name = `Job/${live.metadata.name}`;
   const running = { reason: 'JobRunning', message: `${name} is running` };
-  const since = Date.parse((live['status'] as { startTime?: string } | undefined)?.startTime ?? '');
+  const since = Date.parse(live.status?.startTime ?? '');
   if (Number.isNaN(since)) return running;
   if (scope.now < since + slowJobThresholdMs) return { ...running, since, requeueAt: since + slowJobThresholdMs };
 

@@ -1,4 +1,5 @@
-import { Builtin, type KubeObject, refOf } from '../../kube/object.ts';
+import type { V1JobCondition } from '@kubernetes/client-node';
+import { Builtin, type KubeObject, refOf, type Wire } from '../../kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from '../engine/annotations.ts';
 import type { ManagedResource, Action, Observation } from '../engine/managed-resource.ts';
 import {
@@ -19,7 +20,7 @@ import {
   buildManagedObject,
   selectorLabels,
 } from '../engine/ownership.ts';
-import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
+import { managedResourceName, type RenderContext, type CachedJob, type CachedPod } from '../engine/render-context.ts';
 import { findObjectDifference } from './applied-resource.ts';
 import { revertDrift } from './drift.ts';
 import { observeFailedJob, deleteJobForRerun } from './job-failure.ts';
@@ -112,7 +113,7 @@ export function jobResource<Spec>(options: JobOptions<Spec>): ManagedResource<Sp
 }
 
 /** Returns the Job with the name for this ID, regardless of its owner. */
-export function getLiveJob<Spec>(scope: RenderContext<Spec>, id: string): KubeObject | undefined {
+export function getLiveJob<Spec>(scope: RenderContext<Spec>, id: string): CachedJob | undefined {
   return scope.lookup.get(Builtin.Job, { namespace: scope.namespace, name: managedResourceName(scope, id) });
 }
 
@@ -134,20 +135,17 @@ function getLockState<Spec>(
 }
 
 /** Returns true if the Job has the `Complete` or the `Failed` condition. */
-export function isJobFinished(live: KubeObject): boolean {
+export function isJobFinished(live: CachedJob): boolean {
   return conditionOf(live, 'Complete') !== undefined || conditionOf(live, 'Failed') !== undefined;
 }
 
-function conditionOf(live: KubeObject, type: string): JobCondition | undefined {
-  const { conditions = [] } = (live['status'] ?? {}) as JobStatus;
+function conditionOf(live: CachedJob, type: string): Wire<V1JobCondition> | undefined {
+  const { conditions = [] } = live.status ?? {};
   return conditions.find((entry) => entry.type === type && entry.status === 'True');
 }
 
 /** Returns the phase of a Job, regardless of its inputs. */
-export function jobPhase(
-  live: KubeObject,
-  pods: readonly KubeObject[],
-): 'pending' | 'running' | 'failed' | 'succeeded' {
+export function jobPhase(live: CachedJob, pods: readonly CachedPod[]): 'pending' | 'running' | 'failed' | 'succeeded' {
   if (conditionOf(live, 'Complete') !== undefined || hasJobPodSucceeded(live, pods)) return 'succeeded';
   if (isJobFinished(live)) return 'failed';
   return hasAnyPodStarted(pods) ? 'running' : 'pending';
@@ -157,20 +155,8 @@ export function jobPhase(
  * Returns true if the Job's Pod has succeeded and no other Pod is running. The Job controller reports this one second
  * later, because it batches Pod updates.
  */
-function hasJobPodSucceeded(live: KubeObject, pods: readonly KubeObject[]): boolean {
+function hasJobPodSucceeded(live: CachedJob, pods: readonly CachedPod[]): boolean {
   return pods.every(hasPodFinished) && pods.some((pod) => isPodOwnedByJob(pod, live) && hasPodSucceeded(pod));
-}
-
-interface JobStatus {
-  conditions?: JobCondition[];
-}
-
-interface JobCondition {
-  type: string;
-  status: string;
-  reason?: string;
-  message?: string;
-  lastTransitionTime?: string;
 }
 
 /** Marks a retry request as handled once a Job carries its nonce. Marking it earlier could lose the request. */
@@ -198,11 +184,11 @@ interface JobState<Spec> {
   readonly desired: JobInputs;
   /** The inputs of the last successful run, from the checkpoint. */
   readonly recorded: JobInputs | undefined;
-  readonly pods: readonly KubeObject[];
+  readonly pods: readonly CachedPod[];
 }
 
 /** Returns the observation of a live Job if the check applies to it, and undefined otherwise. */
-type JobCheck = <Spec>(job: JobState<Spec>, live: KubeObject) => Observation | undefined;
+type JobCheck = <Spec>(job: JobState<Spec>, live: CachedJob) => Observation | undefined;
 
 /** The checks of a live Job without a valid recorded run, in order of precedence. If none applies, the Job is active. */
 const liveJobChecks: readonly JobCheck[] = [
@@ -256,7 +242,7 @@ function observeJob<Spec>(
 }
 
 /** A recorded run with the desired inputs counts as a success, unless a live Job supersedes it. */
-function observeRecordedRun<Spec>(job: JobState<Spec>, recorded: JobInputs, live: KubeObject | undefined): Observation {
+function observeRecordedRun<Spec>(job: JobState<Spec>, recorded: JobInputs, live: CachedJob | undefined): Observation {
   const { options, involvedObject, desired } = job;
   // Saving the inputs again refreshes digests that were computed with a previous digest key.
   if (live === undefined || !supersedesRecordedRun(job, live))
@@ -282,17 +268,17 @@ function observeAbsentJob<Spec>(job: JobState<Spec>): Observation {
   return { health: recorded ? 'lost' : 'absent', completed: false, reason: 'NotRun', message, involvedObject, action };
 }
 
-function checkTerminating<Spec>({ involvedObject }: JobState<Spec>, live: KubeObject): Observation | undefined {
+function checkTerminating<Spec>({ involvedObject }: JobState<Spec>, live: CachedJob): Observation | undefined {
   if (live.metadata.deletionTimestamp === undefined) return undefined;
   const message = `Waiting for the previous Job/${involvedObject.name} to be deleted`;
   return waitingObservation(involvedObject, message, 'JobTerminating');
 }
 
-function checkOwnership<Spec>({ scope, resource }: JobState<Spec>, live: KubeObject): Observation | undefined {
+function checkOwnership<Spec>({ scope, resource }: JobState<Spec>, live: CachedJob): Observation | undefined {
   return findOwnershipConflict(scope, resource, live, buildManagedObject(scope, resource, resource.id));
 }
 
-function checkOutdatedInputs<Spec>(job: JobState<Spec>, live: KubeObject): Observation | undefined {
+function checkOutdatedInputs<Spec>(job: JobState<Spec>, live: CachedJob): Observation | undefined {
   if (hasDesiredInputs(job, live)) return undefined;
   const { involvedObject, recorded, pods } = job;
   const runReason = describeRunReason(job);
@@ -312,7 +298,7 @@ function checkOutdatedInputs<Spec>(job: JobState<Spec>, live: KubeObject): Obser
   };
 }
 
-function checkMissingOutput<Spec>(job: JobState<Spec>, live: KubeObject): Observation | undefined {
+function checkMissingOutput<Spec>(job: JobState<Spec>, live: CachedJob): Observation | undefined {
   const { scope, options, involvedObject, pods } = job;
   const complete = conditionOf(live, 'Complete');
   if (complete === undefined || hasValidOutput(job)) return undefined;
@@ -327,7 +313,7 @@ function checkMissingOutput<Spec>(job: JobState<Spec>, live: KubeObject): Observ
   return observeFailedJob(scope, live, { ...complete, reason: 'JobResultMissing', message }, pods, involvedObject);
 }
 
-function checkSucceeded<Spec>(job: JobState<Spec>, live: KubeObject): Observation | undefined {
+function checkSucceeded<Spec>(job: JobState<Spec>, live: CachedJob): Observation | undefined {
   const { scope, options, desired, pods } = job;
   const hasPodResult =
     conditionOf(live, 'Failed') === undefined && hasValidOutput(job) && hasJobPodSucceeded(live, pods);
@@ -338,7 +324,7 @@ function checkSucceeded<Spec>(job: JobState<Spec>, live: KubeObject): Observatio
 }
 
 /** A failed container counts as a failure of the Job, even before the Job controller reports it. */
-function checkFailed<Spec>({ scope, involvedObject, pods }: JobState<Spec>, live: KubeObject): Observation | undefined {
+function checkFailed<Spec>({ scope, involvedObject, pods }: JobState<Spec>, live: CachedJob): Observation | undefined {
   const [exit] = pods.flatMap((pod) => (isPodOwnedByJob(pod, live) && findMainContainerFailure(pod)) || []);
   const failure =
     conditionOf(live, 'Failed') ?? (exit && (exit.finishedAt ? { lastTransitionTime: exit.finishedAt } : {}));
@@ -348,7 +334,7 @@ function checkFailed<Spec>({ scope, involvedObject, pods }: JobState<Spec>, live
 /** Explains what an unfinished Job is doing, or why it makes no progress. */
 function describeActiveJob<Spec>(
   { scope, options, pods }: JobState<Spec>,
-  live: KubeObject,
+  live: CachedJob,
 ): Pick<Observation, 'reason' | 'message'> & Partial<Observation> {
   const { name } = live.metadata;
   if (conditionOf(live, 'Suspended') !== undefined) {
@@ -385,7 +371,7 @@ function hasDesiredInputs<Spec>({ desired, recorded }: JobState<Spec>, { metadat
  * Returns true if the live Job has other inputs and invalidates the recorded run. It does not if it has another owner,
  * or if it finished against a database that has since been replaced.
  */
-function supersedesRecordedRun<Spec>(job: JobState<Spec>, live: KubeObject): boolean {
+function supersedesRecordedRun<Spec>(job: JobState<Spec>, live: CachedJob): boolean {
   const { scope, resource, desired, pods } = job;
   if (hasDesiredInputs(job, live) || !isOwned(live, buildManagedObject(scope, resource, resource.id))) return false;
   const { database } = parseJobInputs(live.metadata.annotations?.[Annotation.key]) ?? {};
@@ -405,7 +391,7 @@ function describeRunReason<Spec>({ recorded, desired }: JobState<Spec>): string 
 
 function observeSuccess<Spec>(
   job: JobState<Spec>,
-  live: KubeObject | undefined,
+  live: CachedJob | undefined,
   checkpointPatch: CheckpointPatch,
 ): Observation {
   const { involvedObject } = job;
@@ -426,7 +412,7 @@ export function waitingObservation(
 /** Reverts drift in the labels and the ownership of a Job. It uses a metadata patch and never sends the spec again. */
 function repairJobMetadata<Spec>(
   { scope, resource }: JobState<Spec>,
-  live: KubeObject | undefined,
+  live: CachedJob | undefined,
 ): Partial<Observation> {
   if (live === undefined || live.metadata.deletionTimestamp !== undefined) return {};
   const object = buildManagedObject(scope, resource, resource.id);
@@ -510,8 +496,8 @@ function buildJobManifest<Spec>(
  * Returns the parts of a Job that affect reconciliation: its metadata and its `Complete`, `Failed` and `Suspended`
  * conditions. Changes to Pod counts and interim conditions do not change the result.
  */
-export function jobFingerprint({ metadata, ...job }: KubeObject): unknown {
-  const { conditions = [] } = (job['status'] ?? {}) as JobStatus;
+export function jobFingerprint({ metadata, ...job }: CachedJob): unknown {
+  const { conditions = [] } = job.status ?? {};
   const relevantConditions = conditions.filter(
     ({ type }) => type === 'Complete' || type === 'Failed' || type === 'Suspended',
   );

@@ -1,4 +1,5 @@
-import { Builtin, type KubeObject } from '../../kube/object.ts';
+import type { CachedPod } from '../engine/render-context.ts';
+import { Builtin } from '../../kube/object.ts';
 import { Label } from '../engine/annotations.ts';
 import type { ManagedResource, Action } from '../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../engine/ownership.ts';
@@ -59,19 +60,19 @@ export function withMigrationBudget<Spec>(job: ManagedResource<Spec>): readonly 
   ];
 }
 
-function isMigrating(pod: KubeObject): boolean {
+function isMigrating(pod: CachedPod): boolean {
   return hasAnyPodStarted([pod]) && !hasPodFinished(pod) && !isNodeUnreachable(pod);
 }
 
 /** Returns true if the Pod can start at any moment, for example because it is pulling its image. */
-function isStarting(pod: KubeObject): boolean {
+function isStarting(pod: CachedPod): boolean {
   return (
     !hasAnyPodStarted([pod]) && !hasPodFinished(pod) && !isPodTerminating(pod) && findPodFailure([pod]) === undefined
   );
 }
 
 /** Returns true if the action can restart a ready Pod. A deleted StatefulSet is recreated with the desired template. */
-function restartsPods(action: Action, pods: readonly KubeObject[]): boolean {
+function restartsPods(action: Action, pods: readonly CachedPod[]): boolean {
   if (action.verb === 'apply') return action.cause === 'desiredState';
   if (action.verb !== 'delete') return false;
   return action.type !== Builtin.Pod || pods.some((pod) => pod.metadata.uid === action.uid && isPodReady(pod));

@@ -1,7 +1,8 @@
-import { type KubeObject, refOf, type ResourceType } from '../../kube/object.ts';
+import { specReplicas } from './rollout.ts';
+import { refOf, type ResourceType, Builtin, ofType, type KubeObject } from '../../kube/object.ts';
 import { Annotation } from '../engine/annotations.ts';
 import type { Observation, PendingDiagnosis } from '../engine/managed-resource.ts';
-import type { RenderContext } from '../engine/render-context.ts';
+import type { RenderContext, CachedPod } from '../engine/render-context.ts';
 import { isPodReady } from './pods.ts';
 
 /**
@@ -45,7 +46,7 @@ export function diagnoseMissingPods<Spec>(
   { lookup, namespace, now }: RenderContext<Spec>,
   type: ResourceType,
   live: KubeObject,
-  pods: readonly KubeObject[],
+  pods: readonly CachedPod[],
 ):
   | (Pick<Observation, 'action' | 'requeueAt'> & {
       readonly pendingDiagnosis: PendingDiagnosis;
@@ -53,11 +54,10 @@ export function diagnoseMissingPods<Spec>(
     })
   | undefined {
   const { uid = '' } = live.metadata;
-  const { desiredNumberScheduled } = (live['status'] ?? {}) as { desiredNumberScheduled?: number };
-  const { replicas = 1 } = (live['spec'] ?? {}) as { replicas?: number };
+  const desired = ofType(Builtin.DaemonSet, live)?.status?.desiredNumberScheduled ?? specReplicas(live);
   const activePods = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
   // An unready Pod explains the shortfall, because the controller may wait for it before it creates the next Pod.
-  if (activePods.length >= (desiredNumberScheduled ?? replicas) || !activePods.every(isPodReady)) return undefined;
+  if (activePods.length >= desired || !activePods.every(isPodReady)) return undefined;
   const denialMessage = lookup.diagnosis(uid);
   const createdAt = Date.parse(live.metadata.creationTimestamp ?? '');
   return {

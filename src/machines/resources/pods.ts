@@ -1,6 +1,7 @@
-import { Builtin, type KubeObject } from '../../kube/object.ts';
+import type { V1ContainerStatus, V1ContainerStateTerminated } from '@kubernetes/client-node';
+import { Builtin, type KubeObject, type Wire } from '../../kube/object.ts';
 import { KubernetesLabel, Label } from '../engine/annotations.ts';
-import type { RenderContext } from '../engine/render-context.ts';
+import type { RenderContext, CachedPod } from '../engine/render-context.ts';
 
 /** A problem with a Pod, as a condition reason and message. */
 export interface PodFailure {
@@ -15,55 +16,31 @@ export interface PodFailure {
   readonly quotedMessages?: readonly (string | undefined)[];
 }
 
-interface PodStatus {
-  phase?: string;
-  reason?: string;
-  message?: string;
-  conditions?: { type: string; status: string; reason?: string; message?: string; lastTransitionTime?: string }[];
-  initContainerStatuses?: ContainerStatus[];
-  containerStatuses?: ContainerStatus[];
-}
-
-interface ContainerStatus {
-  name: string;
-  image?: string;
-  ready?: boolean;
-  restartCount?: number;
-  state?: ContainerState;
-  lastState?: ContainerState;
-}
-
-interface ContainerState {
-  waiting?: { reason?: string; message?: string };
-  running?: { startedAt?: string };
-  terminated?: { exitCode?: number; reason?: string; message?: string; finishedAt?: string };
-}
-
 /**
  * Returns the status of the main container of a Job's Pod, which is named after the component. Injected sidecars are
  * ignored, because they may start earlier or never exit.
  */
-function mainContainerStatus(pod: KubeObject): ContainerStatus | undefined {
-  const { containerStatuses = [] } = statusOf(pod);
+function mainContainerStatus(pod: CachedPod): Wire<V1ContainerStatus> | undefined {
+  const { containerStatuses = [] } = pod.status ?? {};
   return containerStatuses.find(({ name }) => name === pod.metadata.labels?.[Label.component]);
 }
 
 /** Returns the exit state of the main container if sidecars keep the Pod running. Returns undefined otherwise. */
-function mainContainerExit(pod: KubeObject): ContainerState['terminated'] {
-  return statusOf(pod).phase === 'Running' ? mainContainerStatus(pod)?.state?.terminated : undefined;
+function mainContainerExit(pod: CachedPod): Wire<V1ContainerStateTerminated> | undefined {
+  return pod.status?.phase === 'Running' ? mainContainerStatus(pod)?.state?.terminated : undefined;
 }
 
 /**
  * Detects a failed main container in a Pod that sidecars keep running. The Job controller does not report such a
  * failure.
  */
-export function findMainContainerFailure(pod: KubeObject): { readonly finishedAt: string | undefined } | undefined {
+export function findMainContainerFailure(pod: CachedPod): { readonly finishedAt: string | undefined } | undefined {
   const exit = mainContainerExit(pod);
   return exit === undefined || exit.exitCode === 0 ? undefined : { finishedAt: exit.finishedAt };
 }
 
 /** Returns the cached Pods of one component of the custom resource. */
-export function listComponentPods<Spec>(scope: RenderContext<Spec>, component: string): readonly KubeObject[] {
+export function listComponentPods<Spec>(scope: RenderContext<Spec>, component: string): readonly CachedPod[] {
   return scope.lookup.pods(scope.namespace, {
     [Label.name]: scope.kind.toLowerCase(),
     [Label.instance]: scope.name,
@@ -75,7 +52,7 @@ export function listComponentPods<Spec>(scope: RenderContext<Spec>, component: s
  * Returns the first failure of the newest failing Pod. Terminating Pods are skipped. Pods in the `Failed` phase, such
  * as evicted ones, are checked last.
  */
-export function findPodFailure(pods: readonly KubeObject[]): PodFailure | undefined {
+export function findPodFailure(pods: readonly CachedPod[]): PodFailure | undefined {
   for (const pod of newestFirst(pods)) {
     if (pod.metadata.deletionTimestamp !== undefined) continue;
     const failure = diagnosePod(pod);
@@ -84,8 +61,8 @@ export function findPodFailure(pods: readonly KubeObject[]): PodFailure | undefi
   return undefined;
 }
 
-function newestFirst(pods: readonly KubeObject[]): readonly KubeObject[] {
-  const failedRank = (pod: KubeObject): number => (statusOf(pod).phase === 'Failed' ? 1 : 0);
+function newestFirst(pods: readonly CachedPod[]): readonly CachedPod[] {
+  const failedRank = (pod: CachedPod): number => (pod.status?.phase === 'Failed' ? 1 : 0);
   const createdAt = ({ metadata }: KubeObject): number => Date.parse(metadata.creationTimestamp ?? '') || 0;
   return pods.length < 2
     ? pods
@@ -102,7 +79,7 @@ const stuckTerminatingAfterMs = 30_000;
  * If a Pod is terminating but not overdue yet, returns the time at which to check again, in milliseconds since the
  * epoch.
  */
-export function findStuckTerminatingPod(pods: readonly KubeObject[], now: number): PodFailure | number | undefined {
+export function findStuckTerminatingPod(pods: readonly CachedPod[], now: number): PodFailure | number | undefined {
   const terminating = pods.flatMap((pod) => {
     const since = pod.metadata.deletionTimestamp;
     return since === undefined || hasPodFinished(pod)
@@ -120,8 +97,8 @@ export function findStuckTerminatingPod(pods: readonly KubeObject[], now: number
 }
 
 /** Returns true if the Pod's node is unreachable. Its container statuses are stale and it may still be running. */
-export function isNodeUnreachable(pod: KubeObject): boolean {
-  const ready = statusOf(pod).conditions?.find(({ type }) => type === 'Ready');
+export function isNodeUnreachable(pod: CachedPod): boolean {
+  const ready = pod.status?.conditions?.find(({ type }) => type === 'Ready');
   // The kubelet always sets a reason, so a condition without one was written by the node controller.
   return ready?.status === 'False' && ready.reason === undefined && areContainersReady(pod);
 }
@@ -131,10 +108,10 @@ export function isNodeUnreachable(pod: KubeObject): boolean {
  * search the Pod's Events for a probe failure.
  */
 export function findUnreadyPod(
-  pods: readonly KubeObject[],
+  pods: readonly CachedPod[],
 ): (Pick<PodFailure, 'message' | 'involvedObject'> & { readonly uid?: string }) | undefined {
   const unready = newestFirst(pods).find((pod) => {
-    const { phase, conditions = [] } = statusOf(pod);
+    const { phase, conditions = [] } = pod.status ?? {};
     const isMarkedUnready = conditions.some(({ type, status }) => type === 'Ready' && status === 'False');
     return phase === 'Running' && isMarkedUnready && pod.metadata.deletionTimestamp === undefined;
   });
@@ -153,10 +130,10 @@ export function findUnreadyPod(
  * are stale.
  */
 export function podReadinessTimes(
-  pod: KubeObject,
+  pod: CachedPod,
   ready?: boolean,
 ): { readonly since?: number; readonly interruptedAt?: number } {
-  const { conditions = [], containerStatuses = [] } = statusOf(pod);
+  const { conditions = [], containerStatuses = [] } = pod.status ?? {};
   const readyCondition = conditions.find(({ type }) => type === 'Ready');
   if (ready !== undefined && (readyCondition?.status === 'True') !== ready) return {};
   const since = Date.parse(readyCondition?.lastTransitionTime ?? '');
@@ -188,8 +165,8 @@ export function escalatePodFailure(
     : { warning: true, requeueAt: Math.min(stalledAt, stuckAt) };
 }
 
-function diagnosePod(pod: KubeObject): PodFailure | undefined {
-  const status = statusOf(pod);
+function diagnosePod(pod: CachedPod): PodFailure | undefined {
+  const status = pod.status ?? {};
   const involvedObject = { kind: Builtin.Pod.kind, name: pod.metadata.name };
   const podRef = `Pod/${pod.metadata.name}`;
   const { since } = podReadinessTimes(pod);
@@ -261,9 +238,9 @@ const persistentRestartCount = 5;
 
 function describeCrashLoop(
   podRef: string,
-  { restartCount = 0, lastState }: ContainerStatus,
+  { restartCount = 0, lastState }: Wire<V1ContainerStatus>,
 ): Omit<PodFailure, 'involvedObject'> {
-  const last = lastState?.terminated ?? {};
+  const last: Partial<Wire<V1ContainerStateTerminated>> = lastState?.terminated ?? {};
   const { reason: exitReason = 'Error' } = last;
   // OOMKilled is kept as the reason regardless of the restart count, because it names the cause.
   const reason =
@@ -277,7 +254,7 @@ function describeCrashLoop(
 }
 
 /** Returns true if the container is running and its previous run exited with an error. */
-function isRestartedAfterFailure({ state, lastState }: ContainerStatus): boolean {
+function isRestartedAfterFailure({ state, lastState }: Wire<V1ContainerStatus>): boolean {
   return state?.running !== undefined && (lastState?.terminated?.exitCode ?? 0) !== 0;
 }
 
@@ -291,7 +268,7 @@ const stabilizationMs = 10_000;
  * Returns true if the container has not been stably ready since it crashed. If it has, the crash may be months old and
  * does not explain the current state.
  */
-function isUnreadySinceCrash(container: ContainerStatus, unreadySince = NaN): boolean {
+function isUnreadySinceCrash(container: Wire<V1ContainerStatus>, unreadySince = NaN): boolean {
   const startedAt = Date.parse(container.state?.running?.startedAt ?? '');
   return (
     container.ready === false && isRestartedAfterFailure(container) && !(unreadySince > startedAt + stabilizationMs)
@@ -303,12 +280,12 @@ function isUnreadySinceCrash(container: ContainerStatus, unreadySince = NaN): bo
  * period. Also finds a Pod that has crashed again, because the workload status may still count it as ready.
  */
 export function findRecentlyCrashedPod(
-  pods: readonly KubeObject[],
+  pods: readonly CachedPod[],
   now: number,
 ): (PodFailure & { readonly until?: number }) | undefined {
   for (const pod of pods) {
     const { since = 0 } = podReadinessTimes(pod);
-    const { containerStatuses = [] } = statusOf(pod);
+    const { containerStatuses = [] } = pod.status ?? {};
     const down = containerStatuses.find(
       (container) => container.state?.waiting?.reason === crashLoopBackOff || isUnreadySinceCrash(container, since),
     );
@@ -328,12 +305,12 @@ export function findRecentlyCrashedPod(
   return undefined;
 }
 
-function describeWaiting(container: ContainerStatus, message: string | undefined): string {
+function describeWaiting(container: Wire<V1ContainerStatus>, message: string | undefined): string {
   const image = container.image === undefined ? '' : ` (image ${container.image})`;
   return `${image}${message === undefined ? '' : `: ${message}`}`;
 }
 
-function describeExit(terminated: NonNullable<ContainerState['terminated']>): string {
+function describeExit(terminated: Partial<Wire<V1ContainerStateTerminated>>): string {
   const log = terminated.message?.trim();
   const reasonSuffix =
     terminated.reason === undefined || terminated.reason === 'Error' ? '' : ` (${terminated.reason})`;
@@ -345,9 +322,9 @@ function describeExit(terminated: NonNullable<ContainerState['terminated']>): st
  * for it to become ready before replacing it.
  */
 export function findFailingOutdatedPod(
-  pods: readonly KubeObject[],
+  pods: readonly CachedPod[],
   revision: string | undefined,
-): KubeObject | undefined {
+): CachedPod | undefined {
   return pods.find((pod) => {
     const podRevision = pod.metadata.labels?.[KubernetesLabel.revision];
     return (
@@ -360,24 +337,24 @@ export function findFailingOutdatedPod(
 }
 
 /** Returns true if a Pod is terminating and fewer than `desiredReplicas` Pods are ready. */
-export function isDegradedByPodDeletion(pods: readonly KubeObject[], desiredReplicas: number): boolean {
+export function isDegradedByPodDeletion(pods: readonly CachedPod[], desiredReplicas: number): boolean {
   const hasTerminatingPod = pods.some(({ metadata }) => metadata.deletionTimestamp !== undefined);
   return hasTerminatingPod && pods.filter(isPodReady).length < desiredReplicas;
 }
 
 /** Returns the sorted names of the nodes on which one of these Pods is ready. */
-export function nodesWithReadyPods(pods: readonly KubeObject[]): string[] {
+export function nodesWithReadyPods(pods: readonly CachedPod[]): string[] {
   const names = pods.filter(isPodReady).map((pod) => pod['nodeName']);
   return [...new Set(names.filter((name) => typeof name === 'string'))].sort();
 }
 
 /** Returns true if all containers of the Pod are ready and the Pod is not terminating. */
-export function isPodReady(pod: KubeObject): boolean {
+export function isPodReady(pod: CachedPod): boolean {
   return areContainersReady(pod) && pod.metadata.deletionTimestamp === undefined;
 }
 
-function areContainersReady(pod: KubeObject): boolean {
-  const { containerStatuses = [] } = statusOf(pod);
+function areContainersReady(pod: CachedPod): boolean {
+  const { containerStatuses = [] } = pod.status ?? {};
   return containerStatuses.length > 0 && containerStatuses.every(({ ready }) => ready === true);
 }
 
@@ -385,9 +362,9 @@ function areContainersReady(pod: KubeObject): boolean {
  * Returns true if a container of any of these Pods has started, and so may have had side effects. Only the main
  * container counts if it can be identified.
  */
-export function hasAnyPodStarted(pods: readonly KubeObject[]): boolean {
+export function hasAnyPodStarted(pods: readonly CachedPod[]): boolean {
   return pods.some((pod) => {
-    const { containerStatuses = [], initContainerStatuses = [] } = statusOf(pod);
+    const { containerStatuses = [], initContainerStatuses = [] } = pod.status ?? {};
     const main = mainContainerStatus(pod);
     return (main === undefined ? [...initContainerStatuses, ...containerStatuses] : [main]).some(
       (container) =>
@@ -399,21 +376,21 @@ export function hasAnyPodStarted(pods: readonly KubeObject[]): boolean {
 }
 
 /** Returns true if the Pod, or at least its main container, has terminated. */
-export function hasPodFinished(pod: KubeObject): boolean {
-  return ['Succeeded', 'Failed'].includes(statusOf(pod).phase ?? '') || mainContainerExit(pod) !== undefined;
+export function hasPodFinished(pod: CachedPod): boolean {
+  return ['Succeeded', 'Failed'].includes(pod.status?.phase ?? '') || mainContainerExit(pod) !== undefined;
 }
 
-export function hasPodSucceeded(pod: KubeObject): boolean {
-  return statusOf(pod).phase === 'Succeeded' || mainContainerExit(pod)?.exitCode === 0;
+export function hasPodSucceeded(pod: CachedPod): boolean {
+  return pod.status?.phase === 'Succeeded' || mainContainerExit(pod)?.exitCode === 0;
 }
 
 /** Returns true if this Job created the Pod. The UID comparison excludes earlier Jobs with the same name. */
-export function isPodOwnedByJob(pod: KubeObject, job: KubeObject): boolean {
+export function isPodOwnedByJob(pod: CachedPod, job: KubeObject): boolean {
   return pod.metadata.labels?.[KubernetesLabel.job] === job.metadata.uid;
 }
 
 /** Returns the termination message of the first Pod whose main container exited successfully. */
-export function terminationMessage(pods: readonly KubeObject[]): string | undefined {
+export function terminationMessage(pods: readonly CachedPod[]): string | undefined {
   for (const pod of pods) {
     const { exitCode, message } = mainContainerStatus(pod)?.state?.terminated ?? {};
     if (exitCode === 0 && message !== undefined) return message;
@@ -425,7 +402,7 @@ export function terminationMessage(pods: readonly KubeObject[]): string | undefi
  * Serializes everything that reconciliation reads from a Pod. A Pod update that leaves this value unchanged needs no
  * reconcile.
  */
-export function podFingerprint(pod: KubeObject): string {
+export function podFingerprint(pod: CachedPod): string {
   const pods = [pod];
   return JSON.stringify([
     podOutcomeFingerprint(pod),
@@ -439,17 +416,13 @@ export function podFingerprint(pod: KubeObject): string {
  * Returns values that identify how a Pod has terminated or failed. The list is empty for a Pod that is starting or
  * running normally, so such a Pod compares equal to no Pod.
  */
-export function podOutcomeFingerprint(pod: KubeObject): readonly unknown[] {
+export function podOutcomeFingerprint(pod: CachedPod): readonly unknown[] {
   const isBeingDeleted = pod.metadata.deletionTimestamp !== undefined;
   const results = [diagnosePod(pod), findMainContainerFailure(pod), terminationMessage([pod])].filter(
     (result) => result !== undefined,
   );
   const hasOutcome = isBeingDeleted || hasPodFinished(pod) || results.length > 0;
   return hasOutcome ? [pod.metadata.uid, isBeingDeleted, hasPodFinished(pod), hasPodSucceeded(pod), ...results] : [];
-}
-
-function statusOf(pod: KubeObject): PodStatus {
-  return (pod['status'] ?? {}) as PodStatus;
 }
 
 export function isPodTerminating({ metadata }: KubeObject): boolean {

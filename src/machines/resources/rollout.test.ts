@@ -1,29 +1,26 @@
 import { describe, expect, it } from 'vitest';
+import type { V1StatefulSetStatus } from '@kubernetes/client-node';
 import { numbersIn } from '../../../test/support/messages.ts';
-import type { KubeObject } from '../../kube/object.ts';
-import {
-  type WorkloadStatus,
-  deploymentRolloutStatus,
-  type RolloutStatus,
-  statefulSetRolloutStatus,
-} from './rollout.ts';
+import type { KubeObject, Workload, Deployment, StatefulSet } from '../../kube/object.ts';
+import { deploymentRolloutStatus, type RolloutStatus, statefulSetRolloutStatus } from './rollout.ts';
 
-function live(
+function live<T extends Workload>(
   desired: number,
   total: number,
   updated: number,
   ready: number,
-  overrides: WorkloadStatus = {},
-): KubeObject {
+  overrides: Partial<V1StatefulSetStatus> = {},
+): T {
   const counts = { replicas: total, updatedReplicas: updated, readyReplicas: ready, availableReplicas: ready };
   const status = { observedGeneration: 1, currentRevision: 'a', updateRevision: 'a', ...counts, ...overrides };
-  return {
+  const workload: KubeObject = {
     apiVersion: 'apps/v1',
     kind: '',
     metadata: { name: 'w', generation: 1 },
     spec: { replicas: desired },
     status,
   };
+  return workload as T;
 }
 
 const withCounts = (rollout: RolloutStatus) => ({ ...rollout, counts: numbersIn(rollout.message) });
@@ -40,7 +37,9 @@ describe('a rollout', () => {
       for (const total of upTo(5))
         for (const updated of upTo(total))
           for (const ready of upTo(total)) {
-            const { complete, message } = getStatus(live(desired, total, updated, ready, overrides));
+            const { complete, message } = getStatus(
+              live<Deployment & StatefulSet>(desired, total, updated, ready, overrides),
+            );
             const counts = `${desired} desired, ${total} total, ${updated} updated, ${ready} ready: ${message}`;
             expect(complete, counts).toBe([total, updated, ready].every((count) => count === desired));
             const numbers = numbersIn(message);

@@ -1,4 +1,6 @@
-import type { KubeObject } from '../../kube/object.ts';
+import type { V1DeploymentCondition, V1DeploymentStatus } from '@kubernetes/client-node';
+import type { CachedPod } from '../engine/render-context.ts';
+import type { WithPodTemplate, Deployment, DaemonSet, StatefulSet, Wire } from '../../kube/object.ts';
 
 /** The progress of a workload's rollout, derived from the workload status. */
 export interface RolloutStatus {
@@ -8,7 +10,7 @@ export interface RolloutStatus {
   /** Describes the progress, including what an incomplete rollout is waiting for. */
   readonly message: string;
   /** The Pods that can block this rollout. Defaults to all Pods of the workload. */
-  readonly pods?: readonly KubeObject[];
+  readonly pods?: readonly CachedPod[];
   readonly failed?:
     | undefined
     | {
@@ -19,33 +21,12 @@ export interface RolloutStatus {
 }
 
 /** Returns the image of the first container in the Pod template of a workload. */
-export function workloadImage(live: KubeObject): string | undefined {
-  const spec = live['spec'] as { template?: { spec?: { containers?: { image?: string }[] } } } | undefined;
-  return spec?.template?.spec?.containers?.[0]?.image;
+export function workloadImage(live: WithPodTemplate): string | undefined {
+  return live.spec?.template?.spec?.containers?.[0]?.image;
 }
 
-/** The status fields of a Deployment or a StatefulSet. */
-export interface WorkloadStatus {
-  observedGeneration?: number;
-  replicas?: number;
-  readyReplicas?: number;
-  updatedReplicas?: number;
-  availableReplicas?: number;
-  currentRevision?: string;
-  updateRevision?: string;
-  conditions?: Condition[];
-}
-
-interface Condition {
-  type: string;
-  status: string;
-  reason?: string;
-  message?: string;
-  lastTransitionTime?: string;
-}
-
-export function deploymentRolloutStatus(live: KubeObject): RolloutStatus {
-  const status = (live['status'] ?? {}) as WorkloadStatus;
+export function deploymentRolloutStatus(live: Deployment): RolloutStatus {
+  const status = live.status ?? {};
   const desired = specReplicas(live);
   const { replicas = 0, updatedReplicas = 0, availableReplicas = 0 } = status;
   const isObserved = (status.observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
@@ -80,7 +61,7 @@ function toRolloutFailure({
   reason = type,
   message = '',
   lastTransitionTime = '',
-}: Condition): RolloutStatus['failed'] {
+}: Wire<V1DeploymentCondition>): RolloutStatus['failed'] {
   const deniedAt = type === 'ReplicaFailure' ? Date.parse(lastTransitionTime) : NaN;
   return { reason, message, ...(Number.isNaN(deniedAt) ? {} : { deniedAt }) };
 }
@@ -91,7 +72,7 @@ const notObservedMessage = 'waiting for the Kubernetes controller to observe the
  * Formats the number of ready or available replicas. If there are enough, adds what else the rollout is waiting for.
  */
 function describeReplicaCounts(
-  status: WorkloadStatus,
+  status: Partial<Wire<V1DeploymentStatus>>,
   desired: number,
   countType: 'ready' | 'available',
   hasOutdatedPods: boolean,
@@ -109,8 +90,8 @@ function describeReplicaCounts(
  * Returns the rollout status of a StatefulSet. Pass `hasOutdatedPods` if the caller has more accurate information than
  * the revisions in the status.
  */
-export function statefulSetRolloutStatus(live: KubeObject, hasOutdatedPods?: boolean): RolloutStatus {
-  const status = (live['status'] ?? {}) as WorkloadStatus;
+export function statefulSetRolloutStatus(live: StatefulSet, hasOutdatedPods?: boolean): RolloutStatus {
+  const status: Partial<StatefulSet['status']> = live.status ?? {};
   const desired = specReplicas(live);
   const { readyReplicas = 0, updatedReplicas = 0, replicas = 0 } = status;
   const isObserved = (status.observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
@@ -127,15 +108,8 @@ export function statefulSetRolloutStatus(live: KubeObject, hasOutdatedPods?: boo
   };
 }
 
-export interface DaemonSetCounts {
-  observedGeneration?: number;
-  desiredNumberScheduled?: number;
-  updatedNumberScheduled?: number;
-  numberAvailable?: number;
-}
-
-export function daemonSetRolloutStatus(live: KubeObject): RolloutStatus {
-  const status = (live['status'] ?? {}) as DaemonSetCounts;
+export function daemonSetRolloutStatus(live: DaemonSet): RolloutStatus {
+  const status: Partial<DaemonSet['status']> = live.status ?? {};
   const { desiredNumberScheduled: desired = 0, updatedNumberScheduled = 0, numberAvailable = 0 } = status;
   const isObserved = (status.observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
   return {
@@ -150,12 +124,11 @@ export function daemonSetRolloutStatus(live: KubeObject): RolloutStatus {
 }
 
 /** Formats the labels that a node needs to run the DaemonSet. */
-function formatNodeSelector(live: KubeObject): string {
-  const spec = live['spec'] as { template?: { spec?: { nodeSelector?: Record<string, string> } } } | undefined;
-  const labels = Object.entries(spec?.template?.spec?.nodeSelector ?? {});
+function formatNodeSelector(live: DaemonSet): string {
+  const labels = Object.entries(live.spec?.template.spec?.nodeSelector ?? {});
   return labels.map(([key, value]) => `${key}=${value}`).join(' and ');
 }
 
-export function specReplicas(live: KubeObject): number {
-  return ((live['spec'] ?? {}) as { replicas?: number }).replicas ?? 1;
+export function specReplicas(live: WithPodTemplate): number {
+  return (live.spec ?? {}).replicas ?? 1;
 }

@@ -116,7 +116,7 @@ function observeGeneratedSecret<Spec>(
   }
   const keys = typeof options.keys === 'function' ? options.keys(scope.cr.spec, scope) : options.keys;
   const object = buildManagedObject(scope, resource, resource.id);
-  const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name }) as CachedSecret | undefined;
+  const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name });
   if (live === undefined) return observeMissingSecret(scope, options, keys, object);
   const conflict = checkTerminating(live) ?? findOwnershipConflict(scope, resource, live, object);
   if (conflict !== undefined) return conflict;
@@ -392,7 +392,7 @@ export function userSecret<Spec>(options: {
         };
       }
       const involvedObject = { kind: 'Secret', name };
-      const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name }) as CachedSecret | undefined;
+      const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name });
       if (live === undefined && scope.lookup.isExistenceUnknown(Builtin.Secret, { namespace: scope.namespace, name })) {
         const message = `Secret/${name} (spec.${options.field}) has not been read yet, or the operator lacks permission to read it. If this persists, check the operator's log`;
         return { health: 'blocked', completed: false, reason: 'SecretUnreadable', message, involvedObject };
@@ -433,5 +433,5 @@ export function secretDigest<Spec>(
   const secret = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: ref.secret });
   if (secret === undefined || (ref.providedBy !== 'user' && !isTrustedSecret(scope, secret, ref.owner)))
     return undefined;
-  return (secret as CachedSecret).digests[ref.key];
+  return secret.digests[ref.key];
 }

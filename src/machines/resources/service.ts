@@ -1,4 +1,4 @@
-import { Builtin } from '../../kube/object.ts';
+import { Builtin, type Service } from '../../kube/object.ts';
 import type { ManagedResource } from '../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../engine/ownership.ts';
 import type { RenderContext } from '../engine/render-context.ts';
@@ -26,7 +26,7 @@ export function serviceResource<Spec>(options: {
 }): ManagedResource<Spec> {
   const resolveWorkloadId = (scope: RenderContext<Spec>): string =>
     typeof options.workloadId === 'string' ? options.workloadId : options.workloadId(scope);
-  return serverSideAppliedResource<Spec>({
+  return serverSideAppliedResource<Spec, Service>({
     id: options.id,
     ...(options.suffix === undefined ? {} : { suffix: options.suffix }),
     type: Builtin.Service,
@@ -51,7 +51,7 @@ export function serviceResource<Spec>(options: {
     }),
     assessHealth: (_, { metadata: { name }, spec }) => {
       // Without this check, an IPv6 cluster would show only probes that fail with "connection refused".
-      if ((spec as { ipFamilies?: readonly string[] } | undefined)?.ipFamilies?.[0] !== 'IPv6')
+      if (spec?.ipFamilies?.[0] !== 'IPv6')
         return { health: 'ready', completed: true, reason: 'Exists', message: `Service/${name} exists` };
       const message = `Service/${name} uses IPv6 as its primary IP family, but the operator supports only IPv4. Use a cluster whose primary Service IP family is IPv4`;
       return { health: 'failed', completed: false, stalled: true, reason: 'IPv6Unsupported', message };

@@ -1,9 +1,9 @@
-import { Builtin, type KubeObject } from '../../kube/object.ts';
+import { Builtin, type StatefulSet } from '../../kube/object.ts';
 import { toStoredMilliValue, type Quantity } from '../../kube/quantity.ts';
 import { Annotation, Label, MANAGED_BY } from '../engine/annotations.ts';
 import type { ManagedResource, Action, Observation } from '../engine/managed-resource.ts';
 import { selectorLabels } from '../engine/ownership.ts';
-import { managedResourceName, type RenderContext, type CachedSecret } from '../engine/render-context.ts';
+import { managedResourceName, type RenderContext, type CachedPod } from '../engine/render-context.ts';
 import { withCheckpointOutputs, withWriteAheadOutputs } from './checkpoint-outputs.ts';
 import { buildDeleteAction } from './delete-action.ts';
 import { persistentVolumeClaimSpec, listStatefulSetClaims, findMissingClaim, type StorageSpec } from './volume.ts';
@@ -22,7 +22,7 @@ import {
   nextClusterReplicas,
 } from './cluster-members.ts';
 import { listComponentPods, findFailingOutdatedPod } from './pods.ts';
-import { type WorkloadStatus, statefulSetRolloutStatus } from './rollout.ts';
+import { statefulSetRolloutStatus } from './rollout.ts';
 import { workloadResource, type ReplicatedWorkloadOptions } from './workload.ts';
 
 interface StatefulSetOptions<Spec> extends ReplicatedWorkloadOptions<Spec> {
@@ -113,8 +113,8 @@ export function requiredClaimCount(cluster: QuorumClusterState): number {
 /** Marks a cluster without quorum as unavailable, even if some of its Pods are ready. */
 function withQuorumCheck(
   observation: Observation,
-  live: KubeObject | undefined,
-  pods: readonly KubeObject[],
+  live: StatefulSet | undefined,
+  pods: readonly CachedPod[],
 ): Observation {
   if (live === undefined || hasQuorum(live, pods)) return observation;
   return {
@@ -148,7 +148,7 @@ export function getQuorumClusterState<Spec>(
     desired: options.replicas(scope.cr.spec),
     publishedCount: () => {
       const ref = { namespace: scope.namespace, name: `${managedResourceName(scope, suffix)}-members` };
-      const { digests } = (scope.lookup.get(Builtin.Secret, ref) ?? {}) as Partial<CachedSecret>;
+      const digests = scope.lookup.get(Builtin.Secret, ref)?.digests;
       return [1, 2, 3, 4, 5].find((count) => scope.digest(btoa(formatMemberCount(count))) === digests?.['count']);
     },
     scaleDownMode,
@@ -201,18 +201,13 @@ function claimTemplate<Spec>(scope: RenderContext<Spec>, component: string, stor
   };
 }
 
-interface StatefulSetSpec {
-  readonly podManagementPolicy?: string;
-  readonly volumeClaimTemplates?: readonly { spec?: { resources?: { requests?: { storage?: string } } } }[];
-}
-
 /**
  * Returns a delete action if an immutable field must change. The Pods are orphaned, and a later reconcile recreates the
  * StatefulSet.
  */
-function recreateForImmutableFields(live: KubeObject, size: Quantity, isQuorumCluster: boolean): Action | undefined {
-  const { volumeClaimTemplates: templates = [], podManagementPolicy: policy } = (live['spec'] ?? {}) as StatefulSetSpec;
-  const currentSizeRequest = templates[0]?.spec?.resources?.requests?.storage;
+function recreateForImmutableFields(live: StatefulSet, size: Quantity, isQuorumCluster: boolean): Action | undefined {
+  const { volumeClaimTemplates: templates = [], podManagementPolicy: policy } = live.spec ?? {};
+  const currentSizeRequest = templates[0]?.spec?.resources?.requests?.['storage'];
   const why =
     currentSizeRequest !== undefined && toStoredMilliValue(currentSizeRequest) !== toStoredMilliValue(size)
       ? `the storage size in volumeClaimTemplates must change from ${currentSizeRequest} to ${size}`
@@ -228,15 +223,15 @@ function recreateForImmutableFields(live: KubeObject, size: Quantity, isQuorumCl
   );
 }
 
-function replaceUnusableCertificate(live: KubeObject, pods: readonly KubeObject[], now: number): Action | undefined {
+function replaceUnusableCertificate(live: StatefulSet, pods: readonly CachedPod[], now: number): Action | undefined {
   const pod = findPodWithUnusableCertificate(live, pods, now);
   const why =
     'replacing the Pod because updated Pods cannot connect to it: its TLS certificate has expired or was signed by a CA that has been replaced';
   return pod === undefined ? undefined : buildDeleteAction(Builtin.Pod, pod, 'Background', why);
 }
 
-function replaceOutdatedPod(live: KubeObject, pods: readonly KubeObject[]): Action | undefined {
-  const { updateRevision } = (live['status'] ?? {}) as WorkloadStatus;
+function replaceOutdatedPod(live: StatefulSet, pods: readonly CachedPod[]): Action | undefined {
+  const { updateRevision } = live.status ?? {};
   const stuck = findFailingOutdatedPod(pods, updateRevision);
   const pod = stuck ?? (usesOnDeleteStrategy(live) ? nextMemberToReplace(live, pods) : undefined);
   if (pod === undefined) return undefined;

@@ -1,4 +1,4 @@
-import { Builtin, refOf, type KubeObject } from '../../kube/object.ts';
+import { Builtin, refOf, type KubeObject, type PersistentVolumeClaim } from '../../kube/object.ts';
 import { toStoredMilliValue, type Quantity } from '../../kube/quantity.ts';
 import { Annotation } from '../engine/annotations.ts';
 import type { ManagedResource, Action, Observation } from '../engine/managed-resource.ts';
@@ -14,20 +14,14 @@ import { findObjectDifference } from './applied-resource.ts';
 import { detectForeignFields, correctDrift } from './drift.ts';
 import { optionalResource } from './optional-resource.ts';
 
-interface ClaimStatus {
-  phase?: string;
-  capacity?: { storage?: string };
-  conditions?: { type: string; status: string; message?: string }[];
-}
-
 /** Returns the reason why a PVC could not be resized, or undefined if it reports no resize error. */
-function describeResizeFailure(live: KubeObject): string | undefined {
-  const { conditions = [], capacity } = (live['status'] ?? {}) as ClaimStatus;
+function describeResizeFailure(live: PersistentVolumeClaim): string | undefined {
+  const { conditions = [], capacity } = live.status ?? {};
   const resizeError = conditions.find(
     ({ type, status }) => /^(Controller|Node)ResizeError$/.test(type) && status === 'True',
   );
   if (resizeError === undefined) return undefined;
-  const currentSize = capacity?.storage ?? 'unknown';
+  const currentSize = capacity?.['storage'] ?? 'unknown';
   return `could not be resized to ${storageRequestOf(live) ?? 'the requested size'} (current capacity: ${currentSize}): ${resizeError.message ?? resizeError.type}`;
 }
 
@@ -207,7 +201,7 @@ function observeClaim<Spec>(
   const claimLabel = `PersistentVolumeClaim/${name}`;
   const live = withoutStatefulSetOwner(
     scope,
-    scope.lookup.get(resource.type, { namespace: scope.namespace, name }),
+    scope.lookup.get(Builtin.PersistentVolumeClaim, { namespace: scope.namespace, name }),
     setName,
   );
   const object = buildManagedObject(scope, resource, options.component);
@@ -422,9 +416,9 @@ function isStorageClassMissing<Spec>({ lookup }: RenderContext<Spec>, storageCla
  */
 function withoutStatefulSetOwner<Spec>(
   scope: RenderContext<Spec>,
-  claim: KubeObject | undefined,
+  claim: PersistentVolumeClaim | undefined,
   setName = '',
-): KubeObject | undefined {
+): PersistentVolumeClaim | undefined {
   const owner = claim && getControllerRef(claim);
   const live = scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name: setName });
   if (claim === undefined || owner === undefined || live?.metadata.uid !== owner.uid) return claim;
@@ -438,7 +432,7 @@ function withoutStatefulSetOwner<Spec>(
  */
 function hasDesiredReplicas<Spec>(scope: RenderContext<Spec>, name: string): boolean {
   const statefulSet = scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name });
-  return statefulSet !== undefined && (statefulSet['spec'] as { replicas?: number } | undefined)?.replicas !== 0;
+  return statefulSet !== undefined && statefulSet.spec?.replicas !== 0;
 }
 
 function hasStatefulSet<Spec>(scope: RenderContext<Spec>, name: string): boolean {
@@ -448,7 +442,7 @@ function hasStatefulSet<Spec>(scope: RenderContext<Spec>, name: string): boolean
 function observeBoundClaim(
   claimLabel: string,
   involvedObject: Observation['involvedObject'],
-  live: KubeObject,
+  live: PersistentVolumeClaim,
 ): Observation {
   const resizeFailure = describeResizeFailure(live);
   if (resizeFailure !== undefined) {
@@ -465,11 +459,10 @@ function observeBoundClaim(
   return { health: 'ready', completed: true, reason: 'Bound', message: `${claimLabel} is bound`, involvedObject };
 }
 
-function claimPhase(live: KubeObject | undefined): string | undefined {
-  return ((live?.['status'] ?? {}) as ClaimStatus).phase;
+function claimPhase(live: PersistentVolumeClaim | undefined): string | undefined {
+  return (live?.status ?? {}).phase;
 }
 
-function storageRequestOf(live: KubeObject): string | undefined {
-  return (live['spec'] as { resources?: { requests?: { storage?: string } } } | undefined)?.resources?.requests
-    ?.storage;
+function storageRequestOf(live: PersistentVolumeClaim): string | undefined {
+  return live.spec?.resources?.requests?.['storage'];
 }

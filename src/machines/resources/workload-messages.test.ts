@@ -18,7 +18,7 @@ import {
   buildLiveWorkload,
   readyWorkloadStatus,
 } from '../../../test/support/workload-fixture.ts';
-import { Builtin, type KubeObject } from '../../kube/object.ts';
+import { Builtin, type KubeObject, type StatefulSet } from '../../kube/object.ts';
 import { Annotation } from '../engine/annotations.ts';
 import { invalidateJobRun } from '../engine/checkpoint.ts';
 import { clusterRolloutStatus, findUnreachableMembers } from './cluster-members.ts';
@@ -66,6 +66,7 @@ describe('rollout', () => {
     const counts = { replicas: 3, updatedReplicas: 3, readyReplicas: 3, availableReplicas: 3 };
     return buildLiveObject(Builtin.StatefulSet, 'm', { spec: { replicas }, status: { ...counts, ...status } });
   };
+  const asDeployment = ({ spec, status }: StatefulSet) => buildLiveObject(Builtin.Deployment, 'm', { spec, status });
   const daemonSetMessage = (status: object, generation = 0) => {
     const template = { spec: { nodeSelector: { 'openstack.k8s.io/network': 'ns.a' } } };
     return daemonSetRolloutStatus(
@@ -79,9 +80,10 @@ describe('rollout', () => {
   const oneReady = workload(3, { readyReplicas: 1 });
 
   snapshotMessages({
-    'complete Deployment': () => deploymentRolloutStatus(workload(3)).message,
+    'complete Deployment': () => deploymentRolloutStatus(asDeployment(workload(3))).message,
     'complete StatefulSet': () => statefulSetRolloutStatus(workload(3)).message,
-    'old Pods that still serve': () => deploymentRolloutStatus(workload(2, { updatedReplicas: 1 })).message,
+    'old Pods that still serve': () =>
+      deploymentRolloutStatus(asDeployment(workload(2, { updatedReplicas: 1 }))).message,
     'scale-down': () => statefulSetRolloutStatus(workload(3, { replicas: 4, readyReplicas: 4 })).message,
     'reverted change': () => statefulSetRolloutStatus(workload(3, { updatedReplicas: 2 })).message,
     'DaemonSet with an unready node': () =>

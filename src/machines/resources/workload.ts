@@ -1,11 +1,11 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { isSameImage } from '../../kube/difference.ts';
-import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import { Builtin, type KubeObject, type ResourceType, type WithPodTemplate, type Workload } from '../../kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from '../engine/annotations.ts';
 import type { ManagedResource, Observation } from '../engine/managed-resource.ts';
 import { isSameInputValue } from '../engine/checkpoint.ts';
 import { buildManagedObject, selectorLabels } from '../engine/ownership.ts';
-import type { RenderContext } from '../engine/render-context.ts';
+import type { RenderContext, CachedPod, Cached } from '../engine/render-context.ts';
 import {
   serverSideAppliedResource,
   isLastApplied,
@@ -27,7 +27,6 @@ import {
   findPodFailure,
 } from './pods.ts';
 import {
-  type WorkloadStatus,
   deploymentRolloutStatus,
   workloadImage,
   admissionDenialGraceMs,
@@ -90,9 +89,9 @@ function strategyOf(type: 'Recreate' | undefined, replicas: number): object {
   return replicas < 4 ? {} : { strategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 0 } } };
 }
 
-type RolloutStatusReader<Spec> = (
-  live: KubeObject,
-  pods: readonly KubeObject[],
+type RolloutStatusReader<Spec, T extends Workload> = (
+  live: Cached<T>,
+  pods: readonly CachedPod[],
   scope: RenderContext<Spec>,
 ) => RolloutStatus;
 
@@ -100,13 +99,13 @@ type RolloutStatusReader<Spec> = (
  * Declares a Deployment, StatefulSet or DaemonSet. `spec` returns the fields that are specific to the type, without the
  * selector and the Pod template.
  */
-export function workloadResource<Spec>(
+export function workloadResource<Spec, T extends Workload>(
   options: WorkloadOptions<Spec>,
-  type: ResourceType,
-  getRolloutStatus: RolloutStatusReader<Spec>,
+  type: ResourceType<T>,
+  getRolloutStatus: RolloutStatusReader<Spec, T>,
   spec: (scope: RenderContext<Spec>) => object,
 ): ManagedResource<Spec> {
-  const resource = serverSideAppliedResource<Spec>({
+  const resource = serverSideAppliedResource<Spec, T>({
     id: options.id,
     ...(options.suffix === undefined ? {} : { suffix: options.suffix }),
     type,
@@ -119,7 +118,7 @@ export function workloadResource<Spec>(
   return {
     ...resource,
     observe: (scope) => {
-      const live = scope.lookup.get(type, { namespace: scope.namespace, name: resource.name(scope) });
+      const live = scope.lookup.get<Workload>(type, { namespace: scope.namespace, name: resource.name(scope) });
       const observation = resource.observe(scope);
       const { until = Infinity, ...availability } = assessAvailability(
         live,
@@ -137,12 +136,12 @@ export function workloadResource<Spec>(
  * the time at which the result can change without a watch event.
  */
 function assessAvailability(
-  live: KubeObject | undefined,
-  pods: readonly KubeObject[],
+  live: Workload | undefined,
+  pods: readonly CachedPod[],
   now: number,
 ): Pick<Observation, 'available' | 'since' | 'interruptedAt'> & { readonly until?: number } {
-  if (live === undefined) return { available: false };
-  const { readyReplicas = 0, conditions } = (live['status'] ?? {}) as WorkloadStatus;
+  if (live === undefined || live.kind === 'DaemonSet') return { available: false };
+  const { readyReplicas = 0, conditions } = live.status ?? {};
   const recentCrash = readyReplicas === 1 ? findRecentlyCrashedPod(pods, now) : undefined;
   const isAvailable = readyReplicas > 0 && recentCrash === undefined;
   const until = recentCrash?.until === undefined ? {} : { until: recentCrash.until };
@@ -202,11 +201,10 @@ interface ConfigDigests {
 function getConfigDigests<Spec>(
   scope: RenderContext<Spec>,
   options: WorkloadOptions<Spec>,
-  live: KubeObject | undefined,
+  live: WithPodTemplate | undefined,
 ): ConfigDigests {
   const desired = options.config?.(scope);
-  const spec = live?.['spec'] as { template?: { metadata?: { annotations?: Record<string, string> } } } | undefined;
-  const templateDigest = spec?.template?.metadata?.annotations?.[Annotation.config];
+  const templateDigest = live?.spec?.template?.metadata?.annotations?.[Annotation.config];
   if (desired === undefined || templateDigest === undefined || templateDigest === desired)
     return { podDigest: desired };
   if (!isSameInputValue(templateDigest, desired)) return { podDigest: desired };
@@ -216,12 +214,12 @@ function getConfigDigests<Spec>(
     : { podDigest: desired };
 }
 
-function assessWorkloadHealth<Spec>(
+function assessWorkloadHealth<Spec, T extends Workload>(
   scope: RenderContext<Spec>,
   options: WorkloadOptions<Spec>,
   type: ResourceType,
-  live: KubeObject,
-  getRolloutStatus: RolloutStatusReader<Spec>,
+  live: Cached<T>,
+  getRolloutStatus: RolloutStatusReader<Spec, T>,
   isDesiredUnchanged: boolean,
 ): HealthResult {
   const image = options.image(scope);
