@@ -60,5 +60,5 @@ function withOnlyOwnershipAnnotations({ metadata, ...object }: KubeObject): Kube
       ([name]) => name === Annotation.owner || name === Annotation.signature,
     ),
   );
-  return { ...object, metadata: { ...metadata, annotations } } as KubeObject;
+  return { ...object, metadata: { ...metadata, annotations } };
 }

@@ -1,5 +1,5 @@
 import { ApiError, isApiError } from '../kube/errors.ts';
-import { Builtin, type KubeObject } from '../kube/object.ts';
+import { Builtin } from '../kube/object.ts';
 import type { Action, SecretGenerators } from '../machines/engine/managed-resource.ts';
 import { generateSecretData, listSourceSecrets, type SourceSecretData } from './secret-generators.ts';
 import type { EffectResult, EffectContext } from './context.ts';
@@ -39,11 +39,7 @@ export async function readSourceSecrets(
   { client, signal }: Pick<EffectContext, 'client' | 'signal'>,
 ): Promise<SourceSecretData> {
   const pendingReads = listSourceSecrets(keys).map(async ({ name, resourceVersion }) => {
-    const { metadata, data = {} } = await client.get<KubeObject & { data?: Record<string, string> }>(
-      Builtin.Secret,
-      { namespace, name },
-      { signal },
-    );
+    const { metadata, data = {} } = await client.get(Builtin.Secret, { namespace, name }, { signal });
     if (metadata.resourceVersion !== resourceVersion)
       throw new ApiError('Conflict', `Secret/${name} changed during reconciliation`);
     return [name, data] as const;

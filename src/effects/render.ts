@@ -1,5 +1,5 @@
 import { ApiError, isApiError, TerminalError } from '../kube/errors.ts';
-import { Builtin, type KubeObject } from '../kube/object.ts';
+import { Builtin, type KubeObject, type Secret } from '../kube/object.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
 import type { FileTemplates, SecretValueDigests } from '../machines/engine/managed-resource.ts';
 import { namespacedDigest } from '../machines/engine/digest.ts';
@@ -46,7 +46,7 @@ async function readSecretValues(
   const values = new Map<string, string>();
   for (const name of new Set(refs.map((ref) => ref.secret))) {
     const secret = await readSecret(name, namespace, ctx);
-    const data = (secret['data'] ?? {}) as Record<string, string>;
+    const data = secret.data ?? {};
     for (const { key } of refs.filter((ref) => ref.secret === name)) {
       const value = data[key];
       if (value === undefined) throw new TerminalError(`Secret/${name} has no key '${key}'. Add the key to the Secret`);
@@ -76,7 +76,7 @@ async function readSecret(
   name: string,
   namespace: string,
   { client, signal }: Pick<EffectContext, 'client' | 'signal'>,
-): Promise<KubeObject> {
+): Promise<Secret> {
   try {
     return await client.get(Builtin.Secret, { namespace, name }, { signal });
   } catch (error) {

@@ -1,5 +1,5 @@
 import { ApiError } from '../kube/errors.ts';
-import { Builtin, type KubeObject } from '../kube/object.ts';
+import { Builtin } from '../kube/object.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
 import type { Action } from '../machines/engine/managed-resource.ts';
 import { readSourceSecrets } from './generate.ts';
@@ -15,7 +15,7 @@ export async function rotateSecret(
   ctx: EffectContext,
 ): Promise<EffectResult> {
   const { client, updateCache, random, signal } = ctx;
-  const live: KubeObject = await client.get(Builtin.Secret, action.ref, { signal });
+  const live = await client.get(Builtin.Secret, action.ref, { signal });
   if (live.metadata.uid !== action.uid) {
     throw new ApiError('Conflict', `Secret/${action.ref.name} was replaced by another object with the same name`);
   }
@@ -29,7 +29,7 @@ export async function rotateSecret(
   const sources = await readSourceSecrets(action.keys, action.ref.namespace, ctx);
   const patch = {
     metadata: { uid, resourceVersion, annotations: { [Annotation.rotatedAt]: action.at, ...nonce } },
-    data: await buildSecretRotationPatch(action.keys, (live['data'] ?? {}) as Record<string, string>, random, sources),
+    data: await buildSecretRotationPatch(action.keys, live.data ?? {}, random, sources),
   };
   updateCache(Builtin.Secret, await client.mergePatch(Builtin.Secret, action.ref, patch, { signal }));
   return 'done';

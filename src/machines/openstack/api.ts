@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { ManagedResource, FileTemplates } from '../engine/managed-resource.ts';
 import type { PrinterColumn } from '../engine/kind.ts';
-import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
+import { managedResourceName, type RenderContext, type ResolvedDependency } from '../engine/render-context.ts';
 import { configSourceDigest } from './config-secret.ts';
 import { tlsPort } from '../engine/ingress-rules.ts';
 import type { TlsSpec } from './spec-fields.ts';
@@ -70,8 +70,8 @@ export function ownServiceUrl<Spec extends TlsSpec>(scope: RenderContext<Spec>, 
 
 /** Returns the name, namespace and TLS settings of a dependency that serves an API. */
 export function dependencyApiRef<Spec>(scope: RenderContext<Spec>, dependencyName: string): ApiServiceRef {
-  const { name, object } = scope.dependency(dependencyName);
-  const { tls } = (object?.['spec'] ?? {}) as TlsSpec;
+  const { name, object }: ResolvedDependency<TlsSpec> = scope.dependency(dependencyName);
+  const tls = object?.spec?.tls;
   return { name, namespace: scope.namespace, ...(tls === undefined ? {} : { tls }) };
 }
 

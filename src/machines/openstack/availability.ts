@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import type { StoredResource } from '../engine/status/stored-status.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import { isResourceNotReady } from '../engine/status/dependencies.ts';
@@ -157,5 +158,6 @@ export function haSpecOverrides(
 }
 
 function specOf(object: KubeObject | undefined): Readonly<Record<string, unknown>> {
-  return (object?.['spec'] ?? {}) as Record<string, unknown>;
+  const resource: StoredResource | undefined = object;
+  return { ...resource?.spec };
 }

@@ -83,7 +83,7 @@ export function catalogRegistrationJob<Spec extends ApiEndpointSpec>(entry: Cata
 }
 
 function getKeystoneDataID<Spec>(scope: RenderContext<Spec>): string | undefined {
-  return (scope.dependency('identity').object?.['status'] as { dataID?: string } | undefined)?.dataID;
+  return scope.dependency('identity').object?.status?.dataID;
 }
 
 /**

@@ -69,13 +69,13 @@ export function getDatabaseDataID<Spec>(scope: RenderContext<Spec>): string | un
   return getDatabaseServerStatus(scope).dataID ?? scope.checkpoint.dataID;
 }
 
-interface DatabaseServerStatus {
-  readonly dataID?: string;
-  readonly acceptedData?: string;
+export interface DatabaseServerStatus {
+  readonly dataID?: string | undefined;
+  readonly acceptedData?: string | undefined;
 }
 
 function getDatabaseServerStatus<Spec>(scope: RenderContext<Spec>): DatabaseServerStatus {
-  return (scope.dependency('database').object?.['status'] ?? {}) as DatabaseServerStatus;
+  return scope.dependency('database').object?.status ?? {};
 }
 
 /**

@@ -219,8 +219,7 @@ function runsDifferentImage<Spec>(scope: RenderContext<Spec>, deployment: string
     namespace: scope.namespace,
     name: managedResourceName(scope, deployment),
   });
-  const { template } = (live?.['spec'] ?? {}) as { template?: { spec?: { containers?: { image?: string }[] } } };
-  return template?.spec?.containers?.some((container) => container.image !== image) === true;
+  return live?.spec?.template.spec?.containers.some((container) => container.image !== image) === true;
 }
 
 /**

@@ -1,10 +1,10 @@
-import type { KubeObject } from '../../kube/object.ts';
+import { type StatefulSet, Builtin } from '../../kube/object.ts';
 import type { ManagedResource, Observation } from '../engine/managed-resource.ts';
-import type { RenderContext } from '../engine/render-context.ts';
+import type { RenderContext, CachedPod } from '../engine/render-context.ts';
 import { withCheckpointOutputs, withWriteAheadOutputs } from '../resources/checkpoint-outputs.ts';
 import { usesOnDeleteStrategy, isPodUnableToStart, liveReplicas } from '../resources/cluster-members.ts';
 import { hasAnyPodStarted, isPodTerminating, listComponentPods } from '../resources/pods.ts';
-import { workloadImage } from '../resources/rollout.ts';
+import { workloadImage, specReplicas } from '../resources/rollout.ts';
 import { versionInImageTag } from './releases.ts';
 import { listStatefulSetClaims } from '../resources/volume.ts';
 
@@ -35,7 +35,7 @@ function observeWithDowngradeGuard<Spec>(
   const name = statefulSet.name(scope);
   const claims = listStatefulSetClaims(scope, name).flatMap((claim) => claim?.metadata ?? []);
   if (claims.length === 0) return observation;
-  const live = scope.lookup.get(statefulSet.type, { namespace: scope.namespace, name });
+  const live = scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name });
   const pods = listComponentPods(scope, statefulSet.id);
 
   // `started` holds the versions that the operator has seen running in a Pod. `applied` holds the versions that a Pod
@@ -84,24 +84,21 @@ function observeWithDowngradeGuard<Spec>(
 }
 
 /** Returns true if every Pod exists and has either started or cannot start, and Kubernetes is not about to replace one. */
-function areAllStartsObserved(live: KubeObject | undefined, pods: readonly KubeObject[]): boolean {
+function areAllStartsObserved(live: StatefulSet | undefined, pods: readonly CachedPod[]): boolean {
   if (live === undefined || pods.length === 0 || pods.length < liveReplicas({ live })) return false;
-  const isStable = (pod: KubeObject): boolean =>
+  const isStable = (pod: CachedPod): boolean =>
     !isPodTerminating(pod) && (usesOnDeleteStrategy(live) || podImage(pod, live) === workloadImage(live));
   return pods.every((pod) => isPodUnableToStart(pod) || (hasAnyPodStarted([pod]) && isStable(pod)));
 }
 
 function startsPods({ action }: Observation): boolean {
-  return action !== undefined && 'object' in action && liveReplicas({ live: action.object }) > 0;
+  return action !== undefined && 'object' in action && specReplicas(action.object) > 0;
 }
 
 /** Returns the image of the server's container. The Pod can also have injected containers. */
-function podImage(pod: KubeObject, live: KubeObject | undefined): string | undefined {
-  const { template } = (live?.['spec'] ?? {}) as { template?: { spec: { containers: { name: string }[] } } };
-  const { containerStatuses = [] } = (pod['status'] ?? {}) as {
-    containerStatuses?: { name: string; image?: string }[];
-  };
-  return containerStatuses.find(({ name }) => name === template?.spec.containers[0]?.name)?.image;
+function podImage(pod: CachedPod, live: StatefulSet | undefined): string | undefined {
+  const server = live?.spec?.template.spec?.containers[0]?.name;
+  return pod.status?.containerStatuses?.find(({ name }) => name === server)?.image;
 }
 
 function versionsIn(image = ''): string[] {

@@ -1,5 +1,5 @@
 import type { ManagedResource } from '../engine/managed-resource.ts';
-import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
+import { managedResourceName, type RenderContext, type ResolvedDependency } from '../engine/render-context.ts';
 import type { IniSections, SecretValueRef } from '../engine/secret-template.ts';
 import { credentialTimestamp } from './credentials/credential.ts';
 import { isLeastPrivilegeEnabled } from './credentials/least-privilege.ts';
@@ -24,13 +24,14 @@ export function keystoneDependencyUrl<Spec>(scope: RenderContext<Spec>): string 
   return keystoneApiUrl(dependencyApiRef(scope, 'identity'));
 }
 
-interface KeystoneSpec {
+export interface KeystoneSpec {
   readonly region?: string | undefined;
   readonly adminPasswordSecretName?: string | undefined;
 }
 
 function keystoneSpec<Spec>(scope: RenderContext<Spec>): KeystoneSpec {
-  return (scope.dependency('identity').object?.['spec'] ?? {}) as KeystoneSpec;
+  const { object }: ResolvedDependency<KeystoneSpec> = scope.dependency('identity');
+  return object?.spec ?? {};
 }
 
 /** Returns the region of the resource's Keystone, or the default `RegionOne` if that Keystone does not exist. */

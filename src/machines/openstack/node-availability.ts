@@ -1,4 +1,4 @@
-import { Builtin } from '../../kube/object.ts';
+import { asWorkload } from '../../kube/object.ts';
 import type { ManagedResource } from '../engine/managed-resource.ts';
 import type { ConditionInput } from '../engine/kind.ts';
 import type { RenderContext } from '../engine/render-context.ts';
@@ -39,13 +39,10 @@ export function countReadyNodes<Spec>(
   workload: ManagedResource<Spec>,
   unusable: readonly string[] = [],
 ): NodesStatus {
-  const live = scope.lookup.get(workload.type, { namespace: scope.namespace, name: workload.name(scope) });
+  const ref = { namespace: scope.namespace, name: workload.name(scope) };
+  const live = asWorkload(scope.lookup.get(workload.type, ref));
   if (live === undefined) return { ready: 0, total: 0 };
-  if (workload.type !== Builtin.DaemonSet) {
-    const { readyReplicas = 0 } = (live['status'] ?? {}) as { readyReplicas?: number };
-    const { replicas = 0 } = (live['spec'] ?? {}) as { replicas?: number };
-    return { ready: readyReplicas, total: replicas };
-  }
+  if (live.kind !== 'DaemonSet') return { ready: live.status?.readyReplicas ?? 0, total: live.spec?.replicas ?? 0 };
   const { reachable, unreachableNodes, total } = getDaemonSetPods(scope, workload.id, live);
   const ready = nodeNamesOf(reachable.filter(isPodReady)).filter((node) => !unusable.includes(node)).length;
   return { ready, total, ...(unreachableNodes.length === 0 ? {} : { unreachable: [...unreachableNodes] }) };

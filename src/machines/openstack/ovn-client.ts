@@ -1,5 +1,5 @@
 import type { V1Probe } from '@kubernetes/client-node';
-import type { KubeObject } from '../../kube/object.ts';
+import type { StoredResource } from '../engine/status/stored-status.ts';
 import type { FileTemplates } from '../engine/managed-resource.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import type { IniSections } from '../engine/secret-template.ts';
@@ -7,11 +7,17 @@ import { staleOvsdbClientProbe } from './ovn-liveness-probes.ts';
 import { transportSecretName } from '../tls/transport-certificate.ts';
 import type { ContainerMount } from '../resources/pod-spec.ts';
 
+/** The spec of a kind that connects to OVN. */
+export interface OvnClientSpec {
+  /** The name of the OVNNetwork resource. */
+  readonly ovnRef?: string | undefined;
+}
+
 /** The name and database addresses of an OVNNetwork, as clients read them from its status. */
 export interface OvnConnectionInfo {
   readonly name: string;
-  readonly northboundDBAddresses?: string;
-  readonly southboundDBAddresses?: string;
+  readonly northboundDBAddresses?: string | undefined;
+  readonly southboundDBAddresses?: string | undefined;
 }
 
 /** Maps the suffixes of Neutron's OVN TLS options to the keys of the Secret that all OVN database clients share. */
@@ -27,8 +33,11 @@ export function getOvnConnectionInfo<Spec>(scope: RenderContext<Spec>): OvnConne
   return ovnConnectionInfoFromStatus(name, object);
 }
 
-export function ovnConnectionInfoFromStatus(name: string, object: KubeObject | undefined): OvnConnectionInfo {
-  return { ...(object?.['status'] as Partial<OvnConnectionInfo> | undefined), name };
+export function ovnConnectionInfoFromStatus(
+  name: string,
+  object: StoredResource<unknown, OvnConnectionInfo> | undefined,
+): OvnConnectionInfo {
+  return { ...object?.status, name };
 }
 
 /** The client certificate exists only after the OVNNetwork has started, so the configuration omits it until then. */

@@ -1,4 +1,4 @@
-import type { KubeObject } from '../../kube/object.ts';
+import type { StoredResource } from '../engine/status/stored-status.ts';
 import type { Checkpoint } from '../engine/checkpoint.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 
@@ -150,15 +150,15 @@ export function dependencyRelease<Spec>(scope: RenderContext<Spec>, dependency: 
   const { object } = scope.dependency(dependency);
   if (object === undefined) return releaseForNewResources(scope);
   return (
-    requestedRelease((object['spec'] ?? {}) as ImageSpec) ??
+    requestedRelease(object.spec ?? {}) ??
     firstReleaseInImages(scope.deployedImages(object)) ??
     releaseForNewResources(scope)
   );
 }
 
 /** Returns `spec.release` of a custom resource. */
-export function specRelease(live: KubeObject | undefined): string | undefined {
-  return ((live?.['spec'] ?? {}) as ImageSpec).release;
+export function specRelease(live: StoredResource | undefined): string | undefined {
+  return (live?.spec ?? {}).release;
 }
 
 /** Returns the recorded release of the database schema, or undefined if none is recorded or the data was replaced. */

@@ -1,8 +1,8 @@
-import type { V1PodSpec } from '@kubernetes/client-node';
-import { Builtin, type KubeObject } from '../../kube/object.ts';
+import type { V1PodSpec, V1PodTemplateSpec } from '@kubernetes/client-node';
+import { Builtin, type KubeObject, type WithPodTemplate, type StatefulSet, type Wire } from '../../kube/object.ts';
 import { Annotation, KubernetesLabel } from '../engine/annotations.ts';
 import { parseCertificateIDs, type CertificateIDs } from '../engine/certificates.ts';
-import type { RenderContext, CachedSecret } from '../engine/render-context.ts';
+import type { RenderContext, CachedPod } from '../engine/render-context.ts';
 
 /**
  * Most servers read their certificates only at startup. Every Pod template therefore lists the certificates that it
@@ -10,12 +10,8 @@ import type { RenderContext, CachedSecret } from '../engine/render-context.ts';
  * out which CAs each running Pod trusts.
  */
 
-interface PodTemplate {
-  readonly metadata?: { readonly annotations?: Readonly<Record<string, string>> };
-}
-
-function templateOf(workload: KubeObject | undefined): PodTemplate {
-  return (workload?.['spec'] as { template?: PodTemplate } | undefined)?.template ?? {};
+function templateOf(workload: WithPodTemplate | undefined): Pick<Wire<V1PodTemplateSpec>, 'metadata'> {
+  return workload?.spec?.template ?? {};
 }
 
 /** The annotation for a Pod template, or no annotation if it mounts no certificate. `live` is the current workload. */
@@ -28,7 +24,7 @@ export function mountedCertificatesAnnotation<Spec>(
   const ids = mounts.flatMap(({ name, subPath }) => {
     const { secretName, items } = pod.volumes?.find((volume) => volume.name === name)?.secret ?? {};
     if (secretName === undefined) return [];
-    const secret = lookup.get(Builtin.Secret, { namespace, name: secretName }) as CachedSecret | undefined;
+    const secret = lookup.get(Builtin.Secret, { namespace, name: secretName });
     if (secret === undefined) return [undefined];
     const mounted = items?.map(({ key }) => key) ?? (subPath === undefined ? undefined : [subPath]);
     return Object.entries(secret.certificateIDs ?? {}).flatMap(([key, keyIDs]) =>
@@ -44,7 +40,7 @@ export function mountedCertificatesAnnotation<Spec>(
 }
 
 /** The certificates with which a Pod was started. */
-export function certificatesOfPod({ metadata }: PodTemplate): CertificateIDs {
+export function certificatesOfPod({ metadata }: Pick<Wire<V1PodTemplateSpec>, 'metadata'>): CertificateIDs {
   return parseCertificateIDs(metadata?.annotations?.[Annotation.certificates] ?? '');
 }
 
@@ -54,11 +50,11 @@ export function certificatesOfPod({ metadata }: PodTemplate): CertificateIDs {
  * forever, because the first new member could not join the old ones.
  */
 export function findPodWithUnusableCertificate(
-  statefulSet: KubeObject,
-  pods: readonly KubeObject[],
+  statefulSet: StatefulSet,
+  pods: readonly CachedPod[],
   now: number,
 ): KubeObject | undefined {
-  const { updateRevision, observedGeneration } = (statefulSet['status'] ?? {}) as Record<string, unknown>;
+  const { updateRevision, observedGeneration } = statefulSet.status ?? {};
   const desired = certificatesOfPod(templateOf(statefulSet));
   const accepts = ({ caKeyIDs }: CertificateIDs, { leaves }: CertificateIDs): boolean =>
     leaves.every(({ issuerID, notAfter }) => now < notAfter && caKeyIDs.includes(issuerID));

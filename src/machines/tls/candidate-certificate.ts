@@ -272,5 +272,5 @@ export function getCachedSecret<Spec>(
   { lookup, namespace }: RenderContext<Spec>,
   name: string,
 ): CachedSecret | undefined {
-  return lookup.get(Builtin.Secret, { namespace, name }) as CachedSecret | undefined;
+  return lookup.get(Builtin.Secret, { namespace, name });
 }

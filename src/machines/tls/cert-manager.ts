@@ -1,10 +1,10 @@
-import { Certificate, type KubeObject } from '../../kube/object.ts';
+import { Certificate } from '../../kube/object.ts';
 import type { ManagedResource } from '../engine/managed-resource.ts';
 import { buildManagedObject } from '../engine/ownership.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import { serverSideAppliedResource, type HealthResult } from '../resources/applied-resource.ts';
 import { optionalResource } from '../resources/optional-resource.ts';
-import { currentConditionsOfType, type ExternalCondition } from '../resources/conditions.ts';
+import { currentConditionsOfType } from '../resources/conditions.ts';
 import { apiCertificateCommonName, certManagerCertificateId } from './candidate-certificate.ts';
 import type { TlsSpec } from './tls-spec.ts';
 
@@ -15,7 +15,7 @@ import type { TlsSpec } from './tls-spec.ts';
 export function certManagerCertificate(
   getDnsNames: (scope: RenderContext<TlsSpec>) => readonly string[],
 ): ManagedResource<TlsSpec> {
-  const resource = serverSideAppliedResource<TlsSpec>({
+  const resource = serverSideAppliedResource<TlsSpec, Certificate>({
     id: certManagerCertificateId,
     type: Certificate,
     desired: (scope, self) => ({
@@ -56,10 +56,10 @@ function optionalFields({ cr }: RenderContext<TlsSpec>): object {
   };
 }
 
-function assessCertificateHealth({ cr }: RenderContext<TlsSpec>, live: KubeObject): HealthResult {
+function assessCertificateHealth({ cr }: RenderContext<TlsSpec>, live: Certificate): HealthResult {
   const { kind, name } = cr.spec.tls?.issuerRef ?? {};
   const [certificateLabel, issuer] = [`Certificate/${live.metadata.name}`, `${kind}/${name}`];
-  const { conditions = [] } = (live['status'] ?? {}) as { conditions?: readonly ExternalCondition[] };
+  const { conditions = [] } = live.status ?? {};
   const [[ready], [issuing]] = [
     currentConditionsOfType(live, conditions, 'Ready'),
     currentConditionsOfType(live, conditions, 'Issuing'),

@@ -1,7 +1,7 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { shortKeyID, type CertificateRequest, type ParsedCertificate } from '../engine/certificates.ts';
 import type { ManagedResource, Observation, SecretGenerators } from '../engine/managed-resource.ts';
-import { managedResourceName, type RenderContext, type CachedSecret } from '../engine/render-context.ts';
+import { managedResourceName, type RenderContext, type CachedSecret, type CachedPod } from '../engine/render-context.ts';
 import { generatedSecret, withoutRotationRequest, type SecretRenewal } from '../resources/secret.ts';
 import { isNodeUnreachable } from '../resources/pods.ts';
 import { mergePemBundles } from './ca-bundle.ts';
@@ -110,7 +110,7 @@ function planLeaf<Spec>(
   if (now >= expiry || now < leaf.notBefore)
     return reissue('reissuing the certificate because it has expired or is not valid yet');
 
-  const waitingForPod = (pod: KubeObject, detail: string): Partial<Observation> => ({
+  const waitingForPod = (pod: CachedPod, detail: string): Partial<Observation> => ({
     message: `Secret/${name}: the CA rollover is waiting for the replacement of Pod/${pod.metadata.name}, which ${detail}`,
   });
   if (!caCertificates.some(({ pem }) => pem === current.pem)) {
@@ -176,8 +176,7 @@ function findPod<Spec>(
   { lookup, now }: RenderContext<Spec>,
   matches: (certificates: ReturnType<typeof certificatesOfPod>) => boolean,
 ): KubeObject | undefined {
-  const hasExited = (pod: KubeObject): boolean =>
-    ['Succeeded', 'Failed'].includes((pod['status'] as { phase?: string } | undefined)?.phase ?? '');
+  const hasExited = ({ status }: CachedPod): boolean => ['Succeeded', 'Failed'].includes(status?.phase ?? '');
   const isStuckTerminating = ({ metadata }: KubeObject): boolean =>
     Date.parse(metadata.deletionTimestamp ?? '') + terminationMarginMs < now;
   return lookup

@@ -1,7 +1,7 @@
 import { Builtin } from '../../kube/object.ts';
 import { CertificateSecretID } from '../engine/certificates.ts';
 import type { ManagedResource, FileTemplates } from '../engine/managed-resource.ts';
-import { managedResourceName, type RenderContext, type CachedSecret } from '../engine/render-context.ts';
+import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
 import type { SecretValueRef, SecretTemplate } from '../engine/secret-template.ts';
 import { certificateWithDedicatedCA } from './internal-certificate.ts';
 import { apiTrustBundleTemplate } from './served-certificate.ts';
@@ -49,7 +49,7 @@ function getTrustTargets<Spec>(scope: RenderContext<Spec>): readonly TrustTarget
 function hasServerCA<Spec>(scope: RenderContext<Spec>, dependency: ServerDependency): boolean {
   if (!scope.hasDependency(dependency)) return false;
   const ref = { namespace: scope.namespace, name: managedResourceName(scope, 'config') };
-  const { digests } = (scope.lookup.get(Builtin.Secret, ref) ?? {}) as Partial<CachedSecret>;
+  const digests = scope.lookup.get(Builtin.Secret, ref)?.digests;
   return (
     digests?.[caFileName(dependency)] !== undefined || secretDigest(scope, serverCARef(scope, dependency)) !== undefined
   );

@@ -1,4 +1,4 @@
-import { BackendTLSPolicy, Builtin, type KubeObject } from '../../../kube/object.ts';
+import { BackendTLSPolicy, Builtin, type KubeObject, type Condition } from '../../../kube/object.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { ownedObjectExists, buildManagedObject } from '../../engine/ownership.ts';
 import { tlsPort } from '../../engine/ingress-rules.ts';
@@ -8,7 +8,7 @@ import { listAllExposureSlots, type ExposureSlot } from './exposure-slots.ts';
 import { gatewayExposureMethod } from './exposure.ts';
 import { filterExposedApis, type PublicApi } from './public-endpoints-spec.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
-import { currentConditionsOfType, type ExternalCondition } from '../../resources/conditions.ts';
+import { currentConditionsOfType } from '../../resources/conditions.ts';
 import { resourcePerName } from '../../resources/for-each.ts';
 import { shouldClientsUseTls } from '../../tls/api-tls.ts';
 import { mergePemBundles } from '../../tls/ca-bundle.ts';
@@ -153,10 +153,10 @@ function assessPolicyHealth(policy: KubeObject): HealthResult {
 }
 
 /** Returns the current `Accepted` conditions that Gateways have reported for a route or a policy. */
-function acceptedConditions(live: KubeObject): readonly ExternalCondition[] {
+function acceptedConditions(live: KubeObject): readonly Condition[] {
   const { parents = [], ancestors = parents } = (live['status'] ?? {}) as Record<
     string,
-    { conditions?: ExternalCondition[] }[]
+    { conditions?: Condition[] }[]
   >;
   return ancestors.flatMap(({ conditions = [] }) => currentConditionsOfType(live, conditions, 'Accepted'));
 }

@@ -1,5 +1,5 @@
-import { Builtin, HTTPRoute, type KubeObject, type ResourceType } from '../../../kube/object.ts';
-import { currentConditionsOfType, type ExternalCondition } from '../../resources/conditions.ts';
+import { Builtin, HTTPRoute, type KubeObject, type ResourceType, type Condition } from '../../../kube/object.ts';
+import { currentConditionsOfType } from '../../resources/conditions.ts';
 import type { exposureMethodFields, PublicEndpointsSpec } from './public-endpoints-spec.ts';
 
 /** A method of exposing the APIs outside the cluster. It has one object for each API. */
@@ -201,6 +201,6 @@ interface RouteSpec {
 interface RouteStatus {
   readonly parents?: readonly {
     readonly parentRef: { readonly name: string; readonly namespace?: string };
-    readonly conditions?: readonly ExternalCondition[];
+    readonly conditions?: readonly Condition[];
   }[];
 }

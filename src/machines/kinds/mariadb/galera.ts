@@ -135,12 +135,12 @@ export function selectMariadbServiceTarget(scope: GaleraScope): string {
   const live = scope.lookup.get(Builtin.Service, { namespace, name });
   // A new Service has no traffic to preserve. Selecting the members would send writes to all of them.
   if (live === undefined) return 'proxy';
-  const { selector } = (live['spec'] ?? {}) as { selector?: Record<string, string> };
+  const { selector } = live.spec ?? {};
   const proxyDeployment = scope.lookup.get(Builtin.Deployment, {
     namespace,
     name: managedResourceName(scope, 'proxy'),
   });
-  const { readyReplicas = 0 } = (proxyDeployment?.['status'] ?? {}) as { readyReplicas?: number };
+  const { readyReplicas = 0 } = proxyDeployment?.status ?? {};
   return selector?.[Label.component] === 'proxy' || readyReplicas > 0 ? 'proxy' : mariadbStatefulSetOptions.id;
 }
 

@@ -48,7 +48,7 @@ export function ovnDatabaseSyncJob<Spec>(
  * does not count as a change.
  */
 function syncJobInputs<Spec>(scope: RenderContext<Spec>, database: string): JobInputs {
-  const { dataID } = (scope.dependency('network').object?.['status'] ?? {}) as { dataID?: string };
+  const { dataID } = scope.dependency('network').object?.status ?? {};
   const northbound = dataID ?? scope.checkpoint.jobs[syncJobId]?.['northbound'];
   return { database, ...(northbound === undefined ? {} : { northbound }) };
 }

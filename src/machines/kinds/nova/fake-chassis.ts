@@ -1,7 +1,7 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { asset } from '../../engine/asset.ts';
-import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { managedResourceName, type RenderContext, type ResolvedDependency } from '../../engine/render-context.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { restrictedPodSpec, minimalResourceRequests, type ContainerOptions } from '../../resources/pod-spec.ts';
 import { kollaVenvBinary } from '../../openstack/service-container.ts';
@@ -10,6 +10,7 @@ import {
   ovnClientCertificateFiles,
   ovnClientCertificatePaths,
   type OvnConnectionInfo,
+  type OvnClientSpec,
 } from '../../openstack/ovn-client.ts';
 
 /**
@@ -22,7 +23,8 @@ const fakeChassisScript = asset(import.meta.url, 'scripts/fake_chassis.py');
 
 /** Returns the OVNNetwork that the fake computes register with. Nova finds it through the spec of its Neutron. */
 function findOvnNetwork<Spec>(scope: RenderContext<Spec>): OvnConnectionInfo | undefined {
-  const { ovnRef } = (scope.dependency('network').object?.['spec'] ?? {}) as { ovnRef?: string };
+  const neutron: ResolvedDependency<OvnClientSpec> = scope.dependency('network');
+  const ovnRef = neutron.object?.spec?.ovnRef;
   return ovnRef === undefined
     ? undefined
     : ovnConnectionInfoFromStatus(ovnRef, scope.getCustomResource('OVNNetwork', ovnRef));

@@ -1,6 +1,7 @@
+import type { OvnClientSpec } from '../../openstack/ovn-client.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { API_GROUP } from '../../engine/custom-resource.ts';
-import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { managedResourceName, type RenderContext, type ResolvedDependency } from '../../engine/render-context.ts';
 import { formatNodeList } from '../../resources/daemon-set-rollout.ts';
 import type { UnusableNodes } from '../../openstack/node-availability.ts';
 import { metadataAgentId } from '../neutron/metadata-agent.ts';
@@ -15,16 +16,16 @@ import { listReadyComputeHosts } from './compute-node.ts';
  */
 export function findComputesWithoutNetwork<Spec>(scope: RenderContext<Spec>): UnusableNodes | undefined {
   const { namespace, lookup } = scope;
-  const neutron = scope.dependency('network');
+  const neutron: ResolvedDependency<OvnClientSpec> = scope.dependency('network');
   const agent = lookup.get(Builtin.DaemonSet, { namespace, name: managedResourceName(neutron, metadataAgentId) });
-  const status = (agent?.['status'] ?? {}) as { observedGeneration?: number; desiredNumberScheduled?: number };
+  const status = agent?.status;
   const networkNodes = new Set(lookup.nodesRunning(neutron, metadataAgentId));
-  if (status.observedGeneration === undefined || networkNodes.size < (status.desiredNumberScheduled ?? 0))
+  if (status?.observedGeneration === undefined || networkNodes.size < (status.desiredNumberScheduled ?? 0))
     return undefined;
 
   const nodes = listReadyComputeHosts(scope).filter((node) => !networkNodes.has(node));
   if (nodes.length === 0) return undefined;
-  const { ovnRef = 'ovn' } = (neutron.object?.['spec'] ?? {}) as { ovnRef?: string };
+  const { ovnRef = 'ovn' } = neutron.object?.spec ?? {};
   const message =
     `instances on ${formatNodeList(nodes)} cannot get a network port, because these nodes do not run the OVN node agents. ` +
     `Add the label ${API_GROUP}/network=${namespace}.${ovnRef} to these nodes, and check the tolerations of Neutron and OVN`;

@@ -354,7 +354,7 @@ function databaseAddresses(scope: RenderContext<Spec>, { id, port, replicas }: O
     const name = managedResourceName(scope, `${id}-${ordinal}`);
     const live = scope.lookup.get(Builtin.Service, { namespace: scope.namespace, name });
     const isOwnedService = live?.metadata.ownerReferences?.some(({ uid }) => uid === scope.cr.metadata.uid);
-    const ip = (live?.['spec'] as { clusterIP?: string } | undefined)?.clusterIP;
+    const ip = live?.spec?.clusterIP;
     if (isOwnedService !== true || ip === undefined || ip === '') return undefined;
     return `ssl:${ip.includes(':') ? `[${ip}]` : ip}:${port}`;
   });

@@ -54,7 +54,7 @@ export function rabbitmqUserCredential(...roles: readonly BrokerUserRole[]): Rot
     issuer: 'messaging',
     blocker: (scope) => {
       const { kind, name, object } = scope.dependency('messaging');
-      if (object === undefined || isLeastPrivilegeEnabled(object['spec'])) return undefined;
+      if (object === undefined || isLeastPrivilegeEnabled(object.spec)) return undefined;
       const message = `${kind}/${name} does not allow a separate user for each service. Set spec.leastPrivilege to true on ${kind}/${name}`;
       return { reason: 'DependencyNotReady', message, involvedObject: { kind, name } };
     },
@@ -62,7 +62,7 @@ export function rabbitmqUserCredential(...roles: readonly BrokerUserRole[]): Rot
       const { name, object } = scope.dependency('messaging');
       // If RabbitMQ does not report a data ID, use the recorded one so that the Job does not run again.
       const recordedDataID = scope.checkpoint.jobs[`${id}-grant`]?.['data'] ?? '';
-      return { broker: name, data: (object?.['status'] as { dataID?: string } | undefined)?.dataID ?? recordedDataID };
+      return { broker: name, data: object?.status?.dataID ?? recordedDataID };
     },
     container: (scope, verb) => userJobContainer(scope, verb, verb === 'remove' ? [] : roles),
   };
