@@ -2,6 +2,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, w
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse, parseAllDocuments, stringify } from 'yaml';
+import type { StoredResource } from './machines/engine/status/stored-status.ts';
 import { apiVersionOf, Builtin, type KubeObject, type ResourceType } from './kube/object.ts';
 import type { Clock } from './kube/clock.ts';
 import { buildCrd } from './codegen/crd.ts';
@@ -200,8 +201,11 @@ async function applyAll(
 /** Calls `callback` once, when all custom resources in `manifests` are Ready for the first time. */
 function onAllReady(world: SimulatedCluster, manifests: readonly TypedManifest[], callback: () => void): void {
   const isReady = ({ type, object: { metadata } }: TypedManifest): boolean => {
-    const live = world.api.find(type, { namespace: metadata.namespace ?? namespace, name: metadata.name });
-    const { conditions = [] } = (live?.['status'] ?? {}) as { conditions?: { type: string; status: string }[] };
+    const live: StoredResource | undefined = world.api.find(type, {
+      namespace: metadata.namespace ?? namespace,
+      name: metadata.name,
+    });
+    const { conditions = [] } = live?.status ?? {};
     return conditions.some(({ type: name, status }) => name === 'Ready' && status === 'True');
   };
   const crs = manifests.filter(({ type }) => type.group !== '');

@@ -31,7 +31,7 @@ export async function loadDigestFunction(
   for (;;) {
     try {
       const secret = await send(() => client.get(Builtin.Secret, ref, { signal }));
-      const key = Buffer.from(((secret['data'] ?? {}) as Record<string, string>)['key'] ?? '', 'base64');
+      const key = Buffer.from(secret.data?.['key'] ?? '', 'base64');
       if (key.length < 32)
         throw new Error(
           `Secret ${namespace}/${digestKeySecretName} does not contain a key of at least 32 bytes. Restore it from a backup, or delete it to generate a new key`,

@@ -12,9 +12,9 @@ import {
 import { namespacedDigest } from '../../machines/engine/digest.ts';
 import { ownershipSignature } from '../../machines/engine/signature.ts';
 import { API_GROUP } from '../../machines/engine/custom-resource.ts';
-import type { CachedSecret } from '../../machines/engine/render-context.ts';
+import type { CachedSecret, CachedPod } from '../../machines/engine/render-context.ts';
 import { buildDeployment, buildJob, buildObject } from '../../sandbox/test-fixtures.ts';
-import { possiblyOwnedFilter, cacheTransform, type PodView } from './transform.ts';
+import { possiblyOwnedFilter, cacheTransform } from './transform.ts';
 
 const transform = cacheTransform(digest);
 const digestInDefault = namespacedDigest(digest, 'default');
@@ -109,7 +109,7 @@ describe('cacheTransform', () => {
         containerStatuses: [{ name: 'c', image: 'sha256:0', state: { running: {} } }],
       },
     });
-    const cached = transform(Builtin.Pod)(pod) as PodView;
+    const cached = transform(Builtin.Pod)(pod) as CachedPod;
     expect(cached).toEqual({
       apiVersion: 'v1',
       kind: 'Pod',

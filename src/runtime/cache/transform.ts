@@ -1,21 +1,29 @@
+import type { V1ContainerStatus, V1Container } from '@kubernetes/client-node';
 import { FIELD_MANAGER } from '../../kube/client.ts';
-import { Builtin, qualifiedResourceName, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import {
+  Builtin,
+  qualifiedResourceName,
+  type KubeObject,
+  type ResourceType,
+  type Wire,
+  type Pod,
+  type Secret,
+} from '../../kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from '../../machines/engine/annotations.ts';
 import { CertificateSecretID } from '../../machines/engine/certificates.ts';
 import { namespacedDigest, type KeyedDigestFn } from '../../machines/engine/digest.ts';
 import { getControllerRef } from '../../machines/engine/ownership.ts';
 import { ownershipSignature } from '../../machines/engine/signature.ts';
 import { API_GROUP } from '../../machines/engine/custom-resource.ts';
-import { userSecretKeys, type CachedSecret, type OversizedObject } from '../../machines/engine/render-context.ts';
+import {
+  userSecretKeys,
+  type CachedSecret,
+  type OversizedObject,
+  type CachedPod,
+} from '../../machines/engine/render-context.ts';
 import { isPem } from '../../machines/engine/secret-template.ts';
 import { certificateIDsByKey, parseTlsSecretData } from './certificates.ts';
 import { truncateName, trimMetadata } from './trim-metadata.ts';
-
-/** A cached Pod. It has the status and the node name, but no spec. */
-export interface PodView extends KubeObject {
-  /** The node that the Pod is scheduled on. */
-  nodeName?: string;
-}
 
 /**
  * Returns the pure function that trims objects of a type before they are cached. It replaces Secret data with digests,
@@ -33,7 +41,7 @@ export function cacheTransform(digest: KeyedDigestFn): (type: ResourceType) => (
       case qualifiedResourceName(Builtin.Job):
         return (job) => {
           const { spec: _, ...rest } = trimMetadata(job);
-          return limitObjectSize(rest as KubeObject);
+          return limitObjectSize(rest);
         };
       default:
         return (object) => limitObjectSize(trimMetadata(object));
@@ -101,7 +109,7 @@ function trimCustomResource(resource: KubeObject): KubeObject {
   const fields = Object.entries(spec ?? {});
   const unreadBytes = jsonSize(spec);
   return {
-    ...(rest as KubeObject),
+    ...rest,
     ...(spec === undefined
       ? {}
       : unreadBytes <= maxSpecBytes
@@ -134,7 +142,7 @@ function limitObjectSize(object: KubeObject): KubeObject {
 
 /** Returns when a client other than the operator last wrote the data of a Secret, according to its managed fields. */
 export function lastExternalDataWriteTime({ metadata: { managedFields = [] } }: KubeObject): string | undefined {
-  return (managedFields as { manager?: string; time?: string; fieldsV1?: object }[])
+  return managedFields
     .filter(({ manager, fieldsV1 = {} }) => manager !== FIELD_MANAGER && 'f:data' in fieldsV1)
     .map(({ time = '' }) => time)
     .sort()
@@ -143,15 +151,14 @@ export function lastExternalDataWriteTime({ metadata: { managedFields = [] } }: 
 
 /** Returns true if a client other than the operator last wrote the checkpoint annotation, as a restore of the Secret does. */
 function hasRestoredCheckpoint({ metadata: { managedFields = [] } }: KubeObject): boolean {
-  type Entry = { manager?: string; fieldsV1?: { 'f:metadata'?: { 'f:annotations'?: object } } };
-  const managers = (managedFields as Entry[]).filter(
+  const managers = managedFields.filter(
     ({ fieldsV1 }) => `f:${Annotation.record}` in (fieldsV1?.['f:metadata']?.['f:annotations'] ?? {}),
   );
   return managers.length > 0 && managers.every(({ manager }) => manager !== FIELD_MANAGER);
 }
 
-function trimSecret(secret: KubeObject, digest: KeyedDigestFn): CachedSecret {
-  const data = (secret['data'] ?? {}) as Record<string, string>;
+function trimSecret(secret: KubeObject & Pick<Secret, 'data'>, digest: KeyedDigestFn): CachedSecret {
+  const data = secret.data ?? {};
   const keys = selectSecretKeys(Object.keys(data));
   const digestOf = namespacedDigest(digest, secret.metadata.namespace ?? '');
   const isManaged = secret.metadata.labels?.[Label.managedBy] === MANAGED_BY;
@@ -206,29 +213,8 @@ function isValidSecretValue(key: string, value: string): boolean {
   return (/^[0-9]+$/.test(key) ? /^[-\w]{43}=$/ : /^[^\r\n\0]+$/).test(text);
 }
 
-interface Container {
-  name: string;
-  image?: string;
-}
-
-interface FullPod {
-  spec?: {
-    nodeName?: string;
-    initContainers?: Container[];
-    containers?: Container[];
-  };
-  status?: {
-    phase?: string;
-    reason?: string;
-    message?: string;
-    conditions?: { type: string }[];
-    containerStatuses?: { name: string }[];
-    initContainerStatuses?: { name: string }[];
-  };
-}
-
-function trimPod(pod: KubeObject): PodView {
-  const { spec = {}, status = {} } = pod as FullPod;
+function trimPod(pod: KubeObject & Pick<Pod, 'spec' | 'status'>): CachedPod {
+  const { spec, status = {} } = pod;
   const { name, namespace, uid, resourceVersion, labels, creationTimestamp, deletionTimestamp } =
     trimMetadata(pod).metadata;
   const certificates = pod.metadata.annotations?.[Annotation.certificates]?.slice(0, maxCertificateAnnotation);
@@ -245,11 +231,11 @@ function trimPod(pod: KubeObject): PodView {
       deletionTimestamp,
     }).filter(([, value]) => value !== undefined),
   );
-  const view: PodView = {
+  const view: CachedPod = {
     apiVersion: 'v1',
     kind: 'Pod',
     metadata: metadata as unknown as KubeObject['metadata'],
-    ...(spec.nodeName === undefined ? {} : { nodeName: truncateName(spec.nodeName) }),
+    ...(spec?.nodeName === undefined ? {} : { nodeName: truncateName(spec.nodeName) }),
     status: {
       ...(status.phase === undefined ? {} : { phase: status.phase }),
       ...(status.reason === undefined ? {} : { reason: status.reason }),
@@ -257,10 +243,10 @@ function trimPod(pod: KubeObject): PodView {
       conditions: (status.conditions ?? []).filter(({ type }) => type === 'PodScheduled' || type === 'Ready'),
       ...(status.initContainerStatuses === undefined
         ? {}
-        : { initContainerStatuses: withSpecImages(status.initContainerStatuses, spec.initContainers) }),
+        : { initContainerStatuses: withSpecImages(status.initContainerStatuses, spec?.initContainers) }),
       ...(status.containerStatuses === undefined
         ? {}
-        : { containerStatuses: withSpecImages(status.containerStatuses, spec.containers) }),
+        : { containerStatuses: withSpecImages(status.containerStatuses, spec?.containers) }),
     },
   };
   if (JSON.stringify(view).length <= maxPodBytes) return view;
@@ -271,7 +257,7 @@ function trimPod(pod: KubeObject): PodView {
  * Replaces the image in each container status with the image from the spec. The container runtime may report any other
  * name for the same image.
  */
-function withSpecImages(statuses: readonly { name: string }[], containers: readonly Container[] = []): object[] {
+function withSpecImages(statuses: readonly Wire<V1ContainerStatus>[], containers: readonly Wire<V1Container>[] = []) {
   return statuses.map((status) => {
     const image = containers.find(({ name }) => name === status.name)?.image;
     return image === undefined ? status : { ...status, image };

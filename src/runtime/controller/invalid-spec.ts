@@ -1,7 +1,6 @@
 import { isApiError } from '../../kube/errors.ts';
-import type { KubeObject } from '../../kube/object.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
-import type { NotReadyCause } from '../../machines/engine/status/stored-status.ts';
+import type { NotReadyCause, StoredResource } from '../../machines/engine/status/stored-status.ts';
 import type { ReconcileContext } from './context.ts';
 import type { ReconcileResult } from './reconcile-state.ts';
 
@@ -12,11 +11,11 @@ import type { ReconcileResult } from './reconcile-state.ts';
 export async function reportInvalidSpec(
   context: ReconcileContext,
   kind: KindDefinition,
-  cr: KubeObject,
+  cr: StoredResource,
   message: string,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
-  const previousStatus = (cr['status'] ?? {}) as Record<string, unknown>;
+  const previousStatus = cr.status ?? {};
   const { generation = 0 } = cr.metadata;
   const timestamp = new Date(context.clock.now()).toISOString();
   const lastTransitionTime = timestamp.replace(/\.\d+Z$/, 'Z');
@@ -28,9 +27,9 @@ export async function reportInvalidSpec(
     observedGeneration: generation,
     lastTransitionTime,
   });
-  const previousConditions = (previousStatus['conditions'] ?? []) as { type: string; reason: string }[];
+  const previousConditions = previousStatus.conditions ?? [];
   if (
-    previousStatus['observedGeneration'] === generation &&
+    previousStatus.observedGeneration === generation &&
     previousConditions.some(({ reason }) => reason === 'InvalidSpec')
   )
     return { result: 'done' };
@@ -39,8 +38,8 @@ export async function reportInvalidSpec(
     ...previousStatus,
     observedGeneration: generation,
     conditions: [condition('Ready', 'False'), condition('Stalled', 'True'), ...otherConditions],
-    ...(previousStatus['state'] === 'Ready'
-      ? { state: 'Degraded', machine: toDegradedState(previousStatus['machine'], timestamp) }
+    ...(previousStatus.state === 'Ready'
+      ? { state: 'Degraded', machine: toDegradedState(previousStatus.machine, timestamp) }
       : {}),
     waitingFor: message,
     cause: {

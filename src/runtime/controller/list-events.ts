@@ -1,22 +1,12 @@
+import type { EventsV1Event } from '@kubernetes/client-node';
 import type { KubeClient } from '../../kube/client.ts';
-import { Builtin, type KubeObject, type ObjectRef } from '../../kube/object.ts';
+import { Builtin, type KubeObject, type ObjectRef, type Wire } from '../../kube/object.ts';
 
 /**
- * The fields of an events.k8s.io/v1 Event that the operator reads. Kubelets and older controllers still write the
- * deprecated fields.
+ * An Event with only the `retainedFields`. Kubelets and older controllers still write the deprecated fields. The API
+ * server sends null for a timestamp that is not set.
  */
-export interface KubeEvent extends KubeObject {
-  readonly eventTime?: string | null;
-  readonly series?: { readonly count?: number; readonly lastObservedTime?: string };
-  readonly type?: string;
-  readonly reason?: string;
-  readonly note?: string;
-  readonly regarding?: { readonly kind?: string; readonly name?: string };
-  readonly reportingController?: string;
-  readonly deprecatedLastTimestamp?: string | null;
-  readonly deprecatedCount?: number;
-  readonly deprecatedSource?: { readonly component?: string };
-}
+export type KubeEvent = KubeObject & Partial<Wire<Omit<EventsV1Event, 'apiVersion' | 'kind' | 'metadata'>>>;
 
 /**
  * The limit that events.k8s.io puts on `note`. An Event that was created through the core API can have a message of a
@@ -33,7 +23,7 @@ export async function listEventsForObject(
   { uid, namespace }: { readonly uid: string } & Pick<ObjectRef, 'namespace'>,
   signal: AbortSignal,
 ): Promise<readonly KubeEvent[]> {
-  const { items } = await client.list<KubeEvent>(Builtin.Event, {
+  const { items } = await client.list(Builtin.Event, {
     ...(namespace === undefined ? {} : { namespace }),
     fieldSelector: `regarding.uid=${uid}`,
     limit: 100,

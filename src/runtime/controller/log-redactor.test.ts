@@ -57,7 +57,7 @@ describe('a log that may contain a replaced Secret value', () => {
     const state = { terminated: { exitCode: 1, message, startedAt: timeAt(started) } };
     const { metadata, ...rest } = buildObject(Builtin.Pod, 'p');
     const status = { containerStatuses: [{ name: 'c', image, state }] };
-    const failed = { ...rest, metadata: { ...metadata, creationTimestamp: timeAt(podCreated) }, status };
+    const failed: KubeObject = { ...rest, metadata: { ...metadata, creationTimestamp: timeAt(podCreated) }, status };
     const [redacted] = await new PodLogRedactor(client, new VirtualClock(), isAllowed).redact(
       [failed],
       scopeWith('own'),
@@ -141,7 +141,7 @@ describe('PodLogRedactor', () => {
 
   it('returns Pods without messages unchanged and reads no Secrets', async () => {
     const { redactor, reads } = withSecrets({});
-    const silent = {
+    const silent: KubeObject = {
       ...buildObject(Builtin.Pod, 'p'),
       status: { phase: 'Running', containerStatuses: [{ state: { running: {} } }] },
     };
@@ -182,7 +182,15 @@ describe('PodLogRedactor', () => {
     const terminated = { exitCode: 3, message: 'drow ssap' };
     const reason = 'CrashLoopBackOff';
     const waiting = { reason, message: 'back-off 10s' };
-    const one = { name: 'c', image: 'other', state: { waiting }, lastState: { terminated } };
+    const one = {
+      name: 'c',
+      image: 'other',
+      imageID: '',
+      ready: false,
+      restartCount: 1,
+      state: { waiting },
+      lastState: { terminated },
+    };
     const crashLooping = { ...pod('p', ''), status: { containerStatuses: [one] } };
     const labels = { 'app.kubernetes.io/component': 'other' };
     const status = { initContainerStatuses: [{ ...one, state: { terminated } }] };

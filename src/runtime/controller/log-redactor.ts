@@ -1,6 +1,8 @@
+import type { V1ContainerStatus, V1ContainerStateTerminated, V1ContainerState } from '@kubernetes/client-node';
+import type { CachedPod } from '../../machines/engine/render-context.ts';
 import type { KubeClient } from '../../kube/client.ts';
 import { isApiError } from '../../kube/errors.ts';
-import { Builtin, type KubeObject } from '../../kube/object.ts';
+import { Builtin, type KubeObject, type Wire } from '../../kube/object.ts';
 import { sleep, type Clock } from '../../kube/clock.ts';
 import { Annotation, Label } from '../../machines/engine/annotations.ts';
 import { isValidJobOutput } from '../../machines/engine/job-outputs.ts';
@@ -71,11 +73,7 @@ export class PodLogRedactor {
   }
 
   /** Returns the Pods with their container messages redacted. */
-  async redact(
-    pods: readonly KubeObject[],
-    scope: RedactionScope,
-    signal: AbortSignal,
-  ): Promise<readonly KubeObject[]> {
+  async redact(pods: readonly CachedPod[], scope: RedactionScope, signal: AbortSignal): Promise<readonly KubeObject[]> {
     const isQuotable = (image: string | undefined): boolean => image === undefined || this.#isAllowed(image);
     const keyOf = (message: string): string => `${scope.key}\n${message.slice(-scannedLength)}`;
     const quoted = quotedMessages(pods).filter(({ image }) => isQuotable(image));
@@ -121,7 +119,7 @@ export class PodLogRedactor {
       try {
         const secret = await this.#client.get(Builtin.Secret, { namespace, name }, { signal });
         changes.push({ name, at: changedAt(secret) });
-        const data = Object.values((secret['data'] ?? {}) as Record<string, string>).slice(0, maxValuesPerSecret);
+        const data = Object.values(secret.data ?? {}).slice(0, maxValuesPerSecret);
         for (const encoded of data.filter(({ length }) => length <= maxValueLength)) {
           const value = Buffer.from(encoded, 'base64').toString('utf8');
           totalLength += value.length;
@@ -170,7 +168,7 @@ const secretsTooLargeMessage =
   "the log is omitted because the Pod's Secrets are too large for the operator to redact their values from the log. Use kubectl logs to read it";
 
 /** Returns the messages that a status would quote. They come from at most one failed Pod per component. */
-function quotedMessages(pods: readonly KubeObject[]): ContainerMessage[] {
+function quotedMessages(pods: readonly CachedPod[]): ContainerMessage[] {
   const groups = Map.groupBy(pods, ({ metadata }) => metadata.labels?.[Label.component]);
   return [...groups.values()].flatMap((group) => {
     const failure = findPodFailure(group);
@@ -183,27 +181,8 @@ function quotedMessages(pods: readonly KubeObject[]): ContainerMessage[] {
   });
 }
 
-interface StateDetail {
-  message?: string;
-  exitCode?: number;
-  startedAt?: string;
-}
-
-interface ContainerState {
-  terminated?: StateDetail;
-  waiting?: StateDetail;
-}
-
-interface ContainerStatus {
-  image?: string;
-  state?: ContainerState;
-  lastState?: ContainerState;
-}
-
-interface PodStatus {
-  containerStatuses?: ContainerStatus[];
-  initContainerStatuses?: ContainerStatus[];
-}
+/** The detail of a terminated or a waiting container. */
+type StateDetail = Partial<Wire<V1ContainerStateTerminated>>;
 
 interface ContainerMessage {
   readonly message: string;
@@ -216,8 +195,8 @@ interface ContainerMessage {
  * Returns the messages in a Pod's container statuses, with the image that produced each. Waiting messages come from the
  * kubelet and have no image.
  */
-function containerMessages(pod: KubeObject): ContainerMessage[] {
-  const { containerStatuses = [], initContainerStatuses = [] } = (pod['status'] ?? {}) as PodStatus;
+function containerMessages(pod: CachedPod): ContainerMessage[] {
+  const { containerStatuses = [], initContainerStatuses = [] } = pod.status ?? {};
   return [...initContainerStatuses, ...containerStatuses].flatMap(({ image = '', state, lastState }) => [
     ...(isJobOutput(state?.terminated) ? [] : messageOf(state?.terminated, image)),
     ...messageOf(lastState?.terminated, image),
@@ -236,22 +215,22 @@ function isJobOutput(detail: StateDetail | undefined): boolean {
   return detail?.exitCode === 0 && isValidJobOutput(detail.message ?? '');
 }
 
-function replaceMessages(pod: KubeObject, redactMessage: (text: string, image?: string) => string): KubeObject {
+function replaceMessages(pod: CachedPod, redactMessage: (text: string, image?: string) => string): CachedPod {
   const redactDetail = <S extends StateDetail | undefined>(entry: S, image?: string): S =>
     entry?.message === undefined ? entry : { ...entry, message: redactMessage(entry.message, image) };
-  const redactState = (entry: ContainerState | undefined, image = ''): ContainerState => ({
+  const redactState = (entry: Wire<V1ContainerState> | undefined, image = ''): Wire<V1ContainerState> => ({
     ...entry,
     ...(entry?.terminated === undefined || isJobOutput(entry.terminated)
       ? {}
       : { terminated: redactDetail(entry.terminated, image) }),
     ...(entry?.waiting === undefined ? {} : { waiting: redactDetail(entry.waiting) }),
   });
-  const redactContainer = (entry: ContainerStatus): ContainerStatus => ({
+  const redactContainer = (entry: Wire<V1ContainerStatus>): Wire<V1ContainerStatus> => ({
     ...entry,
     state: redactState(entry.state, entry.image),
     lastState: redactState(entry.lastState, entry.image),
   });
-  const status = (pod['status'] ?? {}) as PodStatus;
+  const status = pod.status ?? {};
   return {
     ...pod,
     status: {

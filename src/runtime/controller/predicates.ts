@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
-import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import type { StoredResource } from '../../machines/engine/status/stored-status.ts';
+import { Builtin, type KubeObject, type ResourceType, type Workload, asWorkload } from '../../kube/object.ts';
 import { Annotation } from '../../machines/engine/annotations.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { CachedSecret } from '../../machines/engine/render-context.ts';
 import { jobPhase, jobFingerprint } from '../../machines/resources/job.ts';
 import { podFingerprint, podOutcomeFingerprint } from '../../machines/resources/pods.ts';
 import {
-  type WorkloadStatus,
   daemonSetRolloutStatus,
   deploymentRolloutStatus,
   type RolloutStatus,
@@ -33,9 +33,8 @@ export function classifyManagedResourceChange(
   if (type === Builtin.Pod) return classifyPodChange(old, updated);
   if (old === undefined) return 'significant';
   if (type === Builtin.Job) return classifyJobChange(old, updated, podsOf);
-  const stateOf = rolloutStateByType.get(type);
-  return stateOf !== undefined &&
-    isDeepStrictEqual(rolloutFingerprint(old, stateOf), rolloutFingerprint(updated, stateOf))
+  const [before, after] = [old, updated].map(asWorkload);
+  return before && after && isDeepStrictEqual(rolloutFingerprint(before), rolloutFingerprint(after))
     ? 'messageOnly'
     : 'significant';
 }
@@ -63,28 +62,25 @@ function classifyPodChange(old: KubeObject | undefined, updated: KubeObject): Ch
   return old !== undefined && podFingerprint(old) === podFingerprint(updated) ? 'none' : 'messageOnly';
 }
 
-const rolloutStateByType: ReadonlyMap<ResourceType, (live: KubeObject) => RolloutStatus> = new Map<
-  ResourceType,
-  (live: KubeObject) => RolloutStatus
->([
-  [Builtin.Deployment, deploymentRolloutStatus],
-  [Builtin.StatefulSet, statefulSetRolloutStatus],
-  [Builtin.DaemonSet, daemonSetRolloutStatus],
-]);
+function rolloutStatusOf(live: Workload): RolloutStatus {
+  if (live.kind === 'Deployment') return deploymentRolloutStatus(live);
+  return live.kind === 'StatefulSet' ? statefulSetRolloutStatus(live) : daemonSetRolloutStatus(live);
+}
 
 /**
  * Returns the parts of a workload that affect decisions: everything outside the status, the rollout result and whether
  * any replica is ready.
  */
-function rolloutFingerprint(live: KubeObject, stateOf: (live: KubeObject) => RolloutStatus): unknown {
-  const { status = {}, metadata, ...rest } = live as KubeObject & { status?: WorkloadStatus };
-  const { complete, failed } = stateOf(live);
-  return [{ ...metadata, resourceVersion: '' }, rest, complete, failed, (status.readyReplicas ?? 0) > 0];
+function rolloutFingerprint(live: Workload): unknown {
+  const { status: _, metadata, ...rest } = live;
+  const { complete, failed } = rolloutStatusOf(live);
+  const hasReadyReplica = live.kind !== 'DaemonSet' && (live.status?.readyReplicas ?? 0) > 0;
+  return [{ ...metadata, resourceVersion: '' }, rest, complete, failed, hasReadyReplica];
 }
 
 /** Serializes the per-key digests of a cached Secret, so that two versions can be compared. */
-export function serializeSecretDigests(object: KubeObject | undefined): string {
-  return JSON.stringify((object as Partial<CachedSecret> | undefined)?.digests ?? {});
+export function serializeSecretDigests(object: Partial<CachedSecret> | undefined): string {
+  return JSON.stringify(object?.digests ?? {});
 }
 
 /** The status fields that every kind has. All other status fields are outputs that other resources read. */
@@ -97,12 +93,6 @@ const commonStatusFields: readonly string[] = [
   'outages',
   'machine',
 ];
-
-interface CommonStatus {
-  state?: string;
-  observedGeneration?: number;
-  conditions?: { type: string; status: string; message: string; observedGeneration?: number }[];
-}
 
 /** Returns a string that changes when a custom resource is recreated, gets a new spec or starts terminating. */
 export function resourceGenerationFingerprint(cr: KubeObject | undefined): string {
@@ -131,10 +121,10 @@ const healthConditions = ['Ready', 'Available', 'Stalled'];
  * Serializes the fields that owners and dependents base decisions on. Generic status messages, finalizers and the
  * operator annotation are excluded.
  */
-function dependencyFingerprint(kind: KindDefinition, cr: KubeObject): string {
+function dependencyFingerprint(kind: KindDefinition, cr: StoredResource): string {
   const { uid, generation = 0, deletionTimestamp, labels, ownerReferences } = cr.metadata;
   const { [Annotation.operator]: _, ...annotations } = cr.metadata.annotations ?? {};
-  const status = (cr['status'] ?? {}) as CommonStatus;
+  const status = cr.status ?? {};
   const health = healthConditions.map((name) =>
     (status.conditions ?? []).some(
       ({ type, status: conditionStatus, observedGeneration = 0 }) =>
@@ -161,7 +151,7 @@ function dependencyFingerprint(kind: KindDefinition, cr: KubeObject): string {
 }
 
 /** Serializes the state and the Ready message, which owners and dependents copy into their own status. */
-function messageFingerprint(cr: KubeObject): string {
-  const { state, conditions = [] } = (cr['status'] ?? {}) as CommonStatus;
+function messageFingerprint(cr: StoredResource): string {
+  const { state, conditions = [] } = cr.status ?? {};
   return JSON.stringify([state, conditions.find(({ type }) => type === 'Ready')?.message]);
 }

@@ -13,15 +13,18 @@ import { isRecordedInStatus, ownershipSignature, checkpointSignature } from '../
 import type { CustomResource } from '../../machines/engine/custom-resource.ts';
 import {
   managedResourceName,
-  type FailedJobAttempts,
   type CacheReader,
   type RenderContext,
   type OversizedObject,
   type CachedSecret,
 } from '../../machines/engine/render-context.ts';
 import { trustedCompletedImages } from '../../machines/engine/completed-images.ts';
-import { readStatusCheckpoint, readStoredStatus } from '../../machines/engine/status/stored-status.ts';
-import type { ReferringResource, ClusterSnapshot } from '../../machines/engine/cluster-snapshot.ts';
+import {
+  readStatusCheckpoint,
+  readStoredStatus,
+  type FailedJobAttempts,
+} from '../../machines/engine/status/stored-status.ts';
+import type { ReferringResource, ClusterSnapshot, RenderInputs } from '../../machines/engine/cluster-snapshot.ts';
 import { nodeNamesOf } from '../../machines/resources/daemon-set.ts';
 import type { Caches } from '../cache/caches.ts';
 import { maxSpecBytes } from '../cache/transform.ts';
@@ -44,7 +47,7 @@ export interface ReconcileProgress {
  */
 export interface CheckpointSource {
   /** The checkpoint Secret. Undefined if it does not exist or its ownership cannot be verified. */
-  readonly secret: KubeObject | undefined;
+  readonly secret: CachedSecret | undefined;
   /** The serialized checkpoint from the Secret, if it is trusted. */
   readonly durable: string | undefined;
   /** True if the Secret has a checkpoint that cannot be trusted. */
@@ -132,35 +135,36 @@ export async function buildClusterSnapshot(
     pods: (_, labels) =>
       pods.filter((pod) => Object.entries(labels).every(([name, value]) => pod.metadata.labels?.[name] === value)),
   };
-  const signatureContext = { sign: effectContext.digest, lookup, settings: config };
   const durable = isSupersededByStatus(kind, cr, checkpointSource) ? undefined : checkpointSource.durable;
-  return {
-    durable: checkpointSource.durable,
+  const inputs: RenderInputs = {
     lookup,
     settings: config,
     kinds,
     now: clock.now(),
     digest: effectContext.digest,
-    checkpoint:
-      progress?.checkpoint ??
-      readCheckpoint(durable, { ...stored?.checkpoint, completed: trustedCompletedImages(kind, cr, signatureContext) }),
     statusCheckpoint: readStatusCheckpoint(cr),
     deployedImages: (object) => {
       const objectKind = kinds.find(({ declaration }) => declaration.kind === object.kind);
-      return objectKind === undefined
-        ? []
-        : Object.values(trustedCompletedImages(objectKind, object, signatureContext));
+      return objectKind === undefined ? [] : Object.values(trustedCompletedImages(objectKind, object, inputs));
     },
     attempts: progress?.attempts ?? stored?.attempts ?? {},
+    namespaceTerminating: termination.namespaceTerminating,
+    ...(checkpointSource.isUntrusted ? { unsignedCheckpointEvents: [invalidSignatureEvent(kind, cr)] } : {}),
+    getCustomResource: (kindName, name) => {
+      const type = kinds.find((candidate) => candidate.declaration.kind === kindName)?.type;
+      return type === undefined ? undefined : caches.get(type, { namespace, name });
+    },
+  };
+  return {
+    ...inputs,
+    ...termination,
+    durable: checkpointSource.durable,
+    checkpoint:
+      progress?.checkpoint ??
+      readCheckpoint(durable, { ...stored?.checkpoint, completed: trustedCompletedImages(kind, cr, inputs) }),
     // Referrers matter only during deletion, which waits for them.
     referrer: cr.metadata.deletionTimestamp === undefined ? undefined : findReferrer(caches, kinds, kind, cr),
     dependents: () => dependentsOf(caches, kinds, cr),
-    ...termination,
-    ...(checkpointSource.isUntrusted ? { unsignedCheckpointEvents: [invalidSignatureEvent(kind, cr)] } : {}),
-    getCustomResource: (name, peer) => {
-      const type = kinds.find((candidate) => candidate.declaration.kind === name)?.type;
-      return type === undefined ? undefined : caches.get(type, { namespace, name: peer });
-    },
   };
 }
 
@@ -169,7 +173,7 @@ export async function buildClusterSnapshot(
  * roll back the recorded release and volumes. A new resource has not tracked the Secret yet, so it needs that checkpoint.
  */
 function isSupersededByStatus(kind: KindDefinition, cr: KubeObject, { secret }: CheckpointSource): boolean {
-  if ((secret as CachedSecret | undefined)?.hasRestoredCheckpoint !== true) return false;
+  if (secret?.hasRestoredCheckpoint !== true) return false;
   const { owner, digests = {} } = readStatusCheckpoint(cr) ?? {};
   return (
     owner === cr.metadata.uid && Object.keys(digests).some((key) => key.startsWith(`${kind.plan.checkpointSecret}/`))
@@ -267,7 +271,7 @@ function findReferrer(
   cr: CustomResource<unknown>,
 ): ReferringResource | undefined {
   let terminating: ReferringResource | undefined;
-  const retainsData = (cr.spec as { deletionPolicy?: string }).deletionPolicy !== 'Delete';
+  const retainsData = cr.spec.deletionPolicy !== 'Delete';
   const secretsToDelete = retainsData ? [] : declaredSecretNames(kind, cr, 'generate');
   for (const dependentKind of kinds) {
     const dependencies = Object.values(dependentKind.plan.dependencies ?? {}).filter(
@@ -319,5 +323,5 @@ function specSizeError({ unreadBytes }: Partial<OversizedObject>): string | unde
  */
 export function parseCustomResource(kind: KindDefinition, cr: KubeObject): CustomResource<unknown> | string {
   const spec = specSizeError(cr) ?? parseSpec(kind, cr['spec'] ?? {});
-  return typeof spec === 'string' ? spec : ({ ...cr, spec } as CustomResource<unknown>);
+  return typeof spec === 'string' ? spec : { ...cr, spec };
 }

@@ -1,9 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { mentioning } from '../../../test/support/messages.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
-import type { Outage } from '../../machines/engine/status/outages.ts';
 import type { BlockerCategory } from '../../machines/engine/status/blocker-category.ts';
-import type { TransitionRecord, CustomResourceStatus } from '../../machines/engine/status/stored-status.ts';
+import type { TransitionRecord, CustomResourceStatus, Outage } from '../../machines/engine/status/stored-status.ts';
 import { kinds } from '../../machines/index.ts';
 import { eventsForStatusChange } from './status-events.ts';
 

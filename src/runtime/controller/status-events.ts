@@ -1,8 +1,7 @@
 import type { EventSpec } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
-import type { Outage } from '../../machines/engine/status/outages.ts';
 import { isOutageTransition } from '../../machines/engine/status/status.ts';
-import type { TransitionRecord, CustomResourceStatus } from '../../machines/engine/status/stored-status.ts';
+import type { TransitionRecord, CustomResourceStatus, Outage } from '../../machines/engine/status/stored-status.ts';
 
 /** The transitions and Kubernetes Events to report after one status update. */
 export interface StatusEvents {

@@ -1,7 +1,7 @@
 import type { KubeObject } from '../../kube/object.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { nodesStatusSchema } from '../../machines/engine/status/nodes.ts';
-import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
+import { readStoredStatus, type StoredResource } from '../../machines/engine/status/stored-status.ts';
 
 /** The condition types that are exported as metrics, because they are useful for alerts. */
 export const conditionTypesInMetrics = new Set([
@@ -109,8 +109,8 @@ export function renderResourceMetrics(
     .join('');
 }
 
-function nodesOf(cr: KubeObject) {
-  const nodes = (cr['status'] as { nodes?: unknown } | undefined)?.nodes;
+function nodesOf(cr: StoredResource) {
+  const nodes = cr.status?.['nodes'];
   return nodes === undefined ? undefined : nodesStatusSchema.safeParse(nodes).data;
 }
 
