@@ -1,5 +1,15 @@
 import { z } from 'zod';
-import type { KubeObject } from '../kube/object.ts';
+import type { V1ContainerStatus } from '@kubernetes/client-node';
+import type { CachedPod, CachedJob } from '../machines/engine/render-context.ts';
+import {
+  type KubeObject,
+  asWorkload,
+  ofType,
+  Builtin,
+  type StatefulSet,
+  type Deployment,
+  type Wire,
+} from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getStatusMessage, summarizeResource } from './summary.ts';
 import { healthValues } from './health.ts';
@@ -13,34 +23,8 @@ export const ChildSummary = z.object({
 });
 export type ChildSummary = z.infer<typeof ChildSummary>;
 
-interface ChildStatus {
-  readonly phase?: string;
-  readonly reason?: string;
-  readonly message?: string;
-  readonly replicas?: number;
-  readonly readyReplicas?: number;
-  readonly availableReplicas?: number;
-  readonly succeeded?: number;
-  readonly failed?: number;
-  readonly active?: number;
-  readonly conditions?: readonly { type: string; status: string; reason?: string; message?: string }[];
-  readonly containerStatuses?: readonly ContainerStatus[];
-  readonly initContainerStatuses?: readonly ContainerStatus[];
-}
-
-interface ContainerStatus {
-  readonly name: string;
-  readonly ready?: boolean;
-  readonly restartCount?: number;
-  readonly state?: {
-    readonly waiting?: { reason?: string; message?: string };
-    readonly terminated?: { reason?: string; exitCode?: number };
-  };
-}
-
 /** Summarizes an owned object from its status. Kinds that report no status, such as Secret, count as healthy. */
 export function summarizeChild(object: KubeObject, kinds: readonly KindDefinition[]): ChildSummary {
-  const status = (object['status'] ?? {}) as ChildStatus;
   const { kind, metadata } = object;
   const definition = kinds.find(({ declaration }) => declaration.kind === kind);
   if (definition !== undefined) {
@@ -48,9 +32,7 @@ export function summarizeChild(object: KubeObject, kinds: readonly KindDefinitio
     return { kind, name: metadata.name, health: summary.health, message: getStatusMessage(summary) };
   }
   const result =
-    metadata.deletionTimestamp === undefined
-      ? summarizersByKind[kind]?.(status, object)
-      : (['active', 'Terminating'] as const);
+    metadata.deletionTimestamp === undefined ? summarizeStatus(object) : (['active', 'Terminating'] as const);
   if (result === undefined) return { kind, name: metadata.name, health: 'done' };
   const [health, message] = result;
   return { kind, name: metadata.name, health, message };
@@ -60,9 +42,9 @@ export function summarizeChild(object: KubeObject, kinds: readonly KindDefinitio
  * Returns the name of the first container that exited with an error or cannot start. Falls back to the first container
  * that is not ready.
  */
-export function findFailingContainer(pod: KubeObject): string | undefined {
-  const { initContainerStatuses = [], containerStatuses = [] } = (pod['status'] ?? {}) as ChildStatus;
-  const isFailing = ({ state = {} }: ContainerStatus): boolean =>
+export function findFailingContainer(pod: CachedPod): string | undefined {
+  const { initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
+  const isFailing = ({ state = {} }: Wire<V1ContainerStatus>): boolean =>
     (state.terminated?.exitCode ?? 0) !== 0 ||
     (state.waiting !== undefined && !startupWaitReasons.has(state.waiting.reason ?? ''));
   const found = [...initContainerStatuses, ...containerStatuses].find(isFailing);
@@ -74,50 +56,51 @@ const startupWaitReasons = new Set(['PodInitializing', 'ContainerCreating']);
 
 type HealthAndMessage = readonly [ChildSummary['health'], string];
 
-const summarizersByKind: Readonly<Record<string, (status: ChildStatus, object: KubeObject) => HealthAndMessage>> = {
-  Pod: (status) => {
-    for (const container of [...(status.initContainerStatuses ?? []), ...(status.containerStatuses ?? [])]) {
-      const { waiting, terminated } = container.state ?? {};
-      if (waiting?.reason !== undefined && !startupWaitReasons.has(waiting.reason))
-        return [
-          'failed',
-          `Container ${container.name} is waiting: ${waiting.reason}${waiting.message === undefined ? '' : `: ${waiting.message}`}`,
-        ];
-      if ((terminated?.exitCode ?? 0) !== 0)
-        return ['failed', `Container ${container.name} exited with code ${terminated?.exitCode}`];
-    }
-    const unscheduled = status.conditions?.find(({ type, status }) => type === 'PodScheduled' && status === 'False');
-    if (unscheduled !== undefined)
-      return ['active', `Not scheduled: ${unscheduled.message ?? unscheduled.reason ?? ''}`];
-    if (status.phase === 'Failed') return ['failed', status.message ?? status.reason ?? 'Failed'];
-    if (status.phase === 'Succeeded') return ['done', 'Succeeded'];
-    const containers = status.containerStatuses ?? [];
-    const ready = containers.filter((container) => container.ready === true).length;
-    const restarts = containers.reduce((sum, { restartCount = 0 }) => sum + restartCount, 0);
-    const isReady = containers.length > 0 && ready === containers.length;
-    return [
-      isReady ? 'done' : 'active',
-      `${status.phase ?? 'Pending'}, ${ready}/${containers.length} ready${restarts > 0 ? `, ${restarts} restarts` : ''}`,
-    ];
-  },
-  Job: (status) => {
-    const failed = status.conditions?.find(({ type, status }) => type === 'Failed' && status === 'True');
-    if (failed !== undefined) return ['failed', `Failed: ${failed.reason ?? ''}`];
-    if ((status.succeeded ?? 0) > 0) return ['done', 'Succeeded'];
-    return ['active', status.active === undefined ? 'Not started' : 'Running'];
-  },
-  Deployment: replicaSummarizer('availableReplicas', 'available'),
-  StatefulSet: replicaSummarizer('readyReplicas', 'ready'),
-  PersistentVolumeClaim: ({ phase = 'Pending' }) => [
-    phase === 'Bound' ? 'done' : phase === 'Lost' ? 'failed' : 'active',
-    phase,
-  ],
-};
+function summarizeStatus(object: KubeObject): HealthAndMessage | undefined {
+  if (object.kind === 'Pod') return summarizePod(object);
+  if (object.kind === 'Job') return summarizeJob(object);
+  const workload = asWorkload(object);
+  if (workload?.kind === 'Deployment')
+    return summarizeReplicas(workload, 'available', workload.status?.availableReplicas);
+  if (workload?.kind === 'StatefulSet') return summarizeReplicas(workload, 'ready', workload.status?.readyReplicas);
+  const claim = ofType(Builtin.PersistentVolumeClaim, object);
+  const phase = claim?.status?.phase ?? 'Pending';
+  return claim && [phase === 'Bound' ? 'done' : phase === 'Lost' ? 'failed' : 'active', phase];
+}
 
-function replicaSummarizer(field: 'availableReplicas' | 'readyReplicas', adjective: string) {
-  return (status: ChildStatus, object: KubeObject): HealthAndMessage => {
-    const desired = (object['spec'] as { replicas?: number } | undefined)?.replicas ?? 1;
-    const actual = status[field] ?? 0;
-    return [actual >= desired ? 'done' : 'active', `${actual} of ${desired} replicas ${adjective}`];
-  };
+function summarizePod({ status = {} }: CachedPod): HealthAndMessage {
+  for (const container of [...(status.initContainerStatuses ?? []), ...(status.containerStatuses ?? [])]) {
+    const { waiting, terminated } = container.state ?? {};
+    if (waiting?.reason !== undefined && !startupWaitReasons.has(waiting.reason))
+      return [
+        'failed',
+        `Container ${container.name} is waiting: ${waiting.reason}${waiting.message === undefined ? '' : `: ${waiting.message}`}`,
+      ];
+    if ((terminated?.exitCode ?? 0) !== 0)
+      return ['failed', `Container ${container.name} exited with code ${terminated?.exitCode}`];
+  }
+  const unscheduled = status.conditions?.find(({ type, status }) => type === 'PodScheduled' && status === 'False');
+  if (unscheduled !== undefined) return ['active', `Not scheduled: ${unscheduled.message ?? unscheduled.reason ?? ''}`];
+  if (status.phase === 'Failed') return ['failed', status.message ?? status.reason ?? 'Failed'];
+  if (status.phase === 'Succeeded') return ['done', 'Succeeded'];
+  const containers = status.containerStatuses ?? [];
+  const ready = containers.filter((container) => container.ready === true).length;
+  const restarts = containers.reduce((sum, { restartCount = 0 }) => sum + restartCount, 0);
+  const isReady = containers.length > 0 && ready === containers.length;
+  return [
+    isReady ? 'done' : 'active',
+    `${status.phase ?? 'Pending'}, ${ready}/${containers.length} ready${restarts > 0 ? `, ${restarts} restarts` : ''}`,
+  ];
+}
+
+function summarizeJob({ status = {} }: CachedJob): HealthAndMessage {
+  const failed = status.conditions?.find(({ type, status }) => type === 'Failed' && status === 'True');
+  if (failed !== undefined) return ['failed', `Failed: ${failed.reason ?? ''}`];
+  if ((status.succeeded ?? 0) > 0) return ['done', 'Succeeded'];
+  return ['active', status.active === undefined ? 'Not started' : 'Running'];
+}
+
+function summarizeReplicas({ spec }: Deployment | StatefulSet, adjective: string, actual = 0): HealthAndMessage {
+  const desired = spec?.replicas ?? 1;
+  return [actual >= desired ? 'done' : 'active', `${actual} of ${desired} replicas ${adjective}`];
 }

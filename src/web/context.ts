@@ -1,4 +1,5 @@
 import type { Request } from 'express';
+import type { StoredResource } from '../machines/engine/status/stored-status.ts';
 import type { KubeObject } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import type { OperatorView } from '../runtime/server/operator-view.ts';
@@ -58,7 +59,7 @@ export function requireVisibleResource(
   context: WebContext,
   authorizer: Authorizer,
   { kind: name, namespace, name: resourceName }: { kind: string; namespace: string; name: string },
-): KindWithDiagram & { cr: KubeObject; summary: ResourceSummary } {
+): KindWithDiagram & { cr: StoredResource; summary: ResourceSummary } {
   const machine = requireStateMachine(context, name);
   const cr = authorizer.canView(machine.kind.declaration.kind, namespace)
     ? context.view.find(machine.kind, { namespace, name: resourceName })

@@ -1,3 +1,4 @@
+import type { StoredResource } from '../machines/engine/status/stored-status.ts';
 import type { KubeObject } from '../kube/object.ts';
 import { Label } from '../machines/engine/annotations.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
@@ -86,7 +87,9 @@ function isSameRef(a: ResourceRef, b: ResourceRef): boolean {
 }
 
 /** Returns the services listed in `status.services`, including those that have not been created yet. */
-function getExpectedServices(cr: KubeObject): readonly ResourceRef[] {
-  const { services } = (cr['status'] ?? {}) as { services?: unknown };
-  return Array.isArray(services) ? (services as ResourceRef[]) : [];
+function getExpectedServices(
+  cr: StoredResource<unknown, { services: readonly ResourceRef[] }>,
+): readonly ResourceRef[] {
+  const { services } = cr.status ?? {};
+  return Array.isArray(services) ? services : [];
 }

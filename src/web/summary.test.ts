@@ -13,12 +13,12 @@ import { formatResourceKey } from './keys.ts';
 
 const keystone = kinds.find(({ declaration }) => declaration.kind === 'Keystone') as KindDefinition;
 
-function summary(status: unknown, metadata: object = {}): ResourceSummary {
+function summary(status: object | undefined, metadata: object = {}): ResourceSummary {
   return summarizeResource(keystone, {
     apiVersion: 'openstack.k8s.io/v1alpha1',
     kind: 'Keystone',
     metadata: { name: 'k', namespace: 'ns', generation: 2, ...metadata },
-    status,
+    ...(status && { status }),
   });
 }
 
@@ -82,14 +82,14 @@ describe('summarizeResource', () => {
 describe('a status that the operator has not updated', () => {
   const createdAt = '2026-01-01T00:00:00Z';
   const [soon, late] = [Date.parse(createdAt) + 5000, Date.parse(createdAt) + 60_000];
-  const summarizeAt = (status: unknown, now: number, metadata: object = {}) =>
+  const summarizeAt = (status: object | undefined, now: number, metadata: object = {}) =>
     summarizeResource(
       keystone,
       {
         apiVersion: 'openstack.k8s.io/v1alpha1',
         kind: 'Keystone',
         metadata: { name: 'k', namespace: 'ns', generation: 2, creationTimestamp: createdAt, ...metadata },
-        status,
+        ...(status && { status }),
       },
       now,
     );

@@ -1,10 +1,10 @@
 import { z } from 'zod';
-import type { KubeObject } from '../kube/object.ts';
+import type { KubeObject, Condition } from '../kube/object.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
 import { blockerCategories, type BlockerCategory } from '../machines/engine/status/blocker-category.ts';
-import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
+import { readStoredStatus, type StoredResource } from '../machines/engine/status/stored-status.ts';
 import { findLastSpecWrite } from './history/managed-fields.ts';
 import { formatResourceKey } from './keys.ts';
 import { healthValues, type ResourceHealth } from './health.ts';
@@ -59,7 +59,7 @@ export type ResourceSummary = z.infer<typeof ResourceSummary>;
  * Summarizes a custom resource. The status may be missing or malformed. If `now` (epoch milliseconds) is given, the
  * health is `unknown` when a spec change has not been reconciled within `reconcileGracePeriodMs`.
  */
-export function summarizeResource(kind: KindDefinition, cr: KubeObject, now?: number): ResourceSummary {
+export function summarizeResource(kind: KindDefinition, cr: StoredResource, now?: number): ResourceSummary {
   const status = readStoredStatus(cr);
   const { metadata } = cr;
   const conditions = status?.conditions ?? readRawConditions(cr);
@@ -72,7 +72,7 @@ export function summarizeResource(kind: KindDefinition, cr: KubeObject, now?: nu
   const paused = metadata.annotations?.[Annotation.paused] === 'true';
   const waitingFor =
     status?.waitingFor ??
-    asString((cr['status'] as { waitingFor?: unknown } | undefined)?.waitingFor) ??
+    asString(cr.status?.waitingFor) ??
     (metadata.deletionTimestamp === undefined ? undefined : 'The resource is being deleted');
   const retryAt = status?.machine.retryAt;
   // The state can remain Ready after a component fails. In that case, report when the Ready condition changed.
@@ -144,16 +144,9 @@ function computeHealth(input: {
   return input.failures > 0 || input.needs === 'Retry' ? 'failed' : 'active';
 }
 
-interface RawCondition {
-  readonly type: string;
-  readonly status: 'True' | 'False' | 'Unknown';
-  readonly reason: string;
-  readonly observedGeneration?: number;
-}
-
-function readRawConditions(cr: KubeObject): readonly RawCondition[] {
-  const { conditions } = (cr['status'] ?? {}) as { conditions?: unknown };
-  return Array.isArray(conditions) ? (conditions as RawCondition[]) : [];
+function readRawConditions(cr: StoredResource): readonly Condition[] {
+  const { conditions } = cr.status ?? {};
+  return Array.isArray(conditions) ? conditions : [];
 }
 
 function asString(value: unknown): string | undefined {

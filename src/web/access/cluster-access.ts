@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
+import type { V1TokenReview, V1SubjectAccessReview, V1UserInfo } from '@kubernetes/client-node';
 import type { KubeClient } from '../../kube/client.ts';
-import type { KubeObject, ResourceType } from '../../kube/object.ts';
+import type { KubeObject, ResourceType, ApiObject } from '../../kube/object.ts';
 import type { Clock } from '../../kube/clock.ts';
 import type { OperatorView } from '../../runtime/server/operator-view.ts';
 import { HttpProblemError } from '../api/problem.ts';
@@ -20,32 +21,23 @@ export interface ClusterAuthenticatorOptions {
   readonly view: Pick<OperatorView, 'kinds' | 'all'>;
 }
 
-interface User {
-  readonly username: string;
-  readonly uid?: string;
-  readonly groups?: readonly string[];
-  readonly extra?: Readonly<Record<string, readonly string[]>>;
-}
-
 /**
  * Returns an authenticator that identifies the user with a TokenReview and checks the `list` permission per kind and
  * namespace with SubjectAccessReviews. Anonymous requests are rejected.
  */
 export function createClusterAuthenticator({ client, clock, view }: ClusterAuthenticatorOptions): RequestAuthenticator {
-  const users = new TtlCache<User | undefined>(clock);
+  const users = new TtlCache<V1UserInfo | undefined>(clock);
   const permissions = new TtlCache<boolean>(clock);
 
-  async function reviewToken(token: string): Promise<User | undefined> {
+  async function reviewToken(token: string): Promise<V1UserInfo | undefined> {
     return users.get(createHash('sha256').update(token).digest('hex'), async () => {
-      const { status } = (await client.create(TokenReview, buildReview(TokenReview, { token }))) as unknown as {
-        status?: { authenticated?: boolean; user?: User };
-      };
+      const { status } = await client.create(TokenReview, buildReview(TokenReview, { token }));
       const user = status?.authenticated === true ? status.user : undefined;
       return { value: user, ttlMs: user === undefined ? cacheTtlMs.denied : cacheTtlMs.identity };
     });
   }
 
-  async function canUserList(user: User, { group, plural }: ResourceType, namespace: string): Promise<boolean> {
+  async function canUserList(user: V1UserInfo, { group, plural }: ResourceType, namespace: string): Promise<boolean> {
     const key = JSON.stringify([user.username, user.uid, user.groups, user.extra, group, plural, namespace]);
     return permissions.get(key, async () => {
       const resourceAttributes = {
@@ -56,9 +48,7 @@ export function createClusterAuthenticator({ client, clock, view }: ClusterAuthe
       };
       const { username, ...rest } = user;
       const accessReview = buildReview(SubjectAccessReview, { user: username, ...rest, resourceAttributes });
-      const { status } = (await client.create(SubjectAccessReview, accessReview)) as unknown as {
-        status?: { allowed?: boolean };
-      };
+      const { status } = await client.create(SubjectAccessReview, accessReview);
       const value = status?.allowed === true;
       return { value, ttlMs: value ? cacheTtlMs.allowed : cacheTtlMs.denied };
     });
@@ -85,7 +75,7 @@ export function createClusterAuthenticator({ client, clock, view }: ClusterAuthe
       }),
     );
     const authorizer: Authorizer = {
-      name: user.username,
+      name: user.username ?? '',
       canView: (kind, namespace) => allowed.has(kind) || allowed.has(`${kind}/${namespace}`),
       canList: (type, namespace) => canUserList(user, type, namespace),
       validForMs: maxStreamDurationMs,
@@ -128,14 +118,14 @@ interface CachedValue<T> {
   readonly ttlMs: number;
 }
 
-const TokenReview: ResourceType = {
+const TokenReview: ResourceType<ApiObject<'TokenReview', V1TokenReview>> = {
   group: 'authentication.k8s.io',
   version: 'v1',
   kind: 'TokenReview',
   plural: 'tokenreviews',
   namespaced: false,
 };
-const SubjectAccessReview: ResourceType = {
+const SubjectAccessReview: ResourceType<ApiObject<'SubjectAccessReview', V1SubjectAccessReview>> = {
   group: 'authorization.k8s.io',
   version: 'v1',
   kind: 'SubjectAccessReview',

@@ -130,7 +130,7 @@ export const apiRoutes: readonly ApiRoute[] = [
     },
   },
   resourceRoute('', 'Get the status summary and conditions of a resource.', ResourceResponse, ({ cr, summary }) => {
-    const { conditions } = (cr['status'] ?? {}) as { conditions?: unknown };
+    const { conditions } = cr.status ?? {};
     const value = summary.state
       .split('.')
       .reduceRight<unknown>((inner, name) => (inner === undefined ? name : { [name]: inner }), undefined);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import type { Outage } from '../../machines/engine/status/stored-status.ts';
 import { mentioning } from '../../../test/support/messages.ts';
 import type { KubeObject } from '../../kube/object.ts';
-import type { Outage } from '../../machines/engine/status/outages.ts';
 import { buildActivityTimeline } from './activity.ts';
 
 function resourceWithHistory(

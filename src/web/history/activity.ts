@@ -1,6 +1,5 @@
 import type { KubeObject } from '../../kube/object.ts';
-import type { Outage } from '../../machines/engine/status/outages.ts';
-import type { TransitionRecord } from '../../machines/engine/status/stored-status.ts';
+import type { TransitionRecord, Outage } from '../../machines/engine/status/stored-status.ts';
 import { listResourceOutages, findRootOutage, type ResourceOutage } from './outages.ts';
 import { getTransitionHistory } from '../overlay.ts';
 

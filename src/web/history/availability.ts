@@ -1,6 +1,5 @@
 import type { KubeObject } from '../../kube/object.ts';
-import type { Outage } from '../../machines/engine/status/outages.ts';
-import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
+import { readStoredStatus, type Outage } from '../../machines/engine/status/stored-status.ts';
 import { getRecordedOutages } from './outages.ts';
 
 /** A period during which the availability of a resource did not change. */

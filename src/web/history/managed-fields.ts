@@ -25,18 +25,11 @@ function findLastWrite(
   { metadata }: KubeObject,
   matchesFields: (fields: FieldsV1) => boolean,
 ): FieldManagerWrite | undefined {
-  const writes = (metadata.managedFields ?? []) as readonly Partial<ManagedFieldsEntry>[];
+  const writes = metadata.managedFields ?? [];
   const found = writes.flatMap(({ fieldsV1 = {}, manager = 'an unknown client', time, subresource = '' }) =>
     matchesFields(fieldsV1) && subresource === '' && time !== undefined ? [{ at: time, by: manager }] : [],
   );
   return found.sort((a, b) => (a.at < b.at ? 1 : -1))[0];
-}
-
-interface ManagedFieldsEntry {
-  readonly manager: string;
-  readonly time: string;
-  readonly subresource: string;
-  readonly fieldsV1: FieldsV1;
 }
 
 interface FieldsV1 {

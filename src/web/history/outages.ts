@@ -1,6 +1,5 @@
 import type { KubeObject } from '../../kube/object.ts';
-import type { Outage } from '../../machines/engine/status/outages.ts';
-import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
+import { readStoredStatus, type Outage } from '../../machines/engine/status/stored-status.ts';
 
 /** An outage and the resource that it belongs to. */
 export interface ResourceOutage {

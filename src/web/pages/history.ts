@@ -1,5 +1,5 @@
+import type { Outage } from '../../machines/engine/status/stored-status.ts';
 import type { KubeObject } from '../../kube/object.ts';
-import type { Outage } from '../../machines/engine/status/outages.ts';
 import type { Authorizer } from '../access/access.ts';
 import type { WebContext } from '../context.ts';
 import type { DiagramLayout } from '../diagram/geometry.ts';

@@ -1,5 +1,5 @@
 import { stringify } from 'yaml';
-import type { KubeObject } from '../../kube/object.ts';
+import type { WithPodTemplate } from '../../kube/object.ts';
 import type { Authorizer } from '../access/access.ts';
 import { listVisibleChildren, requireVisibleResource, type WebContext } from '../context.ts';
 import { stepProgressLabel } from '../health.ts';
@@ -51,13 +51,9 @@ ${text ?? 'replicas: 3\n'}</textarea>
  * Returns the images that the workloads run. If the spec sets no image, this is the only place where the user can see
  * the current one.
  */
-function imagesOf(children: readonly (KubeObject & Workload)[]): string[] {
+function imagesOf(children: readonly WithPodTemplate[]): string[] {
   const containers = children.flatMap(({ spec }) => spec?.template?.spec?.containers ?? []);
   return [...new Set(containers.flatMap(({ image }) => image ?? []))].sort();
-}
-
-interface Workload {
-  readonly spec?: { readonly template?: { readonly spec?: { readonly containers?: readonly { image?: string }[] } } };
 }
 
 /** Describes the state that the resource would move to, and the states that it would pass through afterward. */

@@ -1,5 +1,6 @@
 import { stringify } from 'yaml';
-import type { KubeObject } from '../../kube/object.ts';
+import type { StoredResource } from '../../machines/engine/status/stored-status.ts';
+import type { KubeObject, Condition } from '../../kube/object.ts';
 import type { Authorizer } from '../access/access.ts';
 import type { ResourceRef } from '../root-cause.ts';
 import { summarizeChild } from '../children.ts';
@@ -230,17 +231,14 @@ function renderRefs(list: readonly ResourceRef[], namespace: string, customKinds
   });
 }
 
-function renderConditions(cr: KubeObject): Html {
-  const { conditions } = (cr['status'] ?? {}) as { conditions?: Record<string, string>[] };
+function renderConditions(cr: StoredResource): Html {
+  const { conditions } = cr.status ?? {};
   if (!Array.isArray(conditions)) return html`<p class="note">No conditions reported yet.</p>`;
   return renderHtmlTable(
     ['Condition', 'Status', 'Reason', 'Message', 'Since'],
-    conditions.map((condition) => [
-      condition['type'] ?? '',
-      condition['status'] ?? '',
-      condition['reason'] ?? '',
-      condition['message'] ?? '',
-      renderTimestamp(condition['lastTransitionTime']),
+    conditions.map(({ type, status, reason, message, lastTransitionTime }: Partial<Condition>) => [
+      ...[type, status, reason, message].map((text) => text ?? ''),
+      renderTimestamp(lastTransitionTime),
     ]),
   );
 }

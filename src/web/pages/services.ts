@@ -1,4 +1,4 @@
-import type { KubeObject } from '../../kube/object.ts';
+import type { StoredResource } from '../../machines/engine/status/stored-status.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { Authorizer } from '../access/access.ts';
 import type { ResourceRef } from '../root-cause.ts';
@@ -21,7 +21,7 @@ export function renderServicesSection(
   context: WebContext,
   authorizer: Authorizer,
   kind: KindDefinition,
-  cr: KubeObject,
+  cr: StoredResource<unknown, ControlPlaneStatus>,
 ): Html | '' {
   const { namespace = '' } = cr.metadata;
   if (getOwnedCustomKinds(kind).length === 0) return '';
@@ -34,7 +34,7 @@ export function renderServicesSection(
   const stages = groupOwnedResourcesByStep(kind, cr, owned, (name) => authorizer.canView(name, namespace));
   const members = stages.flatMap((stage) => stage.members);
   if (members.length === 0) return '';
-  const { phase, release, rollback, services } = (cr['status'] ?? {}) as Partial<ControlPlaneStatus>;
+  const { phase, release, rollback, services } = cr.status ?? {};
   // During an upgrade `status.release` names several releases, so it differs from the release of every service.
   const isUpgrading =
     services?.some((service) => service.release !== undefined && service.release !== release) === true;

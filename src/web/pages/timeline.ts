@@ -1,5 +1,5 @@
+import type { Outage } from '../../machines/engine/status/stored-status.ts';
 import type { KubeObject } from '../../kube/object.ts';
-import type { Outage } from '../../machines/engine/status/outages.ts';
 import { html, type Html } from '../html.ts';
 import { getResourceIdentity } from '../keys.ts';
 import { formatDuration } from '../duration.ts';
