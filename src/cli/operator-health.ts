@@ -1,6 +1,6 @@
 import type { KubeClient } from '../kube/client.ts';
 import { isApiError } from '../kube/errors.ts';
-import { Builtin, type KubeObject } from '../kube/object.ts';
+import { Builtin, type KubeObject, type Lease } from '../kube/object.ts';
 import { sleep, type Clock } from '../kube/clock.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
 import type { SuggestedAction } from '../web/advice.ts';
@@ -18,14 +18,6 @@ export type OperatorHealth =
   /** The user lacks permission to read the Lease. */
   | { readonly state: 'forbidden' };
 
-interface Lease extends KubeObject {
-  readonly spec?: {
-    readonly holderIdentity?: string;
-    readonly renewTime?: string;
-    readonly leaseDurationSeconds?: number;
-  };
-}
-
 /** Returns the namespace of the operator that manages a custom resource. The operator records it in an annotation. */
 export function getOperatorNamespace({ metadata }: KubeObject): string {
   return metadata.annotations?.[Annotation.operator] ?? defaultOperatorName;
@@ -40,7 +32,7 @@ export async function checkOperatorHealth(
   clock: Clock,
   namespace: string,
 ): Promise<OperatorHealth> {
-  const readLease = () => client.get<Lease>(Builtin.Lease, { namespace, name: defaultOperatorName });
+  const readLease = () => client.get(Builtin.Lease, { namespace, name: defaultOperatorName });
   try {
     const first = await readLease();
     if (isLeaseFresh(first, clock.now())) return { state: 'running', renewedAt: first.spec?.renewTime ?? '' };
@@ -85,7 +77,7 @@ export async function diagnoseOperatorDeployment(
 ): Promise<SuggestedAction | undefined> {
   const inspectCommands = [`kubectl -n ${namespace} get deployment,pods`, `kubectl -n ${namespace} describe pods`];
   try {
-    const { spec, status } = await client.get<Deployment>(Builtin.Deployment, { namespace, name: defaultOperatorName });
+    const { spec, status } = await client.get(Builtin.Deployment, { namespace, name: defaultOperatorName });
     if (spec?.replicas === 0) {
       const scaleCommand = `kubectl -n ${namespace} scale deployment/${defaultOperatorName} --replicas=2`;
       return { description: 'The operator is scaled to zero. Scale it up.', commands: [scaleCommand] };
@@ -102,9 +94,4 @@ export async function diagnoseOperatorDeployment(
     if (isApiError(error, 'Forbidden')) return undefined;
     throw error;
   }
-}
-
-interface Deployment extends KubeObject {
-  readonly spec?: { readonly replicas?: number };
-  readonly status?: { readonly readyReplicas?: number };
 }

@@ -1,6 +1,6 @@
 import type { KubeClient } from '../kube/client.ts';
 import { isApiError } from '../kube/errors.ts';
-import { Builtin, type KubeObject, type ResourceType, type Workload } from '../kube/object.ts';
+import { Builtin, type ResourceType, type Workload, type Pod } from '../kube/object.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
 import { listEventsForObject } from '../runtime/controller/list-events.ts';
 import type { ResourceRef } from '../web/root-cause.ts';
@@ -24,29 +24,6 @@ export interface PodReport {
 
 /** How long before the Pod became unready a probe failure still counts as the cause. */
 const probeLagMs = 60_000;
-
-interface PodFields extends KubeObject {
-  readonly spec?: { readonly nodeName?: string };
-  readonly status?: {
-    readonly conditions?: readonly { readonly type: string; readonly lastTransitionTime?: string }[];
-    readonly initContainerStatuses?: readonly ContainerStatus[];
-    readonly containerStatuses?: readonly ContainerStatus[];
-  };
-}
-
-interface ContainerStatus {
-  readonly name: string;
-  readonly ready?: boolean;
-  readonly restartCount?: number;
-  readonly state?: { readonly terminated?: ContainerTermination };
-  readonly lastState?: { readonly terminated?: ContainerTermination };
-}
-
-interface ContainerTermination {
-  readonly finishedAt?: string;
-  readonly exitCode?: number;
-  readonly reason?: string;
-}
 
 /**
  * Returns a report on a Pod, or on the first unready Pod of a workload. Returns undefined if there is no such Pod or
@@ -102,21 +79,21 @@ async function findAffectedPod(
   client: KubeClient,
   namespace: string,
   { kind, name }: ResourceRef,
-): Promise<PodFields | undefined> {
-  if (kind === 'Pod') return ignoreMissingOrForbidden(client.get<PodFields>(Builtin.Pod, { namespace, name }));
+): Promise<Pod | undefined> {
+  if (kind === 'Pod') return ignoreMissingOrForbidden(client.get(Builtin.Pod, { namespace, name }));
   const type = workloadTypes.find((candidate) => candidate.kind === kind);
   const workload = type && (await ignoreMissingOrForbidden(client.get(type, { namespace, name })));
   const labels = Object.entries(workload?.spec?.selector.matchLabels ?? {}).map((pair) => pair.join('='));
   if (labels.length === 0) return undefined;
   const list = await ignoreMissingOrForbidden(
-    client.list<PodFields>(Builtin.Pod, { namespace, labelSelector: labels.join(','), limit: 100 }),
+    client.list(Builtin.Pod, { namespace, labelSelector: labels.join(','), limit: 100 }),
   );
   return list?.items.find((pod) => !isPodReady(pod));
 }
 
 const workloadTypes: readonly ResourceType<Workload>[] = [Builtin.StatefulSet, Builtin.Deployment, Builtin.DaemonSet];
 
-function isPodReady({ metadata, status }: PodFields): boolean {
+function isPodReady({ metadata, status }: Pod): boolean {
   const { containerStatuses = [] } = status ?? {};
   const areContainersReady = containerStatuses.length > 0 && containerStatuses.every(({ ready }) => ready === true);
   return areContainersReady && metadata.deletionTimestamp === undefined;
@@ -127,9 +104,7 @@ async function findUnreachableNode(
   name: string | undefined,
 ): Promise<PodReport['unreachableNode']> {
   const node = name === undefined ? undefined : await ignoreMissingOrForbidden(client.get(Builtin.Node, { name }));
-  const { conditions = [] } = (node?.['status'] ?? {}) as {
-    conditions?: readonly { type: string; status: string; lastTransitionTime?: string }[];
-  };
+  const { conditions = [] } = node?.status ?? {};
   const ready = conditions.find(({ type }) => type === 'Ready');
   if (name === undefined || ready === undefined || ready.status === 'True') return undefined;
   return { name, since: ready.lastTransitionTime ?? '' };

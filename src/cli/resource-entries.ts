@@ -1,6 +1,6 @@
+import type { StoredResource } from '../machines/engine/status/stored-status.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { isApiError } from '../kube/errors.ts';
-import type { KubeObject } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { UsageError } from '../usage-error.ts';
 import { sortSummaries, summarizeResource, type ResourceSummary } from '../web/summary.ts';
@@ -11,7 +11,7 @@ import { listPaginated } from './retained.ts';
 /** A custom resource that was read from the cluster, with its kind definition and a summary of its status. */
 export interface ResourceEntry {
   readonly kind: KindDefinition;
-  readonly cr: KubeObject;
+  readonly cr: StoredResource;
   readonly summary: ResourceSummary;
 }
 

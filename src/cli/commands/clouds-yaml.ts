@@ -2,21 +2,17 @@ import { Argument, Option } from 'commander';
 import { stringify } from 'yaml';
 import type { KubeClient } from '../../kube/client.ts';
 import { isApiError } from '../../kube/errors.ts';
-import { Builtin, type KubeObject, type ObjectRef } from '../../kube/object.ts';
+import { Builtin, type ObjectRef } from '../../kube/object.ts';
 import { sanitizeForTerminal } from '../../kube/sanitize.ts';
-import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
-import { keystoneAdminPasswordRef } from '../../machines/openstack/identity.ts';
+import { readStoredStatus, type StoredResource } from '../../machines/engine/status/stored-status.ts';
+import { keystoneAdminPasswordRef, type KeystoneSpec } from '../../machines/openstack/identity.ts';
 import { getStatusMessage } from '../../web/summary.ts';
 import { selectResourceOfKind } from '../resource-entries.ts';
 import { CommandError, ExitCode, type CommandContext, type CommandDefinition } from '../command.ts';
 import { loadResources } from '../resources.ts';
 import { adminUserIdentity } from './verify/admin-pod.ts';
-import type { TlsSpec } from '../../machines/tls/tls-spec.ts';
 
-interface Keystone {
-  readonly spec: { readonly region: string; readonly adminPasswordSecretName?: string } & TlsSpec;
-  readonly status: { readonly apiEndpoint: string; readonly publicEndpoint?: string };
-}
+type Keystone = StoredResource<KeystoneSpec, { readonly apiEndpoint: string; readonly publicEndpoint: string }>;
 
 export const cloudsYamlCommand: CommandDefinition<{ internal?: true }> = {
   name: 'clouds-yaml',
@@ -56,12 +52,12 @@ async function printCloudsYaml(context: CommandContext, isInternal: boolean): Pr
     throw notReady(
       `Keystone/${name} cannot authenticate users now: ${unmetCondition?.message ?? getStatusMessage(summary)}\n${hint}`,
     );
-  const { spec, status } = cr as KubeObject & Keystone;
+  const { spec = {}, status = {} }: Keystone = cr;
   const { secret, key } = keystoneAdminPasswordRef(name, spec);
   const password = await readSecretValue(client, { namespace, name: secret }, key);
   if (password === undefined) throw notReady(`Secret/${secret} does not exist or has no key '${key}'.\n${hint}`);
   const publicUrl = isInternal ? undefined : status.publicEndpoint;
-  const url = publicUrl ?? status.apiEndpoint;
+  const url = publicUrl ?? status.apiEndpoint ?? '';
   const cloud = owner?.name ?? name;
   // Clients do not trust the CA of the in-cluster endpoint by default, so the file must name a CA bundle.
   const needsCaBundle = publicUrl === undefined && url.startsWith('https:');
@@ -107,7 +103,7 @@ export function renderCloudsYaml(cloud: string, cloudConfig: object): string {
 
 async function readSecretValue(client: KubeClient, ref: ObjectRef, key: string): Promise<string | undefined> {
   try {
-    const { data = {} } = await client.get<KubeObject & { data?: Record<string, string> }>(Builtin.Secret, ref);
+    const { data = {} } = await client.get(Builtin.Secret, ref);
     return data[key] === undefined ? undefined : Buffer.from(data[key], 'base64').toString();
   } catch (error) {
     if (isApiError(error, 'NotFound')) return undefined;

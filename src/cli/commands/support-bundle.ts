@@ -1,4 +1,5 @@
-import { Builtin, type KubeObject } from '../../kube/object.ts';
+import type { CachedPod } from '../../machines/engine/render-context.ts';
+import { Builtin, type KubeObject, type Secret } from '../../kube/object.ts';
 import { Label, MANAGED_BY } from '../../machines/engine/annotations.ts';
 import { redactSecrets } from '../../runtime/controller/redact-secrets.ts';
 import { version } from '../../version.ts';
@@ -63,7 +64,7 @@ const bundledResourceTypes =
 /** Secret keys whose values are not redacted. These names are not confidential and occur throughout the output. */
 const nonSecretKeys = /^(username|user|host|database)$/;
 
-function valuesToRedact({ type, data = {} }: KubeObject & { type?: string; data?: Record<string, string> }): string[] {
+function valuesToRedact({ type, data = {} }: KubeObject & Pick<Secret, 'type' | 'data'>): string[] {
   // Helm release Secrets contain compressed manifests, which never appear in logs.
   if (type?.startsWith('helm.sh/') === true) return [];
   return Object.entries(data).flatMap(([key, value]) =>
@@ -76,7 +77,7 @@ function redactTokens(text: string): string {
   return text.replaceAll(/\b(gAAAAA|eyJ)[\w.-]{20,}=*/g, '***');
 }
 
-function hasRestarted(pod: KubeObject): boolean {
-  const { containerStatuses = [] } = (pod['status'] ?? {}) as { containerStatuses?: { restartCount?: number }[] };
+function hasRestarted(pod: CachedPod): boolean {
+  const { containerStatuses = [] } = pod.status ?? {};
   return containerStatuses.some(({ restartCount = 0 }) => restartCount > 0);
 }

@@ -1,5 +1,5 @@
 import type { KubeClient } from '../../../kube/client.ts';
-import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import { Builtin, type KubeObject, ofType } from '../../../kube/object.ts';
 import { Annotation } from '../../../machines/engine/annotations.ts';
 import { isJobFinished } from '../../../machines/resources/job.ts';
 import type { ResourceEntry } from '../../resource-entries.ts';
@@ -46,7 +46,7 @@ export async function listDataConsumers(
 
 /** Returns true for a Pod or Job that has succeeded or failed permanently. */
 function isFinished(object: KubeObject): boolean {
-  const { phase } = (object['status'] ?? {}) as { phase?: string };
+  const phase = ofType(Builtin.Pod, object)?.status?.phase;
   return phase === 'Succeeded' || phase === 'Failed' || (object.kind === 'Job' && isJobFinished(object));
 }
 
@@ -57,7 +57,9 @@ function* allStrings(value: unknown): Generator<string> {
 }
 
 /** Returns patterns for the names of a StatefulSet's PVCs. These PVCs count as in use even if it has no Pods. */
-function claimNamePatterns({ metadata, spec }: KubeObject & { spec?: unknown }): RegExp[] {
-  const { volumeClaimTemplates = [] } = (spec ?? {}) as { volumeClaimTemplates?: readonly KubeObject[] };
-  return volumeClaimTemplates.map((template) => new RegExp(`^${template.metadata.name}-${metadata.name}-\\d+$`));
+function claimNamePatterns(object: KubeObject): RegExp[] {
+  const { volumeClaimTemplates = [] } = ofType(Builtin.StatefulSet, object)?.spec ?? {};
+  return volumeClaimTemplates.map(
+    (template) => new RegExp(`^${template.metadata?.name}-${object.metadata.name}-\\d+$`),
+  );
 }

@@ -1,7 +1,7 @@
 import { Argument, Option } from 'commander';
 import type { KubeClient } from '../../../kube/client.ts';
 import { isApiError } from '../../../kube/errors.ts';
-import { Builtin, type KubeObject, refOf } from '../../../kube/object.ts';
+import { Builtin, type KubeObject, refOf, ofType } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import type { KindDefinition } from '../../../machines/engine/kind.ts';
 import { UsageError } from '../../../usage-error.ts';
@@ -180,18 +180,11 @@ function isRetained(object: KubeObject, entries: readonly ResourceEntry[]): bool
 
 /** Returns the capacity of a PVC, or the total size of the values in a Secret. */
 function describeSize(object: KubeObject): { size: string } {
-  const { status, spec, data = {} } = object as SizeFields;
-  if (object.kind !== 'Secret' && data !== undefined && spec !== undefined) {
-    return { size: status?.capacity?.storage ?? spec.resources?.requests?.storage ?? '' };
-  }
+  const { status, spec } = ofType(Builtin.PersistentVolumeClaim, object) ?? {};
+  if (spec !== undefined) return { size: status?.capacity?.['storage'] ?? spec.resources?.requests?.['storage'] ?? '' };
+  const { data = {} } = ofType(Builtin.Secret, object) ?? {};
   const bytes = Object.values(data).reduce((sum, text) => sum + Buffer.byteLength(text, 'base64'), 0);
   return { size: `${bytes} B` };
-}
-
-interface SizeFields {
-  readonly data?: Readonly<Record<string, string>>;
-  readonly spec?: { readonly resources?: { readonly requests?: { readonly storage?: string } } };
-  readonly status?: { readonly capacity?: { readonly storage?: string } };
 }
 
 /** Normalizes an argument such as `keystone/main` to `Keystone/main`. */

@@ -111,7 +111,7 @@ export function formatUninstallInstructions(remainingResources: readonly string[
 }
 
 function getDeletionPolicy({ cr }: ResourceEntry): string {
-  return (cr['spec'] as { deletionPolicy?: string } | undefined)?.deletionPolicy ?? 'Retain';
+  return cr.spec?.deletionPolicy ?? 'Retain';
 }
 
 function belongsTo(object: KubeObject, { summary }: ResourceEntry): boolean {

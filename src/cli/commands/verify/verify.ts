@@ -1,12 +1,14 @@
 import { randomBytes } from 'node:crypto';
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { Argument } from 'commander';
+import type { CachedJob } from '../../../machines/engine/render-context.ts';
+import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
 import type { KubeClient } from '../../../kube/client.ts';
 import { asset } from '../../../machines/engine/asset.ts';
-import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import { Builtin, type KubeObject, type Wire } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { sleep } from '../../../kube/clock.ts';
-import { keystoneAdminPasswordRef } from '../../../machines/openstack/identity.ts';
+import { keystoneAdminPasswordRef, type KeystoneSpec } from '../../../machines/openstack/identity.ts';
 import { findPodFailure } from '../../../machines/resources/pods.ts';
 import { kollaVenvBinary } from '../../../machines/openstack/service-container.ts';
 import { listEventsForObject } from '../../../runtime/controller/list-events.ts';
@@ -94,7 +96,7 @@ async function verify(context: CommandContext, { output: format, timeout: timeou
   const job = buildVerifyJob(
     keystone,
     all,
-    getPodSpec(apiDeployment),
+    apiDeployment.spec?.template.spec,
     timeoutMs,
     Math.min(cli.clock.now(), ...runningJobStartTimes),
   );
@@ -160,8 +162,8 @@ async function findStartBlocker(client: KubeClient, job: KubeObject): Promise<st
   return events.find(({ reason }) => reason === 'FailedCreate')?.note;
 }
 
-function isRunning(job: KubeObject): boolean {
-  const { succeeded = 0, failed = 0 } = (job['status'] ?? {}) as { succeeded?: number; failed?: number };
+function isRunning(job: CachedJob): boolean {
+  const { succeeded = 0, failed = 0 } = job.status ?? {};
   return succeeded + failed === 0;
 }
 
@@ -173,15 +175,6 @@ function parseStepResults(text: string): StepResult[] {
   return text.split('\n').flatMap((line) => (line.startsWith('{"step"') ? [JSON.parse(line) as StepResult] : []));
 }
 
-/** The fields of Keystone's Pod spec that the Job copies, so that it can pull its image and be scheduled. */
-interface KeystonePodSpec extends Pick<V1PodSpec, 'imagePullSecrets' | 'nodeSelector' | 'tolerations'> {
-  readonly containers: readonly [{ readonly image: string }];
-}
-
-function getPodSpec(deployment: KubeObject): KeystonePodSpec {
-  return (deployment['spec'] as { template: { spec: KeystonePodSpec } }).template.spec;
-}
-
 /**
  * Builds the smoke test Job, with the image and scheduling constraints of Keystone's Pods. The Job complies with the
  * Pod Security level `restricted`.
@@ -189,13 +182,13 @@ function getPodSpec(deployment: KubeObject): KeystonePodSpec {
 function buildVerifyJob(
   { cr, summary }: ResourceEntry,
   all: readonly ResourceEntry[],
-  keystonePod: KeystonePodSpec,
+  keystonePod: Wire<V1PodSpec> | undefined,
   timeoutMs: number,
   cleanupCutoffMs: number,
 ): KubeObject {
   const { namespace, name: keystone } = summary;
-  const spec = (cr['spec'] ?? {}) as { region?: string; adminPasswordSecretName?: string } & TlsSpec;
-  const { containers, imagePullSecrets, nodeSelector, tolerations } = keystonePod;
+  const { spec = {} }: StoredResource<KeystoneSpec & TlsSpec> = cr;
+  const { containers, imagePullSecrets, nodeSelector, tolerations } = keystonePod ?? {};
   const password = keystoneAdminPasswordRef(keystone, spec);
   const scriptInput = {
     // The script also deletes the leftovers of runs that started before this time, in Unix seconds.
@@ -225,7 +218,7 @@ function buildVerifyJob(
             },
             {
               name: 'verify',
-              image: containers[0].image,
+              image: containers?.[0]?.image ?? '',
               command: [kollaVenvBinary('python3'), '-c', smokeTestScript],
               env: { VERIFY_INPUT: JSON.stringify(scriptInput), PYTHONWARNINGS: 'ignore' },
               resources: { requests: { cpu: '50m', memory: '96Mi' } },
