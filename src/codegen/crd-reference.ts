@@ -1,19 +1,10 @@
+import type { V1JSONSchemaProps } from '@kubernetes/client-node';
+import type { Wire } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { API_GROUP, API_VERSION } from '../machines/engine/custom-resource.ts';
-import { buildCrd } from './crd.ts';
+import { buildCrdSchema } from './crd.ts';
 
-type Schema = {
-  type?: string;
-  description?: string;
-  default?: unknown;
-  enum?: unknown[];
-  properties?: Record<string, Schema>;
-  items?: Schema;
-  minimum?: number;
-  maximum?: number;
-  maxLength?: number;
-  maxItems?: number;
-};
+type Schema = Wire<V1JSONSchemaProps>;
 
 /** Renders the CRD reference: the fields, validation rules and reconciliation steps of each kind. */
 export function renderCrdReference(kinds: readonly KindDefinition[]): string {
@@ -45,8 +36,7 @@ export function renderCrdReference(kinds: readonly KindDefinition[]): string {
 }
 
 function schemaOf(kind: KindDefinition, field: 'spec' | 'status'): Schema {
-  const crd = buildCrd(kind) as unknown as { spec: { versions: [{ schema: { openAPIV3Schema: Schema } }] } };
-  return crd.spec.versions[0].schema.openAPIV3Schema.properties?.[field] ?? {};
+  return buildCrdSchema(kind).properties?.[field] ?? {};
 }
 
 function section(kind: KindDefinition, sharedStatus: ReadonlySet<string>): string[] {

@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import type { KubeObject } from '../kube/object.ts';
+import type { V1JSONSchemaProps } from '@kubernetes/client-node';
+import { type KubeObject, Builtin, ofType, type Wire } from '../kube/object.ts';
 import type { PrinterColumn, KindDefinition, CelValidationRule } from '../machines/engine/kind.ts';
 import { API_GROUP, API_VERSION } from '../machines/engine/custom-resource.ts';
 import { buildStatusSchema } from './status-schema.ts';
@@ -203,4 +204,9 @@ export function metadataNameRule(max = 32): CelValidationRule {
     rule: `self.metadata.name.size() <= ${max} && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')`,
     message: `metadata.name must start with a lowercase letter, end with a letter or digit, contain only a-z, 0-9 and hyphens, and have at most ${max} characters`,
   };
+}
+
+/** Returns the OpenAPI schema of a kind's CRD. */
+export function buildCrdSchema(kind: KindDefinition): Wire<V1JSONSchemaProps> {
+  return ofType(Builtin.CustomResourceDefinition, buildCrd(kind))?.spec.versions[0]?.schema?.openAPIV3Schema ?? {};
 }

@@ -1,6 +1,8 @@
+import type { V1JSONSchemaProps } from '@kubernetes/client-node';
+import type { Wire } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { API_GROUP } from '../machines/engine/custom-resource.ts';
-import { buildCrd } from './crd.ts';
+import { buildCrdSchema } from './crd.ts';
 
 const name = `allowed-images.${API_GROUP}`;
 
@@ -11,7 +13,9 @@ const name = `allowed-images.${API_GROUP}`;
  * deleted, an API server stops reading such parameters and keeps using the old list (kubernetes/kubernetes#130887).
  */
 export function buildImageAdmissionPolicy(kinds: readonly KindDefinition[], images: string): readonly object[] {
-  const fields = [...new Set(kinds.flatMap((kind) => imageFields(buildCrd(kind))))].sort();
+  const fields = [
+    ...new Set(kinds.flatMap((kind) => imageFields(buildCrdSchema(kind).properties?.['spec'] ?? {}, 'spec'))),
+  ].sort();
   const apiVersion = 'admissionregistration.k8s.io/v1';
   return [
     {
@@ -80,22 +84,9 @@ const rejectionMessageExpression = `variables.refused.map(field, field + ' ' + v
 ' must be an allowed image (allowed: ' + variables.allowed.join(', ') +
 '). Use an allowed image, or ask the cluster administrator to add this image to the allowed images'`;
 
-interface Schema {
-  readonly type?: string;
-  readonly properties?: Readonly<Record<string, Schema>>;
-}
-
 /** Returns the path of every image field in a CRD's spec, such as `spec.image` and `spec.keystone.image`. */
-function imageFields(crd: object): string[] {
-  const { spec } = crd as { spec: { versions: { schema: { openAPIV3Schema: Schema } }[] } };
-  const paths: string[] = [];
-  const walk = ({ properties = {} }: Schema, path: readonly string[]): void => {
-    for (const [key, inner] of Object.entries(properties)) {
-      if (key === 'image' && inner.type === 'string') paths.push([...path, key].join('.'));
-      walk(inner, [...path, key]);
-    }
-  };
-  for (const { schema } of spec.versions)
-    walk({ properties: { spec: schema.openAPIV3Schema.properties?.['spec'] ?? {} } }, []);
-  return paths;
+function imageFields({ properties = {} }: Wire<V1JSONSchemaProps>, path: string): string[] {
+  return Object.entries(properties).flatMap(([name, schema]) =>
+    name === 'image' && schema.type === 'string' ? `${path}.${name}` : imageFields(schema, `${path}.${name}`),
+  );
 }
