@@ -134,10 +134,10 @@ export function checkTerminating({ kind, metadata }: KubeObject): Observation | 
 }
 
 /** Assesses an owned object and plans its update. `payload` is what an apply action would send. */
-function observeOwnedObject<Spec>(
+function observeOwnedObject<Spec, T extends KubeObject>(
   scope: RenderContext<Spec>,
-  options: AppliedResourceOptions<Spec>,
-  live: KubeObject,
+  options: AppliedResourceOptions<Spec, T>,
+  live: Cached<T>,
   desired: DesiredObject,
   payload: Pick<Extract<Action, { verb: 'apply' }>, 'object' | 'files' | 'secretDigests'>,
 ): Observation {

@@ -198,7 +198,7 @@ function diagnosePod(pod: CachedPod): PodFailure | undefined {
 /** `since` is the time at which the Pod became unready, in milliseconds since the epoch. */
 function diagnoseContainer(
   podRef: string,
-  container: ContainerStatus,
+  container: Wire<V1ContainerStatus>,
   since: number | undefined,
 ): Omit<PodFailure, 'involvedObject'> | undefined {
   const { waiting = {}, terminated } = container.state ?? {};

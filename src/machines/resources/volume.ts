@@ -259,7 +259,7 @@ function observeMissingClaim(
 
 /** Reports a PVC that has lost its volume, is not bound or is being deleted. Returns undefined for a usable PVC. */
 function checkClaimUsable(
-  live: KubeObject,
+  live: PersistentVolumeClaim,
   desiredClass: string | undefined,
   recordedUid: string | undefined,
 ): Observation | undefined {
@@ -289,7 +289,7 @@ function checkClaimUsable(
 /** Plans the expansion of the volume, or else the repair of its metadata. */
 function planClaimUpdate<Spec>(
   scope: RenderContext<Spec>,
-  live: KubeObject,
+  live: PersistentVolumeClaim,
   object: KubeObject,
   { size }: StorageSpec,
 ): Partial<Observation> {
