@@ -37,7 +37,8 @@ export interface KubeObject {
 /**
  * The JSON form of a model of `@kubernetes/client-node`. The models describe deserialized objects, in which timestamps
  * are `Date`s and fields that are named after a reserved word have a prefix, such as `_from`. The operator does not
- * deserialize, so it sees RFC 3339 strings and the original field names.
+ * deserialize, so it sees RFC 3339 strings and the original field names. The `x-kubernetes-*` fields of a CRD schema
+ * are not mapped.
  */
 export type Wire<Model> = Model extends Date
   ? string
@@ -203,18 +204,20 @@ export const Builtin = {
 /** The fields of an HTTPRoute that the operator reads. `@kubernetes/client-node` has no models for CRDs. */
 export interface HTTPRoute extends KubeObject {
   spec?: { hostnames?: string[]; rules?: { backendRefs?: { port?: number }[] }[] };
-  status?: { parents?: GatewayStatus[] };
+  status?: { parents?: (GatewayStatus & { parentRef: { name: string; namespace?: string } })[] };
 }
 
 /** The status that one Gateway reports for a route or policy. */
-export interface GatewayStatus {
+interface GatewayStatus {
   conditions?: Condition[];
 }
 
+/** The fields of a BackendTLSPolicy that the operator reads. */
 export interface BackendTLSPolicy extends KubeObject {
   status?: { ancestors?: GatewayStatus[] };
 }
 
+/** The fields of a cert-manager Certificate that the operator reads. */
 export interface Certificate extends KubeObject {
   status?: { conditions?: Condition[] };
 }

@@ -20,7 +20,7 @@ interface WatchConnection {
  */
 export async function* watchWithFaults<T extends KubeObject>(
   { process, network, server, oldestVersions }: WatchConnection,
-  type: ResourceType,
+  type: ResourceType<T>,
   { signal, ...options }: WatchOptions,
 ): AsyncGenerator<WatchEvent<T>> {
   const resource = qualifiedResourceName(type);
@@ -39,8 +39,8 @@ export async function* watchWithFaults<T extends KubeObject>(
   const stop = (): void => abortController.abort();
   if (signal?.aborted === true) stop();
   else signal?.addEventListener('abort', stop, { once: true });
-  const stream = server.watch(type as ResourceType<T>, { ...options, signal: abortController.signal });
-  const events = stream[Symbol.asyncIterator]();
+  const watch = server.watch(type, { ...options, signal: abortController.signal });
+  const events = watch[Symbol.asyncIterator]();
   try {
     for (;;) {
       const next = await process.receive(events.next());

@@ -2,7 +2,7 @@ import type { KubeObject } from '../../kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from './annotations.ts';
 import { memoizedDigest, type KeyedDigestFn } from './digest.ts';
 import { isSameInputValue, type Checkpoint } from './checkpoint.ts';
-import { matchesSecretDigest, type CachedSecret } from './render-context.ts';
+import { matchesSecretDigest } from './render-context.ts';
 
 /** The custom resource that a signature is for, and the operator's signing function. */
 export interface SigningContext {
@@ -57,7 +57,5 @@ function matchesRecordedDigest(statusCheckpoint: Checkpoint | undefined, id: str
   const recorded = Object.entries(statusCheckpoint?.digests ?? {}).filter(
     ([path]) => path.startsWith(`${id}/`) && !path.startsWith(`${id}/@`),
   );
-  return recorded.some(([path, digest]) =>
-    matchesSecretDigest(live as CachedSecret, path.slice(id.length + 1), digest),
-  );
+  return recorded.some(([path, digest]) => matchesSecretDigest(live, path.slice(id.length + 1), digest));
 }

@@ -1,3 +1,4 @@
+import type { TlsSpec } from '../tls/tls-spec.ts';
 import { Builtin, type Secret } from '../../kube/object.ts';
 import { Annotation } from '../engine/annotations.ts';
 import type { ManagedResource, FileTemplates } from '../engine/managed-resource.ts';
@@ -98,7 +99,7 @@ export function configSourceDigest<Spec>(
       typeof segment === 'string'
         ? segment
         : [segment.secret, segment.key, segment.encoding, secretDigest(scope, segment)];
-    const { tls } = scope.cr.spec as { tls?: { mode?: string } };
+    const { tls } = scope.cr.spec as TlsSpec;
     // Clients cache the Keystone catalog, and uWSGI loads its certificate only at startup. Include the TLS mode and the
     // certificate, so that a change of either triggers a rolling restart.
     const servesApi = includedFiles.some(([name]) => name.endsWith('uwsgi.ini'));

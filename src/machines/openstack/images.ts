@@ -12,8 +12,8 @@ export function imageFor<Spec extends ImageSpec>(scope: RenderContext<Spec>, nam
  * chose it already has access to that password, whereas the user who chooses this resource's image must not obtain it.
  */
 export function dependencyImage<Spec>(scope: RenderContext<Spec>, dependency: string, name: string): string {
-  const spec = scope.dependency(dependency).object?.['spec'] as { image?: string } | undefined;
-  return spec?.image ?? kollaImage(scope, name, dependencyRelease(scope, dependency));
+  const { object } = scope.dependency(dependency);
+  return object?.spec?.image ?? kollaImage(scope, name, dependencyRelease(scope, dependency));
 }
 
 function kollaImage<Spec>({ settings }: RenderContext<Spec>, name: string, release: string): string {

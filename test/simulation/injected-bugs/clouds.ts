@@ -99,7 +99,7 @@ export const injectedCloudBugs: readonly InjectedBug[] = [
     workloadPattern: /^nova (change|bring-up)|^control plane compute/,
     injection: injectIntoRenderContext(['discover-hosts'], (scope) => ({
       ...scope,
-      cr: { ...scope.cr, spec: { ...scope.cr.spec, ...{ computeReplicas: 1 } } },
+      cr: { ...scope.cr, spec: Object.assign({ ...scope.cr.spec }, { computeReplicas: 1 }) },
     })),
   },
   {

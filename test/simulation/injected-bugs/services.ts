@@ -128,7 +128,7 @@ const injections: Readonly<Record<string, BugInjection>> = {
   ),
   'the bootstrap Job reruns on every image change': injectIntoRenderContext(['bootstrap'], (scope) => ({
     ...scope,
-    cr: { ...scope.cr, spec: { ...scope.cr.spec, ...{ region: regionOf(scope) } } },
+    cr: { ...scope.cr, spec: Object.assign({ ...scope.cr.spec }, { region: regionOf(scope) }) },
   })),
   'a Job is deleted as soon as it completes': injectIntoClient((client) => ({
     watch: async function* (type, options) {

@@ -1,4 +1,4 @@
-import { BackendTLSPolicy, Builtin, type KubeObject, type Condition } from '../../../kube/object.ts';
+import { BackendTLSPolicy, Builtin, type KubeObject, type Condition, ofType, HTTPRoute } from '../../../kube/object.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { ownedObjectExists, buildManagedObject } from '../../engine/ownership.ts';
 import { tlsPort } from '../../engine/ingress-rules.ts';
@@ -154,11 +154,8 @@ function assessPolicyHealth(policy: KubeObject): HealthResult {
 
 /** Returns the current `Accepted` conditions that Gateways have reported for a route or a policy. */
 function acceptedConditions(live: KubeObject): readonly Condition[] {
-  const { parents = [], ancestors = parents } = (live['status'] ?? {}) as Record<
-    string,
-    { conditions?: Condition[] }[]
-  >;
-  return ancestors.flatMap(({ conditions = [] }) => currentConditionsOfType(live, conditions, 'Accepted'));
+  const gateways = ofType(BackendTLSPolicy, live)?.status?.ancestors ?? ofType(HTTPRoute, live)?.status?.parents ?? [];
+  return gateways.flatMap(({ conditions = [] }) => currentConditionsOfType(live, conditions, 'Accepted'));
 }
 
 function isBackendTlsEnabled({ cr: { spec } }: RenderContext<ControlPlaneTlsSpec>): boolean {
@@ -177,8 +174,7 @@ function listRouteSlots(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicAp
 }
 
 function usesTlsPort(route: KubeObject | undefined, api: PublicApi): boolean {
-  const { rules } = (route?.['spec'] ?? {}) as { rules?: { backendRefs?: { port?: number }[] }[] };
-  return rules?.[0]?.backendRefs?.[0]?.port === tlsPort(api.port);
+  return ofType(HTTPRoute, route)?.spec?.rules?.[0]?.backendRefs?.[0]?.port === tlsPort(api.port);
 }
 
 function getApiResource(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): KubeObject | undefined {

@@ -1,4 +1,4 @@
-import { Builtin, HTTPRoute, type KubeObject, type ResourceType, type Condition } from '../../../kube/object.ts';
+import { Builtin, HTTPRoute, type KubeObject, type ResourceType, ofType } from '../../../kube/object.ts';
 import { currentConditionsOfType } from '../../resources/conditions.ts';
 import type { exposureMethodFields, PublicEndpointsSpec } from './public-endpoints-spec.ts';
 
@@ -71,9 +71,9 @@ export const gatewayExposureMethod: ExposureMethod = {
       },
     ],
   }),
-  hosts: (live) => (live['spec'] as RouteSpec).hostnames ?? [],
+  hosts: (live) => ofType(HTTPRoute, live)?.spec?.hostnames ?? [],
   check: (live, { gateway: { name, namespace = live.metadata.namespace } = { name: '' } }) => {
-    const { parents = [] } = (live['status'] ?? {}) as RouteStatus;
+    const { parents = [] } = ofType(HTTPRoute, live)?.status ?? {};
     const conditions = parents
       .filter(
         ({ parentRef }) => parentRef.name === name && (parentRef.namespace ?? live.metadata.namespace) === namespace,
@@ -116,7 +116,7 @@ export const ingressExposureMethod: ExposureMethod = {
       },
     })),
   }),
-  hosts: (live) => ((live['spec'] as IngressSpec).rules ?? []).flatMap(({ host }) => host ?? []),
+  hosts: (live) => (ofType(Builtin.Ingress, live)?.spec?.rules ?? []).flatMap(({ host }) => host ?? []),
   // An address is the only sign that a controller has admitted an Ingress.
   check: (live, { ingress }) => {
     if (ingress?.waitForAddress === false || getLoadBalancerAddress(live) !== undefined) return undefined;
@@ -146,7 +146,7 @@ const serviceExposureMethod: ExposureMethod = {
   }),
   hosts: () => [],
   check: (live) => {
-    const { type, ports = [] } = live['spec'] as ServiceSpec;
+    const { type, ports = [] } = ofType(Builtin.Service, live)?.spec ?? {};
     const isAllocated =
       type === 'NodePort' ? ports[0]?.nodePort !== undefined : getLoadBalancerAddress(live) !== undefined;
     return isAllocated
@@ -167,40 +167,17 @@ export function getServiceExternalAddress(live: KubeObject): {
   readonly address?: string | undefined;
   readonly port?: number | undefined;
 } {
-  const { type, ports: [port] = [] } = live['spec'] as ServiceSpec;
+  const { type, ports: [port] = [] } = ofType(Builtin.Service, live)?.spec ?? {};
   return { address: getLoadBalancerAddress(live), port: type === 'NodePort' ? port?.nodePort : port?.port };
 }
 
 /** Returns the name of the Secret with which a live Ingress terminates TLS. */
 export function getIngressTlsSecretName(live: KubeObject | undefined): string | undefined {
-  return (live?.['spec'] as IngressSpec | undefined)?.tls?.[0]?.secretName;
+  return ofType(Builtin.Ingress, live)?.spec?.tls?.[0]?.secretName;
 }
 
 function getLoadBalancerAddress(live: KubeObject): string | undefined {
-  const { loadBalancer } = (live['status'] ?? {}) as {
-    loadBalancer?: { ingress?: { ip?: string; hostname?: string }[] };
-  };
+  const { loadBalancer } = (ofType(Builtin.Service, live) ?? ofType(Builtin.Ingress, live))?.status ?? {};
   const [{ ip, hostname } = {}] = loadBalancer?.ingress ?? [];
   return hostname ?? (ip?.includes(':') === true ? `[${ip}]` : ip);
-}
-
-interface ServiceSpec {
-  readonly type?: string;
-  readonly ports?: readonly { readonly port?: number; readonly nodePort?: number }[];
-}
-
-interface IngressSpec {
-  readonly rules?: readonly { readonly host?: string }[];
-  readonly tls?: readonly { readonly secretName?: string }[];
-}
-
-interface RouteSpec {
-  readonly hostnames?: readonly string[];
-}
-
-interface RouteStatus {
-  readonly parents?: readonly {
-    readonly parentRef: { readonly name: string; readonly namespace?: string };
-    readonly conditions?: readonly Condition[];
-  }[];
 }
