@@ -71,3 +71,22 @@ it('rejects an empty database after a restore and leaves it unchanged', async ()
   expect(await runOnEmpty('', checkpoint)).toMatchObject({ code: 1, stderr: expect.stringContaining('=empty') });
   expect(await server.query('SHOW TABLES FROM r20261__keystone')).toEqual([]);
 });
+
+it('drops the tables of an interrupted initial migration, but never those of a completed one', async () => {
+  const migrate = await prepareSchemaJob(server, keystone, { release: '2025.2', bin: path('') });
+  const exitCodeAfter = async (migration: string) => {
+    writeProgram('keystone-manage', migration);
+    return (await migrate()).code;
+  };
+  const createTable = () => server.query('CREATE TABLE r20252__keystone.project (id INT)');
+  const hasTable = async () => (await server.query("SHOW TABLES FROM r20252__keystone LIKE 'project'")).length > 0;
+
+  expect(await exitCodeAfter('raise SystemExit(3)')).toBe(3);
+  await createTable();
+  expect(await exitCodeAfter('')).toBe(0);
+  expect(await hasTable()).toBe(false);
+
+  await createTable();
+  expect([await exitCodeAfter('raise SystemExit(3)'), await exitCodeAfter('')]).toEqual([3, 0]);
+  expect(await hasTable()).toBe(true);
+});

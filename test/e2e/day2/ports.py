@@ -80,4 +80,4 @@ def check_server(server):
     ])
 
 
-print(json.dumps({name: check_server(server) for name, server in servers.items()}))
+print(json.dumps({name: check_server(server) for name, server in servers.items()}))  # noqa: F821
