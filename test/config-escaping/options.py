@@ -1,4 +1,5 @@
 """Prints, as JSON, the oslo.config options that a service package and its dependencies declare."""
+
 import json
 import re
 import sys
@@ -26,7 +27,11 @@ packages = collect_dependencies(sys.argv[1], set())
 def list_declared_options():
     for entry in sorted(entry_points(group="oslo.config.opts"), key=lambda entry: entry.name):
         # Client libraries declare these options only for their own tests.
-        if ".tests." in entry.name or entry.name == "manilaclient.config" or normalize_name(entry.dist.name) not in packages:
+        if (
+            ".tests." in entry.name
+            or entry.name == "manilaclient.config"
+            or normalize_name(entry.dist.name) not in packages
+        ):
             continue
         try:
             groups = entry.load()()
@@ -53,7 +58,11 @@ def find_references(section, option):
     """Returns the [section, name] pairs that the default value references. A bare name can be in the same section or DEFAULT."""
     default = option.default if isinstance(option.default, (list, tuple)) else [option.default]
     names = re.findall(r"(?<!\\)\$\{?([a-z_][a-z0-9_.]*)", " ".join(text for text in default if isinstance(text, str)))
-    return [location for name in names for location in ([name.split(".", 1)] if "." in name else [[group, name] for group in {section, "DEFAULT"}])]
+    return [
+        location
+        for name in names
+        for location in ([name.split(".", 1)] if "." in name else [[group, name] for group in {section, "DEFAULT"}])
+    ]
 
 
 found = {}

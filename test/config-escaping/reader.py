@@ -1,4 +1,5 @@
 """Parses values with the libraries that OpenStack uses. Reads JSON queries from stdin and writes JSON results to stdout."""
+
 import json
 import os
 import sys
@@ -37,7 +38,10 @@ def try_read_options(path, options):
 def check_login(path):
     """Connects to the database as a service does, first with the configured password and then with a wrong password."""
     url = make_url(read_options(path, ["database", "connection"])[0])
-    return {"validPassword": query_current_user(url), "invalidPassword": query_current_user(url.set(password=f"{url.password}x"))}
+    return {
+        "validPassword": query_current_user(url),
+        "invalidPassword": query_current_user(url.set(password=f"{url.password}x")),
+    }
 
 
 def parse_url(text):
@@ -50,11 +54,23 @@ def parse_url(text):
 
     database_url = make_url(text)
     return {
-        "sqlalchemy": [database_url.username, database_url.password, database_url.host, database_url.port, database_url.database],
+        "sqlalchemy": [
+            database_url.username,
+            database_url.password,
+            database_url.host,
+            database_url.port,
+            database_url.database,
+        ],
         "messaging": parse_transport_url(),
     }
 
 
-handlers = {"option": try_read_options, "login": check_login, "url": parse_url, "json": json.loads, "environment": os.environ.get}
+handlers = {
+    "option": try_read_options,
+    "login": check_login,
+    "url": parse_url,
+    "json": json.loads,
+    "environment": os.environ.get,
+}
 handler = handlers[sys.argv[1]]
 json.dump([handler(*args) for args in json.load(sys.stdin.buffer)], sys.stdout)

@@ -1,4 +1,5 @@
 """Checks the applications, commands and files listed on stdin against the installed OpenStack release. Prints JSON."""
+
 import ast
 import json
 import re

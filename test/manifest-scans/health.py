@@ -1,4 +1,5 @@
 """Runs the Argo CD health check in the first argument on a JSON list of objects from stdin. Prints the results as JSON."""
+
 import json
 import sys
 

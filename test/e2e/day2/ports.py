@@ -3,6 +3,7 @@
 Makes five attempts per server: valid CA, wrong CA, no TLS, expired CA and wrong host name. Prints one row per server.
 The caller prepends a definition of `servers`, which has the host, ports, CA certificate and CA key of each server.
 """
+
 import datetime
 import json
 import socket
@@ -29,7 +30,9 @@ def reissue_ca(server, key, days):
     """Reissues the CA certificate with the given key and an expiry in `days` days. Returns the path of the file."""
     original, now = x509.load_pem_x509_certificate(server["caCertificate"].encode()), datetime.datetime.now()
     validity = now - datetime.timedelta(2), now + datetime.timedelta(days)
-    builder = x509.CertificateBuilder(original.issuer, original.subject, key.public_key(), 1, *validity, list(original.extensions))
+    builder = x509.CertificateBuilder(
+        original.issuer, original.subject, key.public_key(), 1, *validity, list(original.extensions)
+    )
     digest = None if isinstance(key, ed25519.Ed25519PrivateKey) else hashes.SHA256()
     return write_temp_file(builder.sign(key, digest).public_bytes(serialization.Encoding.PEM).decode())
 
@@ -54,7 +57,9 @@ def ovsdb(server, host, port, ca_file):
     stream.ssl_set_private_key_file(write_temp_file(server["leafKey"]))
     stream.ssl_set_certificate_file(write_temp_file(server["certificate"]))
     stream.ssl_set_ca_cert_file(ca_file)
-    error, opened = stream.open_block(stream.open(f"{'ssl' if ca_file else 'tcp'}:{socket.gethostbyname(host)}:{port}"), 20000)
+    error, opened = stream.open_block(
+        stream.open(f"{'ssl' if ca_file else 'tcp'}:{socket.gethostbyname(host)}:{port}"), 20000
+    )
     if error or ovs.jsonrpc.Connection(opened).transact_block(ovs.jsonrpc.Message.create_request("list_dbs", []))[0]:
         raise OSError(error)
 
@@ -70,14 +75,16 @@ def try_connect(server, *options):
 def check_server(server):
     host, port, ca_file = server["host"], server["port"], write_temp_file(server["caCertificate"])
     ca_key = serialization.load_pem_private_key(server["key"].encode(), None)
-    return " ".join([
-        # The valid case also uses a reissued CA, so that the expired case differs only in the expiry date.
-        try_connect(server, host, port, reissue_ca(server, ca_key, 1)),
-        try_connect(server, host, port, reissue_ca(server, ed25519.Ed25519PrivateKey.generate(), 1)),
-        try_connect(server, host, server.get("plaintextPort", port), None),
-        try_connect(server, host, port, reissue_ca(server, ca_key, -1)),
-        try_connect(server, socket.gethostbyname(host), port, ca_file),
-    ])
+    return " ".join(
+        [
+            # The valid case also uses a reissued CA, so that the expired case differs only in the expiry date.
+            try_connect(server, host, port, reissue_ca(server, ca_key, 1)),
+            try_connect(server, host, port, reissue_ca(server, ed25519.Ed25519PrivateKey.generate(), 1)),
+            try_connect(server, host, server.get("plaintextPort", port), None),
+            try_connect(server, host, port, reissue_ca(server, ca_key, -1)),
+            try_connect(server, socket.gethostbyname(host), port, ca_file),
+        ]
+    )
 
 
 print(json.dumps({name: check_server(server) for name, server in servers.items()}))  # noqa: F821

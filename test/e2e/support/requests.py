@@ -4,6 +4,7 @@ Prints one JSON line per probe with the start time, duration, service and result
 Uses a dedicated user with a random password, so credential rotation in the control plane does not affect it.
 The first argument is the response timeout in seconds. With the argument `writes`, it also creates networks and instances.
 """
+
 import hashlib
 import json
 import os
@@ -48,11 +49,26 @@ def get_identity_url():
 
 def authenticate(user, password):
     domain = {"name": "Default"}
-    response = call("POST", f"{get_identity_url()}/auth/tokens", [201], json={"auth": {
-        "identity": {"methods": ["password"], "password": {"user": {"name": user, "domain": domain, "password": password}}},
-        "scope": {"project": {"name": "admin", "domain": domain}},
-    }})
-    urls = {item["type"]: endpoint["url"] for item in response.json()["token"]["catalog"] for endpoint in item["endpoints"] if endpoint["interface"] == "internal"}
+    response = call(
+        "POST",
+        f"{get_identity_url()}/auth/tokens",
+        [201],
+        json={
+            "auth": {
+                "identity": {
+                    "methods": ["password"],
+                    "password": {"user": {"name": user, "domain": domain, "password": password}},
+                },
+                "scope": {"project": {"name": "admin", "domain": domain}},
+            }
+        },
+    )
+    urls = {
+        item["type"]: endpoint["url"]
+        for item in response.json()["token"]["catalog"]
+        for endpoint in item["endpoints"]
+        if endpoint["interface"] == "internal"
+    }
     return response.headers["X-Subject-Token"], urls
 
 
@@ -63,7 +79,11 @@ def ensure_user():
     if found:
         call("PATCH", f"{IDENTITY}/users/{found[0]['id']}", [200], token, json={"user": {"password": PASSWORD}})
     else:
-        found = [call("POST", f"{IDENTITY}/users", [201], token, json={"user": {"name": NAME, "password": PASSWORD}}).json()["user"]]
+        found = [
+            call("POST", f"{IDENTITY}/users", [201], token, json={"user": {"name": NAME, "password": PASSWORD}}).json()[
+                "user"
+            ]
+        ]
     role = call("GET", f"{IDENTITY}/roles?name=admin", [200], token).json()["roles"][0]["id"]
     project = call("GET", f"{IDENTITY}/projects?name=admin", [200], token).json()["projects"][0]["id"]
     call("PUT", f"{IDENTITY}/projects/{project}/users/{found[0]['id']}/roles/{role}", [204], token)
@@ -76,20 +96,29 @@ def login():
 
 def validate_token():
     """Validates the first token that was issued, authenticating with the current token."""
-    call("GET", f"{get_identity_url()}/auth/tokens", [200], session["token"], headers={"X-Subject-Token": session["first"]})
+    call(
+        "GET",
+        f"{get_identity_url()}/auth/tokens",
+        [200],
+        session["token"],
+        headers={"X-Subject-Token": session["first"]},
+    )
 
 
 def create_list_probe(service, path, key):
     def probe():
         if key not in call("GET", session["urls"][service] + path, [200], session["token"]).json():
             raise UnexpectedResponse(f"no {key}")
+
     return probe
 
 
 def verify_image():
     """Downloads an image and verifies that its content has not changed."""
     if "image" not in session:
-        images = call("GET", session["urls"]["image"] + "/v2/images?status=active", [200], session["token"]).json()["images"]
+        images = call("GET", session["urls"]["image"] + "/v2/images?status=active", [200], session["token"]).json()[
+            "images"
+        ]
         if not images:
             return
         session["image"] = images[0]["id"]
@@ -105,8 +134,12 @@ created_networks = []  # IDs of the networks that Neutron confirmed and that mus
 def create_network():
     """Creates a network and verifies that no confirmed network was lost. Keeps only the last three."""
     url = session["urls"]["network"] + "/v2.0/networks"
-    created_networks.append(call("POST", url, [201], session["token"], json={"network": {"name": NAME}}).json()["network"]["id"])
-    existing = {item["id"] for item in call("GET", f"{url}?name={NAME}&fields=id", [200], session["token"]).json()["networks"]}
+    created_networks.append(
+        call("POST", url, [201], session["token"], json={"network": {"name": NAME}}).json()["network"]["id"]
+    )
+    existing = {
+        item["id"] for item in call("GET", f"{url}?name={NAME}&fields=id", [200], session["token"]).json()["networks"]
+    }
     if not existing.issuperset(created_networks):
         lost = [item for item in created_networks if item not in existing]
         created_networks[:] = [item for item in created_networks if item in existing]
@@ -176,7 +209,10 @@ if "writes" in sys.argv:
     flavor = {"id": NAME, "name": NAME, "vcpus": 1, "ram": 64, "disk": 0}
     call("POST", session["urls"]["compute"] + "/flavors", [200, 409], session["token"], json={"flavor": flavor})
     # Probe less often, because writes are expensive and this script shares its CPUs with the control plane.
-    probes = [(service, interval * 4, probe) for service, interval, probe in probes] + [("network", 6, create_network), ("server", 20, create_server)]
+    probes = [(service, interval * 4, probe) for service, interval, probe in probes] + [
+        ("network", 6, create_network),
+        ("server", 20, create_server),
+    ]
 threads = [threading.Thread(target=run_probe, args=item, daemon=True) for item in probes]
 for thread in threads:
     thread.start()

@@ -3,15 +3,27 @@
 Appends one byte to /tmp/acknowledged for each committed row. At the end, prints JSON with the number of acknowledged
 rows, the number of those that are missing, the number of errors, and the longest pause between commits in seconds.
 """
-import json, os, threading, time
+
+import json
+import os
+import threading
+import time
+
 import pymysql
 
-progress = open('/tmp/acknowledged', 'ab', buffering=0)
+progress = open("/tmp/acknowledged", "ab", buffering=0)
 acknowledged, errors, pauses = [], [], []
 
 
 def connect():
-    return pymysql.connect(host=os.environ['DATABASE'], user='root', password=os.environ['PASSWORD'], connect_timeout=5, read_timeout=30, write_timeout=30)
+    return pymysql.connect(
+        host=os.environ["DATABASE"],
+        user="root",
+        password=os.environ["PASSWORD"],
+        connect_timeout=5,
+        read_timeout=30,
+        write_timeout=30,
+    )
 
 
 def connect_with_retries(attempts=100):
@@ -25,15 +37,15 @@ def connect_with_retries(attempts=100):
 
 def write(worker):
     connection, last, number = None, time.monotonic(), time.time_ns()
-    while not os.path.exists('/tmp/stop'):
+    while not os.path.exists("/tmp/stop"):
         number += 1
         try:
             connection = connection or connect()
             with connection.cursor() as cursor:
-                cursor.execute('INSERT INTO written.rows (worker, number) VALUES (%s, %s)', (worker, number))
+                cursor.execute("INSERT INTO written.rows (worker, number) VALUES (%s, %s)", (worker, number))
             connection.commit()
             acknowledged.append((worker, number))
-            progress.write(b'.')
+            progress.write(b".")
             now = time.monotonic()
             pauses.append(now - last)
             last = now
@@ -46,15 +58,27 @@ def write(worker):
 
 
 with connect_with_retries() as connection, connection.cursor() as cursor:
-    cursor.execute('CREATE DATABASE IF NOT EXISTS written')
-    cursor.execute('CREATE TABLE IF NOT EXISTS written.rows (id BIGINT PRIMARY KEY AUTO_INCREMENT, worker INT, number BIGINT)')
+    cursor.execute("CREATE DATABASE IF NOT EXISTS written")
+    cursor.execute(
+        "CREATE TABLE IF NOT EXISTS written.rows (id BIGINT PRIMARY KEY AUTO_INCREMENT, worker INT, number BIGINT)"
+    )
 workers = [threading.Thread(target=write, args=(worker,)) for worker in range(4)]
 for worker in workers:
     worker.start()
 for worker in workers:
     worker.join()
 with connect_with_retries() as connection, connection.cursor() as cursor:
-    cursor.execute('SELECT worker, number FROM written.rows')
+    cursor.execute("SELECT worker, number FROM written.rows")
     stored = set(cursor.fetchall())
 lost = [row for row in acknowledged if row not in stored]
-print(json.dumps({'acknowledged': len(acknowledged), 'lost': len(lost), 'failed': len(errors), 'longestPauseSeconds': round(max(pauses), 1)}), flush=True)
+print(
+    json.dumps(
+        {
+            "acknowledged": len(acknowledged),
+            "lost": len(lost),
+            "failed": len(errors),
+            "longestPauseSeconds": round(max(pauses), 1),
+        }
+    ),
+    flush=True,
+)
