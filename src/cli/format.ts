@@ -134,36 +134,13 @@ const recoveryMessages = {
 } as const;
 
 /** Formats the root cause, the blocked resources and the suggested action. */
-function formatDiagnosisDetails(
-  { cause, root, pod, blocks, sameCause, advice, ...diagnosis }: ResourceDiagnosis,
-  now: number,
-): string {
-  const causeChain = [
-    ...[...(cause?.chain ?? []), ...(root === undefined ? [] : [root])].map(({ kind, name }) => `${kind}/${name}`),
-    ...(pod === undefined ? [] : [`Pod/${pod.name}`]),
-    ...(pod?.unreachableNode === undefined ? [] : [`Node/${pod.unreachableNode.name}`]),
-  ];
-  const rows: [string, string | undefined][] = [
-    [
-      'Blocked by:',
-      root === undefined || causeChain.at(-1) === `${diagnosis.kind}/${diagnosis.name}`
-        ? undefined
-        : [...new Set(causeChain)].join(' → '),
-    ],
+function formatDiagnosisDetails(diagnosis: ResourceDiagnosis, now: number): string {
+  const { cause, root, pod, blocks, sameCause, advice } = diagnosis;
+  const rows: DetailRow[] = [
+    ['Blocked by:', formatCauseChain(diagnosis)],
     ['Cause:', diagnosis.message.includes(cause?.message ?? '') ? undefined : cause?.message],
-    ['Since:', root === undefined ? undefined : formatTimeWithAge(root.since, now)],
-    [
-      'Last exit:',
-      pod?.lastTermination &&
-        `${formatTimeWithAge(pod.lastTermination.at, now)}, exit code ${pod.lastTermination.exitCode}${pod.lastTermination.reason === 'OOMKilled' ? ' (out of memory)' : ''}, ${pluralize(pod.restarts, 'restart')}${pod.container === undefined ? '' : `, container ${pod.container}`}`,
-    ],
-    ['Terminating:', pod?.deletionTimestamp && formatGracePeriod(pod.deletionTimestamp, now)],
-    [
-      'Probe failure:',
-      pod?.probe &&
-        `${formatTimeWithAge(pod.probe.at, now)}, ${pluralize(pod.probe.count, 'time')}: ${pod.probe.message}`,
-    ],
-    ['Node:', pod?.unreachableNode && `Unreachable since ${formatTimeWithAge(pod.unreachableNode.since, now)}`],
+    ['Since:', root && formatTimeWithAge(root.since, now)],
+    ...(pod === undefined ? [] : podDetailRows(pod, now)),
     ['Recent change:', formatRecentChange(diagnosis, now)],
     [
       'Recovery:',
@@ -180,6 +157,42 @@ function formatDiagnosisDetails(
       ? ''
       : [`Suggested action: ${advice.description}`, ...advice.commands.map((line) => `  ${line}`)].join('\n');
   return [details, suggestion].filter((part) => part !== '').join('\n');
+}
+
+/** Returns the objects from the blocked resource to the root cause, or undefined if the resource is its own cause. */
+function formatCauseChain({
+  cause,
+  root,
+  pod,
+  ...self
+}: Pick<ResourceDiagnosis, 'kind' | 'name' | 'cause' | 'root' | 'pod'>): string | undefined {
+  if (root === undefined) return undefined;
+  const causeChain = [
+    ...[...(cause?.chain ?? []), root].map(({ kind, name }) => `${kind}/${name}`),
+    ...(pod === undefined ? [] : [`Pod/${pod.name}`]),
+    ...(pod?.unreachableNode === undefined ? [] : [`Node/${pod.unreachableNode.name}`]),
+  ];
+  return causeChain.at(-1) === `${self.kind}/${self.name}` ? undefined : [...new Set(causeChain)].join(' → ');
+}
+
+/** A label and its value. A row without a value is omitted. */
+type DetailRow = [string, string | undefined];
+
+function podDetailRows(pod: NonNullable<ResourceDiagnosis['pod']>, now: number): DetailRow[] {
+  return [
+    [
+      'Last exit:',
+      pod.lastTermination &&
+        `${formatTimeWithAge(pod.lastTermination.at, now)}, exit code ${pod.lastTermination.exitCode}${pod.lastTermination.reason === 'OOMKilled' ? ' (out of memory)' : ''}, ${pluralize(pod.restarts, 'restart')}${pod.container === undefined ? '' : `, container ${pod.container}`}`,
+    ],
+    ['Terminating:', pod.deletionTimestamp && formatGracePeriod(pod.deletionTimestamp, now)],
+    [
+      'Probe failure:',
+      pod.probe &&
+        `${formatTimeWithAge(pod.probe.at, now)}, ${pluralize(pod.probe.count, 'time')}: ${pod.probe.message}`,
+    ],
+    ['Node:', pod.unreachableNode && `Unreachable since ${formatTimeWithAge(pod.unreachableNode.since, now)}`],
+  ];
 }
 
 function formatGracePeriod(at: string, now: number): string {

@@ -1,6 +1,6 @@
 import type { KubeClient } from '../kube/client.ts';
 import { isApiError } from '../kube/errors.ts';
-import { Builtin, type ResourceType, type Workload, type Pod } from '../kube/object.ts';
+import { Builtin, type ResourceType, type Workload, type Pod, omitUndefined } from '../kube/object.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
 import { listEventsForObject } from '../runtime/controller/list-events.ts';
 import type { ResourceRef } from '../web/root-cause.ts';
@@ -36,13 +36,31 @@ export async function fetchPodReport(
 ): Promise<PodReport | undefined> {
   const pod = await findAffectedPod(client, namespace, object);
   if (pod === undefined) return undefined;
-  const { name, uid = '', deletionTimestamp } = pod.metadata;
+  const { name, deletionTimestamp } = pod.metadata;
   const container = findFailingContainer(pod);
   const { initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
   const containerStatus = [...initContainerStatuses, ...containerStatuses].find(
     (candidate) => candidate.name === container,
   );
   const termination = containerStatus?.state?.terminated ?? containerStatus?.lastState?.terminated;
+  const lastTermination = termination && {
+    at: termination.finishedAt ?? '',
+    exitCode: termination.exitCode ?? 0,
+    reason: termination.reason ?? '',
+  };
+  const probe = await findProbeFailure(client, namespace, pod);
+  const unreachableNode = await findUnreachableNode(client, pod.spec?.nodeName);
+  // A DaemonSet rollout skips lost nodes, so this Pod is not the cause.
+  if (unreachableNode !== undefined && getControllerRef(pod)?.kind === Builtin.DaemonSet.kind) return undefined;
+  return {
+    name,
+    restarts: containerStatus?.restartCount ?? 0,
+    ...omitUndefined({ deletionTimestamp, container, lastTermination, probe, unreachableNode }),
+  };
+}
+
+async function findProbeFailure(client: KubeClient, namespace: string, pod: Pod): Promise<PodReport['probe']> {
+  const { uid = '' } = pod.metadata;
   const events =
     (await ignoreMissingOrForbidden(listEventsForObject(client, { uid, namespace }, new AbortController().signal))) ??
     [];
@@ -53,26 +71,7 @@ export async function fetchPodReport(
   const probe = summarizeEvents(events).find(
     ({ reason, at }) => reason === 'Unhealthy' && !(Date.parse(at) < unreadySince - probeLagMs),
   );
-  const unreachableNode = await findUnreachableNode(client, pod.spec?.nodeName);
-  // A DaemonSet rollout skips lost nodes, so this Pod is not the cause.
-  if (unreachableNode !== undefined && getControllerRef(pod)?.kind === Builtin.DaemonSet.kind) return undefined;
-  return {
-    name,
-    ...(deletionTimestamp === undefined ? {} : { deletionTimestamp }),
-    ...(container === undefined ? {} : { container }),
-    restarts: containerStatus?.restartCount ?? 0,
-    ...(termination === undefined
-      ? {}
-      : {
-          lastTermination: {
-            at: termination.finishedAt ?? '',
-            exitCode: termination.exitCode ?? 0,
-            reason: termination.reason ?? '',
-          },
-        }),
-    ...(probe === undefined ? {} : { probe: { at: probe.at, message: probe.message, count: probe.count } }),
-    ...(unreachableNode === undefined ? {} : { unreachableNode }),
-  };
+  return probe && { at: probe.at, message: probe.message, count: probe.count };
 }
 
 async function findAffectedPod(

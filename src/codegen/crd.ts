@@ -133,7 +133,7 @@ function toSchema(schema: z.ZodObject): Schema {
  */
 function toStructuralSchema(input: Schema, path: string, bounded: boolean): Schema {
   const schema = asIntOrString(input);
-  if ('$ref' in schema || 'oneOf' in schema || 'anyOf' in schema || 'allOf' in schema) {
+  if (['$ref', 'oneOf', 'anyOf', 'allOf'].some((keyword) => keyword in schema)) {
     throw new Error(
       `${path}: a CRD schema must not contain this union or recursion. Use a single object with validation rules`,
     );
@@ -155,7 +155,7 @@ function toStructuralSchema(input: Schema, path: string, bounded: boolean): Sche
           ]),
         );
         if (Array.isArray(required) && required.length > 0) out['required'] = required;
-      } else if (typeof additionalProperties === 'object' && additionalProperties !== null) {
+      } else if (additionalProperties instanceof Object) {
         out['additionalProperties'] = toStructuralSchema(additionalProperties as Schema, `${path}.*`, bounded);
         if (bounded && out['maxProperties'] === undefined) throw new Error(`${path}: a map must have maxProperties`);
       }
@@ -166,7 +166,7 @@ function toStructuralSchema(input: Schema, path: string, bounded: boolean): Sche
       out['items'] = toStructuralSchema(items as Schema, `${path}[]`, bounded);
       break;
     case 'string':
-      if (bounded && out['maxLength'] === undefined && out['enum'] === undefined)
+      if (bounded && (out['maxLength'] ?? out['enum']) === undefined)
         throw new Error(`${path}: a string must have maxLength`);
       break;
     case 'integer':

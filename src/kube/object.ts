@@ -239,3 +239,8 @@ export const Certificate: ResourceType<Certificate> = {
   ...builtin<Certificate>('cert-manager.io', 'v1', 'Certificate', 'certificates'),
   isOptional: true,
 };
+
+/** Returns a shallow copy without the properties that are undefined. */
+export function omitUndefined<T extends object>(object: T): { [K in keyof T]?: Exclude<T[K], undefined> } {
+  return Object.fromEntries(Object.entries(object).filter(([, value]) => value !== undefined)) as never;
+}

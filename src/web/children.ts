@@ -69,16 +69,8 @@ function summarizeStatus(object: KubeObject): HealthAndMessage | undefined {
 }
 
 function summarizePod({ status = {} }: CachedPod): HealthAndMessage {
-  for (const container of [...(status.initContainerStatuses ?? []), ...(status.containerStatuses ?? [])]) {
-    const { waiting, terminated } = container.state ?? {};
-    if (waiting?.reason !== undefined && !startupWaitReasons.has(waiting.reason))
-      return [
-        'failed',
-        `Container ${container.name} is waiting: ${waiting.reason}${waiting.message === undefined ? '' : `: ${waiting.message}`}`,
-      ];
-    if ((terminated?.exitCode ?? 0) !== 0)
-      return ['failed', `Container ${container.name} exited with code ${terminated?.exitCode}`];
-  }
+  const containerFailure = describeContainerFailure({ status });
+  if (containerFailure !== undefined) return containerFailure;
   const unscheduled = status.conditions?.find(({ type, status }) => type === 'PodScheduled' && status === 'False');
   if (unscheduled !== undefined) return ['active', `Not scheduled: ${unscheduled.message ?? unscheduled.reason ?? ''}`];
   if (status.phase === 'Failed') return ['failed', status.message ?? status.reason ?? 'Failed'];
@@ -91,6 +83,20 @@ function summarizePod({ status = {} }: CachedPod): HealthAndMessage {
     isReady ? 'done' : 'active',
     `${status.phase ?? 'Pending'}, ${ready}/${containers.length} ready${restarts > 0 ? `, ${restarts} restarts` : ''}`,
   ];
+}
+
+function describeContainerFailure({ status = {} }: Pick<CachedPod, 'status'>): HealthAndMessage | undefined {
+  for (const container of [...(status.initContainerStatuses ?? []), ...(status.containerStatuses ?? [])]) {
+    const { waiting, terminated } = container.state ?? {};
+    if (waiting?.reason !== undefined && !startupWaitReasons.has(waiting.reason))
+      return [
+        'failed',
+        `Container ${container.name} is waiting: ${waiting.reason}${waiting.message === undefined ? '' : `: ${waiting.message}`}`,
+      ];
+    if ((terminated?.exitCode ?? 0) !== 0)
+      return ['failed', `Container ${container.name} exited with code ${terminated?.exitCode}`];
+  }
+  return undefined;
 }
 
 function summarizeJob({ status = {} }: CachedJob): HealthAndMessage {

@@ -1,10 +1,14 @@
 import { z } from 'zod';
-import type { KubeObject, Condition } from '../kube/object.ts';
+import { type KubeObject, type Condition, omitUndefined } from '../kube/object.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
 import { blockerCategories, type BlockerCategory } from '../machines/engine/status/blocker-category.ts';
-import { readStoredStatus, type StoredResource } from '../machines/engine/status/stored-status.ts';
+import {
+  readStoredStatus,
+  type StoredResource,
+  type CustomResourceStatus,
+} from '../machines/engine/status/stored-status.ts';
 import { findLastSpecWrite } from './history/managed-fields.ts';
 import { formatResourceKey } from './keys.ts';
 import { healthValues, type ResourceHealth } from './health.ts';
@@ -62,59 +66,70 @@ export type ResourceSummary = z.infer<typeof ResourceSummary>;
 export function summarizeResource(kind: KindDefinition, cr: StoredResource, now?: number): ResourceSummary {
   const status = readStoredStatus(cr);
   const { metadata } = cr;
-  const conditions = status?.conditions ?? readRawConditions(cr);
-  const storedReady = conditions.find(({ type }) => type === 'Ready');
-  // The status predates the deletion if the operator has not reconciled the resource since.
-  const isStale = metadata.deletionTimestamp !== undefined && storedReady?.status === 'True';
-  const ready = isStale ? ({ ...storedReady, status: 'False', reason: 'Deleting' } as const) : storedReady;
-  const stalled = conditions.some(({ type, status }) => type === 'Stalled' && status === 'True');
-  const failures = Math.max(0, ...Object.values(status?.machine.attempts ?? {}).map(({ failures }) => failures));
+  const { ready, available, stalled, readyGeneration, reason } = summarizeConditions(cr, status);
+  const { machine, cause, waitingFor, observedGeneration = 0 }: Partial<CustomResourceStatus> = status ?? {};
+  const { state, attempts = {}, retryAt }: Partial<CustomResourceStatus['machine']> = machine ?? {};
+  const failures = Math.max(0, ...Object.values(attempts).map(({ failures }) => failures));
   const paused = metadata.annotations?.[Annotation.paused] === 'true';
-  const waitingFor =
-    status?.waitingFor ??
-    asString(cr.status?.waitingFor) ??
-    (metadata.deletionTimestamp === undefined ? undefined : 'The resource is being deleted');
-  const retryAt = status?.machine.retryAt;
-  // The state can remain Ready after a component fails. In that case, report when the Ready condition changed.
-  const degradedConditions = status?.machine.state === 'Ready' && ready?.status === 'False' ? status.conditions : [];
-  const since = degradedConditions.find(({ type }) => type === 'Ready')?.lastTransitionTime ?? status?.machine.since;
-  const reconciledGeneration = Math.max(status?.observedGeneration ?? 0, ready?.observedGeneration ?? 0);
+  const reconciledGeneration = Math.max(observedGeneration, readyGeneration);
   const isReconcileOverdue =
     now !== undefined && now - (unreconciledSince(cr, reconciledGeneration) ?? Infinity) > reconcileGracePeriodMs;
-  const available = conditions.find(({ type }) => type === 'Available')?.status ?? 'Unknown';
   const controllerRef = getControllerRef(cr);
-  const { needs, reason } = status?.cause ?? {};
   // A degraded resource that is also unavailable counts as failing, regardless of `cause.needs`.
-  const isDown = reason === 'Degraded' && available !== 'True';
-  const health = computeHealth({
-    ready: ready?.status === 'True',
-    needs: isDown ? 'Retry' : needs,
-    stalled,
-    failures,
-    paused,
-  });
+  const needs = cause?.reason === 'Degraded' && available !== 'True' ? 'Retry' : cause?.needs;
   return {
     kind: kind.declaration.kind,
     namespace: metadata.namespace ?? '',
     name: metadata.name,
     uid: metadata.uid ?? '',
-    health: isReconcileOverdue ? 'unknown' : health,
-    state: status?.machine.state ?? 'Pending',
-    ...(since === undefined ? {} : { since }),
-    ready: ready?.status ?? 'Unknown',
+    health: isReconcileOverdue
+      ? 'unknown'
+      : computeHealth({ ready: ready === 'True', needs, stalled, failures, paused }),
+    state: state ?? 'Pending',
+    ready,
     available,
-    reason: ready?.reason ?? 'NotSeen',
-    ...(waitingFor === undefined ? {} : { waitingFor }),
-    ...(status?.cause === undefined ? {} : { cause: status.cause }),
+    reason,
     stalled,
     paused,
     failures,
-    ...(retryAt === undefined ? {} : { retryAt }),
     generation: metadata.generation ?? 0,
     observedGeneration: reconciledGeneration,
-    ...(metadata.creationTimestamp === undefined ? {} : { created: metadata.creationTimestamp }),
-    ...(controllerRef === undefined ? {} : { owner: { kind: controllerRef.kind, name: controllerRef.name } }),
+    ...omitUndefined({
+      since: status && stateSince(status, ready),
+      waitingFor: waitingFor ?? readWaitingFor(cr),
+      cause,
+      retryAt,
+      created: metadata.creationTimestamp,
+      owner: controllerRef && { kind: controllerRef.kind, name: controllerRef.name },
+    }),
   };
+}
+
+function summarizeConditions(cr: StoredResource, status: CustomResourceStatus | undefined) {
+  const conditions = status?.conditions ?? readRawConditions(cr);
+  const storedReady = conditions.find(({ type }) => type === 'Ready');
+  // The status predates the deletion if the operator has not reconciled the resource since.
+  const isStale = cr.metadata.deletionTimestamp !== undefined && storedReady?.status === 'True';
+  const ready = isStale ? ({ ...storedReady, status: 'False', reason: 'Deleting' } as const) : storedReady;
+  return {
+    ready: ready?.status ?? 'Unknown',
+    reason: ready?.reason ?? 'NotSeen',
+    readyGeneration: ready?.observedGeneration ?? 0,
+    available: conditions.find(({ type }) => type === 'Available')?.status ?? 'Unknown',
+    stalled: conditions.some(({ type, status }) => type === 'Stalled' && status === 'True'),
+  };
+}
+
+/** The state can remain Ready after a component fails. In that case, returns when the Ready condition changed. */
+function stateSince({ machine, conditions }: CustomResourceStatus, ready: ResourceSummary['ready']): string {
+  const isDegraded = machine.state === 'Ready' && ready === 'False';
+  return conditions.find(({ type }) => isDegraded && type === 'Ready')?.lastTransitionTime ?? machine.since;
+}
+
+/** Reads the raw status, because a resource with an invalid spec has this field but no state machine. */
+function readWaitingFor(cr: StoredResource): string | undefined {
+  const stored = asString(cr.status?.waitingFor);
+  return stored ?? (cr.metadata.deletionTimestamp === undefined ? undefined : 'The resource is being deleted');
 }
 
 /** Time within which a running operator is expected to reconcile a spec change. */

@@ -8,6 +8,7 @@ import {
   type Wire,
   type Pod,
   type Secret,
+  omitUndefined,
 } from '../../kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from '../../machines/engine/annotations.ts';
 import { CertificateSecretID } from '../../machines/engine/certificates.ts';
@@ -185,8 +186,7 @@ function trimSecret(secret: KubeObject & Pick<Secret, 'data'>, digest: KeyedDige
     ),
     ...(invalidKeys.length === 0 ? {} : { invalidKeys }),
     ...(hasCertificates ? { certificates: parseTlsSecretData(data) } : {}),
-    ...(certificateIDs === undefined ? {} : { certificateIDs }),
-    ...(externalWriteTime === undefined ? {} : { externallyModifiedAt: externalWriteTime.slice(0, 32) }),
+    ...omitUndefined({ certificateIDs, externallyModifiedAt: externalWriteTime?.slice(0, 32) }),
     ...(isManaged && hasRestoredCheckpoint(secret) ? { hasRestoredCheckpoint: true } : {}),
   };
 }

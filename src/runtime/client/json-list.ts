@@ -29,9 +29,8 @@ export async function readJsonList(
     for (let index = 0; index < chunk.length; index++) {
       const byte = chunk[index];
       if (isInString) {
-        if (isEscaped) isEscaped = false;
-        else if (byte === BACKSLASH) isEscaped = true;
-        else if (byte === QUOTE) isInString = false;
+        isInString = isEscaped || byte !== QUOTE;
+        isEscaped = !isEscaped && byte === BACKSLASH;
       } else if (byte === QUOTE) {
         isInString = true;
       } else if (byte === OPEN_BRACE || byte === OPEN_BRACKET) {
@@ -43,12 +42,12 @@ export async function readJsonList(
         if (isInList && depth === 3) start = index;
       } else if (byte === CLOSE_BRACE || byte === CLOSE_BRACKET) {
         depth--;
-        if (isInList && depth === 2) {
+        if (!isInList) continue;
+        if (depth === 2) {
           element.push(chunk.subarray(start, index + 1));
           onElement(parse(element));
           element = [];
-        }
-        if (isInList && depth === 1) {
+        } else if (depth === 1) {
           isInList = false;
           start = index;
         }

@@ -51,10 +51,7 @@ function outageEvents(
   { outages = [], state }: CustomResourceStatus,
 ): StatusEvents {
   const [previous, latest] = [before?.outages?.at(-1), outages.at(-1)];
-  const isUnchanged =
-    previous?.startTime === latest?.startTime &&
-    previous?.endTime === latest?.endTime &&
-    previous?.count === latest?.count;
+  const isUnchanged = (['startTime', 'endTime', 'count'] as const).every((key) => previous?.[key] === latest?.[key]);
   if (latest === undefined || (isUnchanged && !(state === 'Ready' && endedWhileDegraded(before, latest))))
     return { transitions: [], events: [] };
   const { startTime, endTime, reason, message, kind, name } = latest;

@@ -3,12 +3,13 @@ import { classifyError, isApiError } from '../../kube/errors.ts';
 import type { Checkpoint } from '../../machines/engine/checkpoint.ts';
 import { signCompletedImages } from '../../machines/engine/completed-images.ts';
 import { nextOutageCheckTime, buildStatus } from '../../machines/engine/status/status.ts';
-import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
+import { readStoredStatus, type CustomResourceStatus } from '../../machines/engine/status/stored-status.ts';
 import { isCachedResourceCurrent } from './live-reads.ts';
 import type { ReconcileEvaluation } from './evaluate.ts';
 import { eventsForStatusChange } from './status-events.ts';
 import { isMessageOnlyChange } from './status-rate-limiter.ts';
 import type { ReconcileResult, ReconcileState } from './reconcile-state.ts';
+import type { KubeObject } from '../../kube/object.ts';
 
 /**
  * Returns the number of consecutive retries before an error appears in the status: 4 for conflicts, which covers about
@@ -60,14 +61,7 @@ export async function updateStatus(
     return { result: 'failed', error, terminal: false };
   }
   // If the write was delayed, a later reconcile emits these Events.
-  if (delayMs === 0) {
-    const statusEvents = eventsForStatusChange(kind, readStoredStatus(cr), status, transitions);
-    statusEvents.transitions.forEach((transition) => context.onTransition(kind, cr, transition));
-    for (const event of statusEvents.events) {
-      recorder.record(cr, event, 'Transition');
-      if (event.type === 'Warning') context.onWarning(cr, event);
-    }
-  }
+  if (delayMs === 0) reportStatusChange(state, cr, status);
   for (const event of state.events.values()) recorder.record(cr, event, 'Observe');
   if (lastError !== undefined) {
     const errorClass = classifyError(lastError);
@@ -75,16 +69,30 @@ export async function updateStatus(
     if (failure !== undefined) recorder.record(cr, { type: 'Warning', ...failure }, 'Reconcile');
     return { result: 'failed', error: lastError, terminal: errorClass === 'terminal' };
   }
-  const diagnosisDelayMs = context.podEventDiagnoser.waitMs(key);
   const requeueDelaysMs = [
-    ...(outageRecordTime === undefined ? [] : [Math.max(0, outageRecordTime - clock.now())]),
-    ...(diagnosisDelayMs === undefined ? [] : [diagnosisDelayMs]),
-    ...(delayMs === 0 ? [] : [delayMs]),
-    ...(observed.requeueAt === undefined ? [] : [Math.max(0, observed.requeueAt - clock.now())]),
-  ];
+    ...[outageRecordTime, observed.requeueAt].flatMap((time) =>
+      time === undefined ? [] : Math.max(0, time - clock.now()),
+    ),
+    context.podEventDiagnoser.waitMs(key),
+    delayMs === 0 ? undefined : delayMs,
+  ].filter((ms) => ms !== undefined);
   return requeueDelaysMs.length === 0
     ? { result: 'done' }
     : { result: 'done', requeueAfterMs: Math.min(...requeueDelaysMs) };
+}
+
+/** Logs the transitions and records the Events that a new status implies. */
+function reportStatusChange(
+  { context, kind, transitions }: ReconcileState,
+  cr: KubeObject,
+  status: CustomResourceStatus,
+): void {
+  const statusEvents = eventsForStatusChange(kind, readStoredStatus(cr), status, transitions);
+  statusEvents.transitions.forEach((transition) => context.onTransition(kind, cr, transition));
+  for (const event of statusEvents.events) {
+    context.recorder.record(cr, event, 'Transition');
+    if (event.type === 'Warning') context.onWarning(cr, event);
+  }
 }
 
 /** Counts consecutive transient errors. Returns true while the count is within `maxSilentRetries`. */

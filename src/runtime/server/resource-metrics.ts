@@ -75,14 +75,15 @@ export function renderResourceMetrics(
       const state = status?.state.split('.')[0] ?? 'Pending';
       states.set(state, (states.get(state) ?? 0) + 1);
       const resource = `kind="${kind}",namespace="${namespace}",name="${name}"`;
-      let unavailableSince = now;
-      for (const { type, status: conditionStatus, lastTransitionTime } of status?.conditions ?? []) {
+      const conditions = status?.conditions ?? [];
+      const outage = conditions.find((condition) => condition.type === 'Available' && condition.status === 'False');
+      const unavailableSince =
+        outage !== undefined && state === 'Degraded' ? Date.parse(outage.lastTransitionTime) : now;
+      for (const { type, status: conditionStatus } of conditions) {
         if (!conditionTypesInMetrics.has(type)) continue;
         lines.openstack_operator_resource_condition.push(
           `{${resource},condition="${type}"} ${conditionStatus === 'True' ? 1 : 0}`,
         );
-        if (type === 'Available' && conditionStatus === 'False' && state === 'Degraded')
-          unavailableSince = Date.parse(lastTransitionTime);
       }
       lines.openstack_operator_resource_unavailable_seconds.push(
         `{${resource}} ${Math.max(0, now - unavailableSince) / 1000}`,

@@ -275,26 +275,8 @@ export class SandboxApi {
     const { type } = served;
     assertTypeMatches(type, input);
     const object = decodeRequestObject(served, input, undefined, write);
-    const { generateName, ...meta } = object.metadata as KubeObject['metadata'] & { generateName?: string };
-    const isNamed = Boolean(meta.name) || !generateName;
-    const name = isNamed ? meta.name : generateName + this.generateNameSuffix();
-    this.#checkNamespace(type, name, meta.namespace);
-    // The real API server checks only the `create` verb, so a server-side apply can still create the object.
-    if (served.custom && config === undefined && this.#isCrdTerminating(type)) throw crdTerminatingError();
-    if (meta.resourceVersion && config === undefined) {
-      throw internalServerError('resourceVersion should not be set on objects to be created');
-    }
-    if (!name) throw invalidFieldError(type, '', 'metadata.name', 'Required value: name or generateName is required');
-    for (const hook of this.admissionHooks) hook(type, name);
-    const { deletionTimestamp, deletionGracePeriodSeconds, managedFields, generation, resourceVersion, ...rest } = meta;
-    object.metadata = {
-      ...rest,
-      name,
-      ...(generateName === undefined ? {} : { generateName }),
-      uid: `00000000-0000-4000-8000-${(++this.#serial).toString(16).padStart(12, '0')}`,
-      creationTimestamp: formatTimestamp(this.clock.now()),
-      ...(served.hasGeneration ? { generation: 1 } : {}),
-    };
+    object.metadata = this.#newObjectMetadata(served, object, config !== undefined);
+    const { name } = object.metadata;
     if (served.hasStatus) delete object['status'];
     const defaulted = served.custom
       ? validateDecodedCustomResource(served, object, undefined, undefined, write)
@@ -305,7 +287,7 @@ export class SandboxApi {
       rejectUnsupportedFeatures(type, admitted);
       if (type.kind === 'CustomResourceDefinition') assertCrdSchemasSupported(admitted);
     }
-    const existing = this.store.get(type, storageKeyFor(type, { ...meta, name }));
+    const existing = this.store.get(type, storageKeyFor(type, object.metadata));
     if (existing !== undefined) {
       throw alreadyExistsError(qualifiedResourceName(type), name, existing.metadata.deletionTimestamp !== undefined);
     }
@@ -324,6 +306,31 @@ export class SandboxApi {
     return stored;
   }
 
+  /** Admits the name and namespace of a new object, and returns its metadata with the fields that the server sets. */
+  #newObjectMetadata(served: ServedResourceType, object: KubeObject, isApply: boolean): KubeObject['metadata'] {
+    const { type } = served;
+    const { generateName, ...meta } = object.metadata as KubeObject['metadata'] & { generateName?: string };
+    const isNamed = Boolean(meta.name) || !generateName;
+    const name = isNamed ? meta.name : generateName + this.generateNameSuffix();
+    this.#checkNamespace(type, name, meta.namespace);
+    // The real API server checks only the `create` verb, so a server-side apply can still create the object.
+    if (served.custom && !isApply && this.#isCrdTerminating(type)) throw crdTerminatingError();
+    if (meta.resourceVersion && !isApply) {
+      throw internalServerError('resourceVersion should not be set on objects to be created');
+    }
+    if (!name) throw invalidFieldError(type, '', 'metadata.name', 'Required value: name or generateName is required');
+    for (const hook of this.admissionHooks) hook(type, name);
+    const { deletionTimestamp, deletionGracePeriodSeconds, managedFields, generation, resourceVersion, ...rest } = meta;
+    return {
+      ...rest,
+      name,
+      ...(generateName === undefined ? {} : { generateName }),
+      uid: `00000000-0000-4000-8000-${(++this.#serial).toString(16).padStart(12, '0')}`,
+      creationTimestamp: formatTimestamp(this.clock.now()),
+      ...(served.hasGeneration ? { generation: 1 } : {}),
+    };
+  }
+
   #update(
     served: ServedResourceType,
     live: KubeObject,
@@ -340,13 +347,7 @@ export class SandboxApi {
       decodeRequestObject(served, candidate, live, { ...write, isApplied: applied !== undefined }),
     );
     next = { ...next, apiVersion: live.apiVersion, kind: live.kind, metadata: mergeWritableMetadata(live, next) };
-    if (served.custom) next = validateDecodedCustomResource(served, shareUnchanged(live, next), live, status, write);
-    else if (status !== undefined) next = withStatus(live, next['status']);
-    else {
-      if (served.hasStatus) next = withStatus(next, live['status']);
-      next = admitUpdate(type, live, next);
-    }
-    next = shareUnchanged(live, next);
+    next = shareUnchanged(live, prepareUpdate(served, live, next, status, write));
     if (next !== live && status === undefined) this.#validateChange(served, live, next);
     const ownership = applied?.ownership ?? this.#ownershipBeforeUpdate(served, live, candidate, write);
     const writer = writerOf(type, write, applied === undefined ? 'Update' : 'Apply');
@@ -358,16 +359,27 @@ export class SandboxApi {
     }
     next = withManagedFields(next, ownership);
     if (next === live || (applied !== undefined && isEqualIgnoringManagedFieldsTimes(live, next))) return live;
-    if (write.dryRun === true) return deepFreeze(next);
+    return this.#commitUpdate(served, live, next, ownership, write);
+  }
+
+  /** Stores an updated object, or removes it if the update completes its deletion. */
+  #commitUpdate(
+    served: ServedResourceType,
+    live: KubeObject,
+    next: KubeObject,
+    ownership: ManagedFieldsTracker,
+    { dryRun }: SandboxWriteOptions,
+  ): KubeObject {
+    if (dryRun === true) return deepFreeze(next);
     this.#ownership.set(live.metadata.uid ?? '', ownership);
     if (canRemoveFromStorage(next)) {
       // The DELETED watch event carries the object as it was before this update.
       this.#remove(served, live);
       return deepFreeze(next);
     }
-    next = this.store.put(type, next);
-    if (type.kind === 'CustomResourceDefinition') this.registry.register(next);
-    return next;
+    const stored = this.store.put(served.type, next);
+    if (served.type.kind === 'CustomResourceDefinition') this.registry.register(stored);
+    return stored;
   }
 
   #validateChange({ type, custom }: ServedResourceType, live: KubeObject, next: KubeObject): void {
@@ -456,4 +468,17 @@ function withManagedFields(object: KubeObject, { entries }: ManagedFieldsTracker
   if (entries.length === 0) return managedFields === undefined ? object : { ...object, metadata: rest };
   if (managedFields === entries || isJsonEqual(managedFields, entries)) return object;
   return { ...object, metadata: { ...rest, managedFields: entries as object[] } };
+}
+
+/** Validates and admits an update. A write to the status changes only the status, and any other write leaves it alone. */
+function prepareUpdate(
+  served: ServedResourceType,
+  live: KubeObject,
+  next: KubeObject,
+  subresource: 'status' | undefined,
+  write: SandboxWriteOptions,
+): KubeObject {
+  if (served.custom) return validateDecodedCustomResource(served, shareUnchanged(live, next), live, subresource, write);
+  if (subresource !== undefined) return withStatus(live, next['status']);
+  return admitUpdate(served.type, live, served.hasStatus ? withStatus(next, live['status']) : next);
 }

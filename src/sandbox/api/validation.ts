@@ -20,21 +20,7 @@ export function validateBuiltInObject(type: ResourceType, object: KubeObject, ol
     old === undefined ? newObjectMetadataErrors(type, object) : validateBuiltInMetadata(object.metadata, old.metadata);
   if (metadataErrors.length > 0) throw fieldErrorsToApiError(type, name, metadataErrors);
   const spec = recordAt(object, 'spec');
-  if (WORKLOAD_KINDS.has(type.kind)) {
-    const template = recordAt(spec, 'template');
-    if (spec['selector'] === undefined) reject('spec.selector', 'Required value');
-    if (!matchesLabelSelector({ metadata: template['metadata'] ?? {} } as KubeObject, spec['selector'])) {
-      const labels = JSON.stringify(recordAt(template, 'metadata')['labels'] ?? {});
-      reject(
-        'spec.template.metadata.labels',
-        `Invalid value: ${labels}: \`selector\` does not match template \`labels\``,
-      );
-    }
-    const policy = recordAt(template, 'spec')['restartPolicy'];
-    if (policy !== 'Always') {
-      reject('spec.template.spec.restartPolicy', `Unsupported value: "${String(policy)}": supported values: "Always"`);
-    }
-  }
+  if (WORKLOAD_KINDS.has(type.kind)) validateWorkloadTemplate(spec, reject);
   if (type.kind === 'DaemonSet') validateUpdateStrategy(recordAt(spec, 'updateStrategy'), reject);
   if (type.kind === 'Job' && recordAt(spec, 'template', 'spec')['restartPolicy'] === 'Always') {
     reject('spec.template.spec.restartPolicy', 'Required value: valid values: "OnFailure", "Never"');
@@ -52,6 +38,22 @@ export function validateBuiltInObject(type: ResourceType, object: KubeObject, ol
       const claims = recordsAt(spec, 'volumeClaimTemplates').map(({ metadata }) => recordAt(metadata)['name']);
       validatePod(recordAt(spec, 'template', 'spec'), 'spec.template.spec', reject, claims);
     }
+  }
+}
+
+function validateWorkloadTemplate(spec: JsonObject, reject: (field: string, message: string) => never): void {
+  const template = recordAt(spec, 'template');
+  if (spec['selector'] === undefined) reject('spec.selector', 'Required value');
+  if (!matchesLabelSelector({ metadata: template['metadata'] ?? {} } as KubeObject, spec['selector'])) {
+    const labels = JSON.stringify(recordAt(template, 'metadata')['labels'] ?? {});
+    reject(
+      'spec.template.metadata.labels',
+      `Invalid value: ${labels}: \`selector\` does not match template \`labels\``,
+    );
+  }
+  const policy = recordAt(template, 'spec')['restartPolicy'];
+  if (policy !== 'Always') {
+    reject('spec.template.spec.restartPolicy', `Unsupported value: "${String(policy)}": supported values: "Always"`);
   }
 }
 

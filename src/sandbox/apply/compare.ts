@@ -49,18 +49,29 @@ function collectDiff(
       else diffChild(before[key], after[key], inner, changed, removed, path);
     }
   } else if (topology.atomic !== true && Array.isArray(before) && Array.isArray(after) && isAssociativeList(topology)) {
-    const itemsBefore = indexListItemsByKey(before, topology);
-    const itemsAfter = indexListItemsByKey(after, topology);
-    const inner = topology.items ?? {};
-    for (const [key, item] of itemsBefore)
-      if (!itemsAfter.has(key)) addPathAndDescendants(item, inner, getOrCreateChildFieldSet(removed, key));
-    for (const [key, item] of itemsAfter) {
-      if (!itemsBefore.has(key)) addPathAndDescendants(item, inner, getOrCreateChildFieldSet(changed, key));
-      else diffChild(itemsBefore.get(key), item, inner, changed, removed, key);
-    }
+    collectListDiff(before, after, topology, changed, removed);
   } else if (!isSameLeaf(before, after)) {
     changed.owned = true;
     addDescendantPaths(before, topology, removed);
+  }
+}
+
+/** Compares two associative lists by the keys of their items. */
+function collectListDiff(
+  before: unknown[],
+  after: unknown[],
+  topology: MergeTopology,
+  changed: FieldSet,
+  removed: FieldSet,
+): void {
+  const itemsBefore = indexListItemsByKey(before, topology);
+  const itemsAfter = indexListItemsByKey(after, topology);
+  const inner = topology.items ?? {};
+  for (const [key, item] of itemsBefore)
+    if (!itemsAfter.has(key)) addPathAndDescendants(item, inner, getOrCreateChildFieldSet(removed, key));
+  for (const [key, item] of itemsAfter) {
+    if (!itemsBefore.has(key)) addPathAndDescendants(item, inner, getOrCreateChildFieldSet(changed, key));
+    else diffChild(itemsBefore.get(key), item, inner, changed, removed, key);
   }
 }
 

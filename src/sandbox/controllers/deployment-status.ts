@@ -66,10 +66,8 @@ export function writeDeploymentStatus(
   if (isNew !== undefined && !isComplete) {
     const subject = live === undefined ? `Deployment "${deployment.metadata.name}"` : `ReplicaSet "${name}"`;
     if (
-      counts.updatedReplicas === desired &&
-      counts.replicas === desired &&
-      available === desired &&
-      live !== undefined
+      live !== undefined &&
+      [counts.updatedReplicas, counts.replicas, available].every((count) => count === desired)
     ) {
       setCondition('Progressing', 'True', 'NewReplicaSetAvailable', `${subject} has successfully progressed.`);
     } else if (hasProgressed(old, counts)) {

@@ -74,19 +74,19 @@ export async function handleResourceRequest(api: SandboxApi, call: ResourceReque
   const isList = name === undefined && !isTrueQueryValue(call.query.get('watch'));
   const form = negotiateResponseFormat(call.accept, isList, resolved.served.custom);
   const context: RequestContext = { api, ...resolved, call, form };
-  if (subresource === 'scale') return handleScale(context, refOf(target, name ?? ''));
-  if (subresource === 'eviction' && resolved.served.type.kind === 'Pod')
-    return handleEviction(context, refOf(target, name ?? ''));
+  const ref = refOf(target, name ?? '');
+  if (subresource === 'scale') return handleScale(context, ref);
+  if (subresource === 'eviction' && resolved.served.type.kind === 'Pod') return handleEviction(context, ref);
   if (subresource === 'status' && !resolved.served.hasStatus) {
     throw resolved.served.custom
-      ? notFoundError(qualifiedResourceName(resolved.requestedType), name ?? '')
+      ? notFoundError(qualifiedResourceName(resolved.requestedType), ref.name)
       : resourceNotServedError();
   }
   if (subresource === 'log' && method === 'GET' && resolved.served.type.kind === 'Pod')
     return {
       code: 200,
       body: {},
-      text: simulatedContainerLog(api.get(resolved.served.type, refOf(target, name ?? '')), call.query),
+      text: simulatedContainerLog(api.get(resolved.served.type, ref), call.query),
     };
   if (subresource !== undefined && subresource !== 'status') {
     const hint = STREAMING_SUBRESOURCES.has(subresource)
@@ -95,6 +95,12 @@ export async function handleResourceRequest(api: SandboxApi, call: ResourceReque
     throw notEmulatedError(`the subresource ${subresource} of ${qualifiedResourceName(resolved.requestedType)}${hint}`);
   }
   if (!isMethodAllowed(context)) throw methodNotAllowedError();
+  return dispatchMethod(context);
+}
+
+function dispatchMethod(context: RequestContext): ResourceResponse | Promise<ResourceResponse> {
+  const { target, method } = context.call;
+  const { name } = target;
   switch (method) {
     case 'GET':
     case 'HEAD':

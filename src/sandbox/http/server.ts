@@ -63,45 +63,66 @@ async function routeRequest(
   if (rejectionReason !== undefined) throw new StatusError('Forbidden', rejectionReason, 403);
   const { pathname, searchParams } = new URL(request.url ?? '/', 'http://sandbox');
   const path = pathname.length > 1 ? pathname.replace(/\/$/, '') : pathname;
-  const accept = request.headers.accept;
+  const { accept = '' } = request.headers;
+  const method = request.method ?? 'GET';
   const { registry } = world.api;
-  const isRead = request.method === 'GET' || request.method === 'HEAD';
-  if (isRead && HEALTH_PATHS.has(path)) return sendText(response, 200, 'ok');
-  const discovery = isRead ? buildDiscoveryResponse(path, accept ?? '', registry.all()) : undefined;
-  if (discovery !== undefined) return sendJson(response, 200, discovery.body, discovery.contentType);
-  if (isRead && path === '/openapi/v2') {
-    // Serve an empty document. kubectl reads OpenAPI v2 only to validate the items of a List, and leaves validation to
-    // the server for kinds that are missing from it.
-    response.writeHead(200, { 'content-type': 'application/com.github.proto-openapi.spec.v2.v1.0+protobuf' }).end();
-    return;
-  }
-  if (isRead && path.startsWith('/openapi/')) {
-    // Imported lazily, because it reads the schemas of built-in kinds from a large library.
-    const { getOpenApiDocument } = await import('./openapi/openapi.ts');
-    const document = await getOpenApiDocument(path, registry.all());
-    if (document !== undefined) return sendJson(response, 200, document);
-  }
-  const review = handleSelfSubjectReview(request.method ?? 'GET', path);
+  const isRead = isReadRequest(request);
+  if (isRead && (await serveMetadata(world, path, accept, response))) return;
+  const review = handleSelfSubjectReview(method, path);
   if (review !== undefined) return sendJson(response, 201, review);
-  const faultApiResponse = handleFaultApiRequest(world.faults, request.method ?? 'GET', path);
+  const faultApiResponse = handleFaultApiRequest(world.faults, method, path);
   if (faultApiResponse !== undefined) return sendJson(response, 200, faultApiResponse);
   const target = parseResourcePath(path);
   if (target === undefined || !registry.all().some(({ type }) => type.group === target.group)) {
-    if (!isRead && buildDiscoveryResponse(path, accept ?? '', registry.all()) !== undefined)
-      throw methodNotAllowedError();
+    if (!isRead && buildDiscoveryResponse(path, accept, registry.all()) !== undefined) throw methodNotAllowedError();
     const unsupportedError = target && unsupportedKindError(target);
     if (unsupportedError !== undefined) throw unsupportedError;
     return sendText(response, 404, '404 page not found\n');
   }
+  return serveResource(world, target, searchParams, request, response);
+}
+
+const isReadRequest = ({ method }: IncomingMessage): boolean => method === 'GET' || method === 'HEAD';
+
+/** Serves the health, discovery and OpenAPI paths. Returns false if the path is none of them. */
+async function serveMetadata(
+  { api: { registry } }: SimulatedCluster,
+  path: string,
+  accept: string,
+  response: ServerResponse,
+): Promise<boolean> {
+  const discovery = buildDiscoveryResponse(path, accept, registry.all());
+  if (HEALTH_PATHS.has(path)) sendText(response, 200, 'ok');
+  else if (discovery !== undefined) sendJson(response, 200, discovery.body, discovery.contentType);
+  else if (path === '/openapi/v2') {
+    // Serve an empty document. kubectl reads OpenAPI v2 only to validate the items of a List, and leaves validation to
+    // the server for kinds that are missing from it.
+    response.writeHead(200, { 'content-type': 'application/com.github.proto-openapi.spec.v2.v1.0+protobuf' }).end();
+  } else if (path.startsWith('/openapi/')) {
+    // Imported lazily, because it reads the schemas of built-in kinds from a large library.
+    const { getOpenApiDocument } = await import('./openapi/openapi.ts');
+    const document = await getOpenApiDocument(path, registry.all());
+    if (document !== undefined) sendJson(response, 200, document);
+  }
+  return response.headersSent;
+}
+
+async function serveResource(
+  world: SimulatedCluster,
+  target: ResourceRequest['target'],
+  query: URLSearchParams,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
   const disconnected = new AbortController();
   response.once('close', () => disconnected.abort());
   const warnings: string[] = [];
-  const body = isRead ? undefined : await readRequestBody(request);
+  const body = isReadRequest(request) ? undefined : await readRequestBody(request);
   const call: ResourceRequest = {
     method: request.method ?? 'GET',
     target,
-    query: searchParams,
-    accept,
+    query,
+    accept: request.headers.accept,
     contentType: body?.contentType,
     userAgent: request.headers['user-agent'],
     body: body?.text ?? '',

@@ -207,7 +207,10 @@ export class Kubelet {
     ) {
       this.#start(pod, container, now, isInit);
     }
-    if (container.state !== 'running') return;
+    if (container.state === 'running') this.#advanceRunningContainer(pod, container, now, isInit);
+  }
+
+  #advanceRunningContainer(pod: KubeObject, container: SimulatedContainer, now: number, isInit: boolean): void {
     if (container.readyAt !== undefined && container.readyAt <= now) container.ready = true;
     if (container.exitsAt === undefined || container.exitsAt > now) return;
     const { crash, exitCode } = container.behavior;

@@ -18,6 +18,10 @@ export function validateSchemaNumber(
     const formatText = format === '' ? '(default format)' : `with format ${format}`;
     errors.addWithoutPath(`Checked value must be of type ${type} ${formatText} in ${name}`);
   }
+  validateBounds(value, bounds, name, errors);
+}
+
+function validateBounds(value: number, bounds: SchemaNode['bounds'], name: string, errors: FieldErrorCollector): void {
   const isIntegerValue = isGoInt64(value);
   const convertBound = (bound: number): number => (isIntegerValue ? Math.trunc(bound) : bound);
   const formatBound = isIntegerValue ? formatGoNumber : formatGoFloat;

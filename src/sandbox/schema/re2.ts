@@ -27,7 +27,19 @@ function translate(source: string): RegExp {
     if (text !== undefined) rest = rest.slice(text.length);
     return text;
   };
-  for (; rest.length > 0;) {
+  const translateOutsideClass = (): string => {
+    const opening = consume(/^\[\^?\]?/);
+    const repeat = consume(/^\{\d+(,\d*)?\}/);
+    inClass = opening !== undefined;
+    // A `]` directly after the opening bracket is a literal in Go, but closes the class in JavaScript.
+    if (opening !== undefined) return opening.replace(']', '\\]');
+    if (repeat !== undefined)
+      return (repeat.match(/\d+/g) ?? []).some((count) => Number(count) > 1000) ? throwUnsupported(repeat) : repeat;
+    const char = consume(/^(\(\?:|[^])/u) ?? '';
+    if (char === '(' && rest.startsWith('?')) throwUnsupported(`(${rest.slice(0, 2)}`);
+    return char === '.' ? '[^\\n]' : char;
+  };
+  while (rest.length > 0) {
     const escape = consume(/^\\(x\{[0-9a-fA-F]+\}|x[0-9a-fA-F]{2}|[^])?/u);
     if (escape !== undefined) {
       out += translateEscape(escape, inClass) ?? throwUnsupported(escape);
@@ -37,20 +49,7 @@ function translate(source: string): RegExp {
       if (char === ']') inClass = false;
       out += char === '[' ? '\\[' : char;
     } else {
-      const opening = consume(/^\[\^?\]?/);
-      const repeat = consume(/^\{\d+(,\d*)?\}/);
-      if (opening !== undefined) {
-        inClass = true;
-        // A `]` directly after the opening bracket is a literal in Go, but closes the class in JavaScript.
-        out += opening.replace(']', '\\]');
-      } else if (repeat !== undefined) {
-        if ((repeat.match(/\d+/g) ?? []).some((count) => Number(count) > 1000)) throwUnsupported(repeat);
-        out += repeat;
-      } else {
-        const char = consume(/^(\(\?:|[^])/u) ?? '';
-        if (char === '(' && rest.startsWith('?')) throwUnsupported(`(${rest.slice(0, 2)}`);
-        out += char === '.' ? '[^\\n]' : char;
-      }
+      out += translateOutsideClass();
     }
   }
   if (ignoreCase && /\\b/i.test(out)) throwUnsupported('\\b with (?i)');

@@ -140,7 +140,7 @@ function evaluateRule(
     errors.push(invalidValueError(path || '<nil>', node.types[0] ?? '', detail));
     return;
   }
-  const errorPath = [path, source.fieldPath?.slice(1) ?? ''].filter((part) => part !== '').join('.') || '<nil>';
+  const errorPath = [path, source.fieldPath?.slice(1)].filter(Boolean).join('.') || '<nil>';
   const reportedValue = typeof value === 'object' ? OMITTED_ERROR_VALUE : value;
   const detail = message?.(value, old) ?? (staticMessage || `failed rule: ${source.rule.trim()}`);
   const error = errorFor(source.reason, errorPath, reportedValue, detail);
