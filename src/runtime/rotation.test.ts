@@ -109,7 +109,7 @@ describe('an action that turns out to be unnecessary', () => {
       metadata: { labels: { [Label.managedBy]: null } },
     });
     await settle();
-    expect(harness.cluster.get(type, name)?.metadata.labels).toHaveProperty([Label.managedBy]);
+    expect(harness.cluster.get<KubeObject>(type, name)?.metadata.labels).toHaveProperty([Label.managedBy]);
     expect(eventsAbout(`${type.kind}/${name}`)).toEqual([]);
   });
 });

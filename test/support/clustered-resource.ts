@@ -32,7 +32,7 @@ export async function startClusteredResourceFixture(
   const cr = () => cluster.cr(kind, name);
   const waitUntilSettled = async (): Promise<void> => {
     const { generation } = cr()!.metadata;
-    const isObserved = () => (cr()?.['status'] as { observedGeneration?: number })?.observedGeneration === generation;
+    const isObserved = () => cr()?.status?.observedGeneration === generation;
     const isDone = await cluster.clock.advanceUntil(() => isObserved() && isReady(cr()), 900_000);
     expect(isDone, conditionOf(cr(), 'Ready')?.message).toBe(true);
     await cluster.clock.advance(30_000);

@@ -58,9 +58,8 @@ export async function renderSamples(): Promise<RenderedSamples> {
       async (type) => (await cluster.admin.list<KubeObject>(type)).items,
     ),
   );
-  const secrets = (await cluster.admin.list(Builtin.Secret)).items.map(({ metadata, ...rest }) => {
-    const data = Object.entries((rest['data'] ?? {}) as Record<string, string>);
-    return [metadata.name, Object.fromEntries(data.map(([key, value]) => [key, atob(value)]))] as const;
+  const secrets = (await cluster.admin.list(Builtin.Secret)).items.map(({ metadata, data = {} }) => {
+    return [metadata.name, Object.fromEntries(Object.entries(data).map(([key, value]) => [key, atob(value)]))] as const;
   });
   operator.kill();
   cluster.world.stop();

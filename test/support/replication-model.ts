@@ -1,4 +1,4 @@
-import { Builtin, type KubeObject } from '../../src/kube/object.ts';
+import { Builtin, type KubeObject, ofType } from '../../src/kube/object.ts';
 import { namespace, type TestCluster } from './test-cluster.ts';
 
 interface Volume {
@@ -93,7 +93,7 @@ export class ReplicationModel {
   }
 
   #checkVersion(pod: KubeObject): void {
-    const [{ image }] = (pod['spec'] as { containers: [{ image: string }] }).containers;
+    const image = ofType(Builtin.Pod, pod)?.spec?.containers[0]?.image ?? '';
     const [, major, minor] = /:(\d+)\.(\d+)/.exec(image) ?? [];
     const [volume, version] = [this.#volumeOf(pod), Number(major) * 100 + Number(minor)];
     if (version < volume.version) this.violations.push(`${pod.metadata.name} starts ${image} on newer data`);

@@ -1,7 +1,8 @@
 import { pino } from 'pino';
+import type { StoredResource } from '../../src/machines/engine/status/stored-status.ts';
 import { loadX509 } from '../../src/effects/certificate.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
-import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
+import { Builtin, type KubeObject, type ResourceType, ofType, type Condition } from '../../src/kube/object.ts';
 import type { Random } from '../../src/kube/clock.ts';
 import { VirtualClock } from '../../src/kube/virtual-clock.ts';
 import { buildCrd } from '../../src/codegen/crd.ts';
@@ -32,8 +33,8 @@ export interface TestCluster {
   readonly admin: KubeClient;
   start(options?: Partial<OperatorOptions>): Promise<Operator>;
   apply(kind: string, name: string, spec?: object, metadata?: object): Promise<KubeObject>;
-  get(type: ResourceType, name: string): KubeObject | undefined;
-  cr(kind: string, name: string): KubeObject | undefined;
+  get<T extends KubeObject>(type: ResourceType<T>, name: string): T | undefined;
+  cr(kind: string, name: string): StoredResource | undefined;
   typeOf(kind: string): ResourceType;
 }
 
@@ -172,43 +173,32 @@ function wrapSandbox(
   };
 }
 
-function readFromStore(world: SimulatedCluster, type: ResourceType, name: string): KubeObject | undefined {
-  return world.api.store.get(type, storageKeyFor(type, type.namespaced ? { namespace, name } : { name }));
+function readFromStore<T extends KubeObject>(
+  world: SimulatedCluster,
+  type: ResourceType<T>,
+  name: string,
+): T | undefined {
+  return ofType(type, world.api.store.get(type, storageKeyFor(type, type.namespaced ? { namespace, name } : { name })));
 }
 
 export function isReady(cr: KubeObject | undefined): boolean {
   return conditionOf(cr, 'Ready')?.status === 'True';
 }
 
-interface StatusCondition {
-  type: string;
-  status: string;
-  reason: string;
-  message: string;
-  lastTransitionTime: string;
-  observedGeneration?: number;
-}
-
 /** Returns the status condition of the given type, or undefined if the object has none. */
-export function conditionOf(object: KubeObject | undefined, type: string): StatusCondition | undefined {
-  const status = (object?.['status'] ?? {}) as { conditions?: StatusCondition[] };
-  return status.conditions?.find((condition) => condition.type === type);
+export function conditionOf(object: KubeObject | undefined, type: string): Condition | undefined {
+  const resource: StoredResource | undefined = object;
+  return resource?.status?.conditions?.find((condition) => condition.type === type);
 }
 
 /** Patches a CRD to accept any spec. This simulates a CRD that is newer than the operator. */
 export async function disableSpecValidation(admin: KubeClient, { plural, group }: ResourceType): Promise<void> {
   const name = `${plural}.${group}`;
   const definition = await admin.get(Builtin.CustomResourceDefinition, { name });
-  const { versions } = structuredClone(definition['spec']) as CrdSpec;
+  const { versions } = structuredClone(definition.spec);
   const anyObjectSchema = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
-  for (const { schema } of versions) schema.openAPIV3Schema.properties['spec'] = anyObjectSchema;
+  for (const { schema } of versions) schema!.openAPIV3Schema!.properties!['spec'] = anyObjectSchema;
   await admin.mergePatch(Builtin.CustomResourceDefinition, { name }, { spec: { versions } });
-}
-
-interface CrdSpec {
-  readonly versions: readonly {
-    readonly schema: { readonly openAPIV3Schema: { properties: Record<string, object> } };
-  }[];
 }
 
 /** Returns a client that uses the methods in `overrides` and delegates all others to `client`. */
