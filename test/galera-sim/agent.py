@@ -1,51 +1,54 @@
-"""The program as it runs in Pods, word for word, with other modules under it: clock, files, neighbours and MariaDB are simulated."""
-import builtins, io, json, pathlib, re, sys
-from types import SimpleNamespace as Names
+"""Runs the unmodified Galera agent with fake standard modules that simulate time, files, the network and MariaDB."""
 
-source = pathlib.Path(__file__).parents[2] / 'src/machines/kinds/mariadb/galera-agent.ts'
-home = '/var/lib/mysql'
+import builtins
+import io
+import pathlib
+from types import SimpleNamespace as Namespace
+
+AGENT_PATH = pathlib.Path(__file__).parents[2] / 'src/machines/kinds/mariadb/scripts/galera_agent.py'
+AGENT_CODE = compile(AGENT_PATH.read_text(), AGENT_PATH, 'exec')
+VOLUME_PATH = '/var/lib/mysql'
+STATUS_FILE = '/run/mysqld/state'
+
+# The agent gets the real version of these modules, because they perform no I/O.
+REAL_MODULES = ('__future__', 'collections.abc', 'json', 're', 'sys', 'typing')
 
 
-def text():
-    program = source.read_text().split('String.raw`')[1].split('`;\n')[0]
-    return compile(program, 'member.py', 'exec')
-
-
-class Files:
-    """Those of a volume, or of a container."""
+class FileSystem:
+    """The files of a volume or a container, as contents by path."""
 
     def __init__(self):
-        self.texts = {}
+        self.contents = {}
 
-    def under(self, path):
-        return [each for each in self.texts if each == path or each.startswith(f'{path}/')]
+    def paths_under(self, path):
+        return [each for each in self.contents if each == path or each.startswith(f'{path}/')]
 
     def remove(self, path):
-        for each in self.under(path):
-            del self.texts[each]
+        for each in self.paths_under(path):
+            del self.contents[each]
 
-    def rename(self, path, to):
-        for each in self.under(path):
-            self.texts[to + each[len(path):]] = self.texts.pop(each)
+    def rename(self, source, target):
+        for each in self.paths_under(source):
+            self.contents[target + each[len(source) :]] = self.contents.pop(each)
 
 
-class Written(io.StringIO):
-    """Is there once it is closed, and not at all where its program was killed before."""
+class WritableFile(io.StringIO):
+    """A file that is stored when it is closed. Nothing is stored if the process is killed before that."""
 
     def __init__(self, files, path):
         super().__init__()
         self.files, self.path = files, path
 
-    def __exit__(self, kind, *_):
-        if kind is None:
-            self.files.texts[self.path] = self.getvalue()
+    def __exit__(self, exception_type, *_):
+        if exception_type is None:
+            self.files.contents[self.path] = self.getvalue()
 
 
-class Client:
-    """The program mariadb, which asks the server of its Pod."""
+class SqlClient:
+    """A `mariadb` client process that is connected to the server in its Pod. It also acts as its own pipes."""
 
     def __init__(self, pod):
-        self.pod, self.server, self.said, self.returncode = pod, pod.server, None, None
+        self.pod, self.server, self.output, self.returncode = pod, pod.server, None, None
         self.stdin = self.stdout = self
 
     def poll(self):
@@ -60,140 +63,22 @@ class Client:
         return self
 
     def write(self, statements):
-        if self.server is not self.pod.server or not self.server.is_open():
-            self.said = b''
+        if self.server is not self.pod.server or not self.server.is_listening():
+            self.output = b''
             return
         rows = self.server.status() if b'wsrep_ready' in statements else {}
-        self.said = ''.join(f'{name}\t{value}\n' for name, value in [*rows.items(), ('Uptime', 1)]).encode()
+        self.output = ''.join(f'{name}\t{value}\n' for name, value in [*rows.items(), ('Uptime', 1)]).encode()
 
-    def is_ready(self):
-        return not self.server.is_silent() or not self.server.is_open()
+    def is_readable(self):
+        return not self.server.is_hung() or not self.server.is_listening()
 
     def read(self):
-        said, self.said = self.said, b''
-        return said if self.server.is_open() else b''
+        output, self.output = self.output, b''
+        return output if self.server.is_listening() else b''
 
 
-def start(world, pod):
-    """The first program of a container; returns when it has ended, with its code."""
-    clock, files, process = world.clock, pod.files, pod.process
-
-    def place(path):
-        return pod.volume if path.startswith(home) else files
-
-    def opened(path, mode='r'):
-        if mode == 'w':
-            return Written(place(path), path)
-        if path.endswith('-members/count'):
-            return io.StringIO(f'{pod.count}\n')
-        if path.endswith('-members/discard'):
-            return io.StringIO(pod.discard)
-        if path not in place(path).texts:
-            raise FileNotFoundError(path)
-        return io.StringIO(place(path).texts[path])
-
-    class Pool:
-        def __init__(self, _):
-            pass
-
-        def map(self, does, addresses):
-            """All at once; each answer was true at some moment since."""
-            clock.running.heard = heard = {}
-            clock.sleep(max([world.ask(pod, address, heard) for address in addresses], default=0))
-            return [does(address) for address in addresses]
-
-    class Connection:
-        def __init__(self, address, *_, **__):
-            self.answer = clock.running.heard.get(address)
-
-        def request(self, *_):
-            if self.answer is None:
-                raise OSError
-
-        def getresponse(self):
-            return io.BytesIO(self.answer)
-
-        def close(self):
-            pass
-
-    class Listener:
-        def __init__(self, _, answers):
-            pod.answers = answers
-
-        def serve_forever(self):
-            pass
-
-    def run(command, **_):
-        if '--wsrep-recover' in command:
-            clock.sleep(pod.takes('recovery'))
-            log = next(each for each in command if each.startswith('--log-error=')).split('=')[1]
-            files.texts[log] = f'Recovered position: {pod.volume.position()}'
-        else:
-            world.check_installation(pod)
-            clock.sleep(pod.takes('installation'))
-            pod.volume.install(command)
-
-    def popen(command, **_):
-        clock.sleep(pod.takes('program'))
-        if command[0] == 'mariadb':
-            return Client(pod)
-        pod.server = world.group.start(pod, command)
-        return pod.server
-
-    def select(streams, _, __, seconds):
-        ready = [each for each in streams if each.is_ready()]
-        if not ready:
-            clock.sleep(seconds)
-        return ready, [], []
-
-    modules = {
-        'concurrent': Names(futures=Names(ThreadPoolExecutor=Pool)),
-        'glob': Names(glob=lambda path: ['libgalera_smm.so'] if '/lib/' in path else []),
-        'http': Names(
-            client=Names(HTTPSConnection=Connection, HTTPException=ValueError),
-            server=Names(BaseHTTPRequestHandler=Handler, ThreadingHTTPServer=Listener),
-        ),
-        'os': Names(
-            environ={'MEMBERS': 'members'},
-            path=Names(exists=lambda path: bool(place(path).under(path))),
-            remove=lambda path: place(path).remove(path),
-            rename=lambda path, to: place(path).rename(path, to),
-            makedirs=lambda path, **_: place(path).texts.setdefault(path, ''),
-            utime=lambda _: None,
-            read=lambda stream, _: stream.read(),
-        ),
-        'select': Names(select=select),
-        'shutil': Names(rmtree=lambda path, **_: pod.volume.remove(path), copyfile=lambda _, target: target),
-        'signal': Names(SIGTERM=15, signal=lambda _, does: setattr(pod, 'leave', does)),
-        'socket': Names(
-            SOCK_STREAM=1,
-            gethostname=lambda: pod.name,
-            gethostbyname=lambda _: pod.address,
-            getaddrinfo=lambda *_, **__: [(0, 0, 0, '', (address, 0)) for address in pod.look_up()],
-        ),
-        'ssl': Names(Purpose=Names(CLIENT_AUTH=1), create_default_context=lambda *_, **__: Names(load_cert_chain=lambda *_: None)),
-        'subprocess': Names(PIPE=1, DEVNULL=2, run=run, Popen=popen),
-        'threading': Names(Thread=lambda target, daemon: Names(start=lambda: clock.start(process, target))),
-        'time': Names(sleep=clock.sleep, monotonic=lambda: clock.now),
-        'json': json,
-        're': re,
-        'sys': sys,
-    }
-    names = {
-        **vars(builtins),
-        '__import__': lambda name, *_: modules[name.split('.')[0]],
-        'open': opened,
-        'print': lambda *said, **_: world.note(pod.name, *said),
-    }
-    try:
-        exec(world.code, {'__name__': '__main__', '__builtins__': names})
-    except SystemExit as end:
-        return end.code
-    return 0
-
-
-class Handler:
-    """Of one question, without a connection."""
+class RequestHandler:
+    """Replaces BaseHTTPRequestHandler. The constructor handles one GET request and keeps the response."""
 
     def __init__(self, path):
         self.path, self.wfile = path, io.BytesIO()
@@ -206,3 +91,126 @@ class Handler:
         pass
 
     end_headers = send_header
+
+
+def run_agent(world, pod):
+    """Runs the agent as the main process of a Pod's container, and returns its exit code."""
+    clock, files, process = world.clock, pod.files, pod.process
+
+    def file_system(path):
+        return pod.volume if path.startswith(VOLUME_PATH) else files
+
+    def open_file(path, mode='r'):
+        if mode == 'w':
+            return WritableFile(file_system(path), path)
+        if path.endswith('-members/count'):
+            return io.StringIO(f'{pod.mounted_count}\n')
+        if path.endswith('-members/discard'):
+            return io.StringIO(pod.mounted_discard)
+        if path not in file_system(path).contents:
+            raise FileNotFoundError(path)
+        return io.StringIO(file_system(path).contents[path])
+
+    class Pool:
+        def __init__(self, _):
+            pass
+
+        def map(self, function, addresses):
+            """Sends all requests concurrently and waits for the slowest. Responses are sampled at different times."""
+            clock.running.responses = responses = {}
+            clock.sleep(max([world.request_state(pod, address, responses) for address in addresses], default=0))
+            return [function(address) for address in addresses]
+
+    class Connection:
+        def __init__(self, address, *_, **__):
+            self.response = clock.running.responses.get(address)
+
+        def request(self, *_):
+            if self.response is None:
+                raise OSError
+
+        def getresponse(self):
+            return io.BytesIO(self.response)
+
+        def close(self):
+            pass
+
+    class HttpServer:
+        def __init__(self, _, handler):
+            pod.handler = handler
+
+        def serve_forever(self):
+            pass
+
+    def run(command, **_):
+        if '--wsrep-recover' in command:
+            clock.sleep(pod.start_operation('recovery'))
+            log = next(each for each in command if each.startswith('--log-error=')).split('=')[1]
+            files.contents[log] = f'Recovered position: {pod.volume.position()}'
+        else:
+            world.check_installation(pod)
+            clock.sleep(pod.start_operation('installation'))
+            pod.volume.install(command)
+
+    def popen(command, **_):
+        clock.sleep(pod.start_operation('spawn'))
+        if command[0] == 'mariadb':
+            return SqlClient(pod)
+        pod.server = world.cluster.start_server(pod, command)
+        return pod.server
+
+    def select(streams, _, __, timeout):
+        readable = [each for each in streams if each.is_readable()]
+        if not readable:
+            clock.sleep(timeout)
+        return readable, [], []
+
+    fake_modules = {
+        'concurrent': Namespace(futures=Namespace(ThreadPoolExecutor=Pool)),
+        'glob': Namespace(glob=lambda path: ['libgalera_smm.so'] if '/lib/' in path else []),
+        'http': Namespace(
+            client=Namespace(HTTPSConnection=Connection, HTTPException=ValueError),
+            server=Namespace(BaseHTTPRequestHandler=RequestHandler, ThreadingHTTPServer=HttpServer),
+        ),
+        'os': Namespace(
+            environ={'MEMBERS': 'members'},
+            path=Namespace(exists=lambda path: bool(file_system(path).paths_under(path))),
+            remove=lambda path: file_system(path).remove(path),
+            rename=lambda source, target: file_system(source).rename(source, target),
+            makedirs=lambda path, **_: file_system(path).contents.setdefault(path, ''),
+            utime=lambda _: None,
+            read=lambda stream, _: stream.read(),
+        ),
+        'select': Namespace(select=select),
+        'shutil': Namespace(rmtree=lambda path, **_: pod.volume.remove(path), copyfile=lambda _, target: target),
+        'signal': Namespace(SIGTERM=15, signal=lambda _, handler: setattr(pod, 'send_sigterm', handler)),
+        'socket': Namespace(
+            SOCK_STREAM=1,
+            gethostname=lambda: pod.name,
+            gethostbyname=lambda _: pod.address,
+            getaddrinfo=lambda *_, **__: [(0, 0, 0, '', (address, 0)) for address in pod.resolve_members()],
+        ),
+        'ssl': Namespace(
+            Purpose=Namespace(CLIENT_AUTH=1),
+            create_default_context=lambda *_, **__: Namespace(load_cert_chain=lambda *_: None),
+        ),
+        'subprocess': Namespace(PIPE=1, DEVNULL=2, run=run, Popen=popen),
+        'threading': Namespace(Thread=lambda target, daemon: Namespace(start=lambda: clock.start(process, target))),
+        'time': Namespace(sleep=clock.sleep, monotonic=lambda: clock.now),
+    }
+
+    def import_module(name, *args):
+        return __import__(name, *args) if name in REAL_MODULES else fake_modules[name.split('.')[0]]
+
+    fake_builtins = {
+        **vars(builtins),
+        '__import__': import_module,
+        'open': open_file,
+        'print': lambda *values, **_: world.log(pod.name, *values),
+    }
+    # Every container needs its own globals and fake modules, so a normal import cannot be used.
+    try:
+        exec(AGENT_CODE, {'__name__': '__main__', '__builtins__': fake_builtins})
+    except SystemExit as system_exit:
+        return system_exit.code
+    return 0

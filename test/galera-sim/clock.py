@@ -1,94 +1,105 @@
-"""Threads of which one runs at a time, on a clock that goes on to whatever is due next."""
-import heapq, threading
+"""A deterministic scheduler on virtual time. One thread runs at a time, and the clock jumps to the next event."""
+
+import heapq
+import threading
 
 
-class Ended(BaseException):
-    """The process of this thread is no more: nothing of it runs on."""
+class ProcessExited(BaseException):
+    """Unwinds a thread whose process has exited. It is not an Exception, so the agent cannot catch it."""
 
 
 class Process:
-    """What ends and stands still as one."""
-    ended, still_until = False, 0
+    """A group of threads that exit and pause together."""
+
+    has_exited = False
+    paused_until = 0.0
 
 
 class Thread:
+    """A thread that can run only after another thread has released its `turn` lock."""
+
     def __init__(self, process):
         self.process, self.turn = process, threading.Lock()
         self.turn.acquire()
 
 
 class Clock:
+    """All times are in virtual seconds."""
+
     def __init__(self):
-        self.now, self.due, self.count, self.threads, self.failure = 0, [], 0, 0, None
+        self.now, self.queue, self.sequence, self.thread_count, self.failure = 0, [], 0, 0, None
         self.main = self.running = Thread(Process())
 
-    def at(self, when, what):
-        """what: a thread that goes on then, or a function."""
-        self.count += 1
-        heapq.heappush(self.due, (when, self.count, what))
+    def at(self, when, event):
+        """Schedules an event, which is a Thread to resume or a function to call."""
+        self.sequence += 1
+        heapq.heappush(self.queue, (when, self.sequence, event))
 
-    def after(self, seconds, what):
-        self.at(self.now + seconds, what)
+    def after(self, seconds, event):
+        self.at(self.now + seconds, event)
 
     def sleep(self, seconds):
-        """Of the thread that runs; others do meanwhile."""
-        me = self.running
-        self.after(seconds, me)
-        following = self.next()
-        if following is not me:
+        """Suspends the current thread and runs other events. In the main thread, raises the failure of any event."""
+        current = self.running
+        self.after(seconds, current)
+        following = self.run_until_next_thread()
+        if following is not current:
             following.turn.release()
-            me.turn.acquire()
-        if me.process.ended:
-            raise Ended
-        if me is self.main and self.failure:
+            current.turn.acquire()
+        if current.process.has_exited:
+            raise ProcessExited
+        if current is self.main and self.failure:
             raise self.failure
 
-    def next(self):
+    def run_until_next_thread(self):
+        """Calls the scheduled functions in order until a thread is due, and returns that thread."""
         while True:
-            when, _, what = heapq.heappop(self.due)
+            when, _, event = heapq.heappop(self.queue)
             self.now = max(self.now, when)
-            if isinstance(what, Thread):
-                if what.process.still_until > self.now and not what.process.ended:
-                    self.at(what.process.still_until, what)
+            if isinstance(event, Thread):
+                if event.process.paused_until > self.now and not event.process.has_exited:
+                    self.at(event.process.paused_until, event)
                     continue
-                self.running = what
-                return what
+                self.running = event
+                return event
             try:
-                what()
+                event()
             except BaseException as error:
                 return self.fail(error)
 
     def fail(self, error):
+        """Records the first failure and returns the main thread, which raises it."""
         self.failure = self.failure or error
         self.running = self.main
         return self.main
 
-    def start(self, process, does):
+    def start(self, process, target):
+        """Runs `target` in a new thread of `process`."""
         thread = Thread(process)
 
         def run():
             thread.turn.acquire()
             following = None
             try:
-                if not process.ended:
-                    does()
-            except Ended:
+                if not process.has_exited:
+                    target()
+            except ProcessExited:
                 pass
             except BaseException as error:
                 following = self.fail(error)
-            self.threads -= 1
-            (following or self.next()).turn.release()
+            self.thread_count -= 1
+            (following or self.run_until_next_thread()).turn.release()
 
-        self.threads += 1
+        self.thread_count += 1
         threading.Thread(target=run, daemon=True).start()
         self.after(0, thread)
 
-    def finish(self, processes):
-        """Lets every thread come to its end."""
+    def shut_down(self, processes):
+        """Terminates the processes and waits until all of their threads have exited."""
         for process in processes:
-            process.ended = True
-        self.due = [entry for entry in self.due if isinstance(entry[2], Thread) and entry[2] is not self.main]
-        heapq.heapify(self.due)
+            process.has_exited = True
+        self.queue = [entry for entry in self.queue if isinstance(entry[2], Thread) and entry[2] is not self.main]
+        heapq.heapify(self.queue)
         self.failure = None
-        while self.threads:
+        while self.thread_count:
             self.sleep(1000)

@@ -1,41 +1,37 @@
-"""What may happen to members, each at any moment."""
+"""Faults that can occur at any time. Each fault is a function of the World and a randomly chosen Pod."""
 
-
-def some(world):
-    there = [pod for pod in world.pods if pod.address]
-    return world.random.choice(there) if there else None
+from galera import Volume
 
 
 # detects-mutation: running-member-in-election
 # detects-mutation: last-member-never-restarts
-def server_dies(world, pod):
-    if pod.server:
-        pod.server.kill()
+def kill_server(_, pod):
+    pod.kill_server()
 
 
-def container_dies(_, pod):
-    pod.kill()
+def kill_container(_, pod):
+    pod.kill_container()
 
 
-def leaves(world, pod):
-    pod.delete(away=world.random.choice([3, 60]))
+def delete_pod(world, pod):
+    pod.delete(recreate_within=world.random.choice([3, 60]))
 
 
-def node_is_lost(world, pod):
-    pod.delete(away=world.random.choice([60, 200]), grace=0)
+def lose_node(world, pod):
+    pod.delete(recreate_within=world.random.choice([60, 200]), grace_period=0)
 
 
-def volume_is_lost(world, pod):
-    """With all that only this member had."""
-    pod.delete(grace=0)
-    pod.volume = type(pod.volume)()
-    world.group.give_up()
+def lose_volume(world, pod):
+    """Also loses the writes that only this member had stored."""
+    pod.delete(grace_period=0)
+    pod.volume = Volume()
+    world.cluster.accept_lost_writes()
 
 
 # detects-mutation: incomplete-copy-initialized
-def donors_are_lost(world, pod):
+def lose_donors(world, pod):
     """The member loses its volume. During its state transfer, all other members lose theirs."""
-    volume_is_lost(world, pod)
+    lose_volume(world, pod)
     deadline = world.clock.now + 30
     while not pod.volume.is_incomplete():
         if world.clock.now > deadline:
@@ -43,92 +39,98 @@ def donors_are_lost(world, pod):
         world.clock.sleep(0.5)
     for other in world.members():
         if other is not pod:
-            volume_is_lost(world, other)
+            lose_volume(world, other)
 
 
 # detects-mutation: returning-writer-keeps-role
-def stands_still(world, pod):
-    """As when its machine is moved."""
-    pod.process.still_until = world.clock.now + world.random.choice([2, 8, 60])
-    world.group.changes(3)
-    world.clock.after(pod.process.still_until - world.clock.now, lambda: world.group.changes(0.5))
+def pause_pod(world, pod):
+    """Freezes all processes of the Pod, as the live migration of its node does."""
+    pod.process.paused_until = world.clock.now + world.random.choice([2, 8, 60])
+    world.cluster.schedule_view_change(3)
+    world.clock.after(pod.process.paused_until - world.clock.now, lambda: world.cluster.schedule_view_change(0.5))
 
 
-def server_hangs(world, pod):
+def hang_server(world, pod):
+    """The server stops responding to SQL, but remains a cluster member."""
     if pod.server:
-        pod.server.silent_until = world.clock.now + world.random.choice([3, 20, 400])
+        pod.server.hung_until = world.clock.now + world.random.choice([3, 20, 400])
 
 
 # detects-mutation: dropped-member-never-rejoins
-def drops_out(world, pod):
-    """Its server runs on, and speaks to no other any more."""
+def drop_from_cluster(world, pod):
+    """The server keeps running, but never communicates with another server again."""
     if pod.server and pod.server.can_write():
-        pod.server.is_out = True
-        world.group.changes(3)
+        pod.server.is_dropped = True
+        world.cluster.schedule_view_change(3)
 
 
 # detects-mutation: bootstrap-tie-ignores-last-member
-def is_cut_off(world, pod):
+def isolate_pod(world, pod):
     others = [other for other in world.pods if other is not pod]
-    cut(world, [pair for other in others for pair in ((pod.name, other.name), (other.name, pod.name))])
+    break_links(world, [pair for other in others for pair in ((pod.name, other.name), (other.name, pod.name))])
 
 
 # detects-mutation: stale-member-count-trusted
-def dies_unheard(world, pod):
-    """It comes back before its network does."""
-    is_cut_off(world, pod)
-    world.random.choice([server_dies, container_dies])(world, pod)
+def kill_while_isolated(world, pod):
+    """The member restarts before its network connection is restored."""
+    isolate_pod(world, pod)
+    world.random.choice([kill_server, kill_container])(world, pod)
 
 
 # detects-mutation: writer-elected-without-all-members
-def link_is_cut(world, pod):
-    """One way or both; often to the one that is written to."""
+def break_one_link(world, pod):
+    """Breaks the link to one other member, often the writer, in one or both directions."""
     other = next((each for each in world.pods if each.is_writer()), pod)
     if other is pod or world.random.random() < 0.5:
         other = world.random.choice(world.pods)
-    cut(world, [(pod.name, other.name), (other.name, pod.name)][: world.random.choice([1, 2])] if other is not pod else [])
+    directions = [(pod.name, other.name), (other.name, pod.name)]
+    break_links(world, directions[: world.random.choice([1, 2])] if other is not pod else [])
 
 
-def cut(world, pairs):
-    world.cut += pairs
-    world.group.changes(3)
+def break_links(world, pairs):
+    """Drops the traffic of each (source, destination) pair for up to a minute."""
+    world.broken_links += pairs
+    world.cluster.schedule_view_change(3)
 
-    def heal():
+    def restore():
         for pair in pairs:
-            if pair in world.cut:
-                world.cut.remove(pair)
-        world.group.changes(0.5)
+            if pair in world.broken_links:
+                world.broken_links.remove(pair)
+        world.cluster.schedule_view_change(0.5)
 
-    world.clock.after(world.random.choice([2, 20, 60]), heal)
+    world.clock.after(world.random.choice([2, 20, 60]), restore)
+
+
+def schedule_for_all(world, action):
+    """Calls `action` for each Pod, usually immediately and sometimes up to five seconds later."""
+    for pod in world.pods:
+        world.clock.after(world.random.choice([0, 0, 5]) * world.random.random(), lambda pod=pod: action(pod))
 
 
 # detects-mutation: running-member-in-election
-def all_die(world, _):
-    for pod in world.pods:
-        world.clock.after(world.random.choice([0, 0, 5]) * world.random.random(), pod.kill)
+def kill_all_containers(world, _):
+    schedule_for_all(world, lambda pod: pod.kill_container())
 
 
-def all_servers_die(world, _):
-    for pod in world.pods:
-        world.clock.after(world.random.choice([0, 0, 5]) * world.random.random(), lambda pod=pod: server_dies(world, pod))
+def kill_all_servers(world, _):
+    schedule_for_all(world, lambda pod: pod.kill_server())
 
 
 # detects-mutation: bootstrap-tie-ignores-last-member
-def all_leave(world, _):
-    for pod in world.pods:
-        world.clock.after(world.random.choice([0, 0, 5]) * world.random.random(), lambda pod=pod: pod.delete())
+def delete_all_pods(world, _):
+    schedule_for_all(world, lambda pod: pod.delete())
 
 
-single = [
-    server_dies,
-    container_dies,
-    leaves,
-    node_is_lost,
-    volume_is_lost,
-    stands_still,
-    server_hangs,
-    is_cut_off,
-    dies_unheard,
-    link_is_cut,
+MEMBER_FAULTS = [
+    kill_server,
+    kill_container,
+    delete_pod,
+    lose_node,
+    lose_volume,
+    pause_pod,
+    hang_server,
+    isolate_pod,
+    kill_while_isolated,
+    break_one_link,
 ]
-whole = [all_die, all_servers_die, all_leave]
+CLUSTER_FAULTS = [kill_all_containers, kill_all_servers, delete_all_pods]

@@ -1,27 +1,28 @@
 """Prints the first failing run as JSON, or null if all runs pass. The mutation tests use this script."""
-import argparse, inspect, json
 
-import disturbances
-import program
-from galera import Wrong
+import argparse
+import inspect
+import json
+
+import faults
+from galera import InvariantViolation
 from simulate import run
 
 
 def marked_faults(mutation):
     """Returns the faults that have a `detects-mutation` comment for this mutation, in source order."""
-    functions = filter(inspect.isfunction, vars(disturbances).values())
-    faults = [each for each in functions if f'detects-mutation: {mutation}\n' in (inspect.getcomments(each) or '')]
-    if not faults:
+    functions = filter(inspect.isfunction, vars(faults).values())
+    marked = [each for each in functions if f'detects-mutation: {mutation}\n' in (inspect.getcomments(each) or '')]
+    if not marked:
         raise SystemExit(f'No fault has the comment "# detects-mutation: {mutation}".')
-    return faults
+    return marked
 
 
-def find_failure(seeds, faults):
-    code = program.text()
+def find_failure(seeds, only_faults):
     for seed in seeds:
-        error, _ = run(seed, code, among=faults)
+        error, _ = run(seed, only_faults=only_faults)
         if error:
-            return {'seed': seed, 'isViolation': isinstance(error, Wrong), 'message': repr(error)}
+            return {'seed': seed, 'isViolation': isinstance(error, InvariantViolation), 'message': repr(error)}
     return None
 
 

@@ -1,80 +1,96 @@
-"""What MariaDB with Galera does, as far as members can tell: who is in the cluster, who may write, and what is in whose data."""
-from program import Files, home
+"""A model of MariaDB with Galera: cluster membership, quorum, state transfers and the write history on each volume."""
 
-nobody = '00000000-0000-0000-0000-000000000000'
-data = f'{home}/data'
+from uuid import UUID
+
+from agent import VOLUME_PATH, FileSystem
+
+NIL_UUID = '00000000-0000-0000-0000-000000000000'
+DATA_DIR = f'{VOLUME_PATH}/data'
+
+# Values of wsrep_local_state.
+JOINING, DONOR, SYNCED = '1', '2', '4'
 
 
-class Wrong(Exception):
-    """What must never be."""
+class InvariantViolation(Exception):
+    """The agents have broken a safety or liveness guarantee."""
 
 
 class Write:
-    """The newest of a history."""
+    """A committed transaction. It links to its predecessor, so it also identifies a whole history."""
 
-    def __init__(self, before=None):
-        self.before, self.seqno = before, before.seqno + 1 if before else 0
+    def __init__(self, previous=None):
+        self.previous, self.seqno = previous, previous.seqno + 1 if previous else 0
 
-    def has(self, other):
+    def includes(self, other):
+        """Returns True if `other` is this write or one of its predecessors."""
         write = self
         while write.seqno > other.seqno:
-            write = write.before
+            write = write.previous
         return write is other
 
 
-class Volume(Files):
-    uuid, newest = nobody, None
+class Volume(FileSystem):
+    """A member's persistent volume. `last_write` is the newest write that survives a crash."""
+
+    uuid, last_write = NIL_UUID, None
 
     def install(self, command):
-        place = next(each for each in command if each.startswith('--datadir=')).split('=')[1]
-        self.fill(place, nobody, Write())
+        """Simulates mariadb-install-db."""
+        directory = next(each for each in command if each.startswith('--datadir=')).split('=')[1]
+        self.store_data(directory, NIL_UUID, Write())
 
-    def fill(self, place, uuid, newest):
-        self.texts[f'{place}/ibdata1'] = ''
-        self.uuid, self.newest = uuid, newest
+    def store_data(self, directory, uuid, last_write):
+        self.contents[f'{directory}/ibdata1'] = ''
+        self.uuid, self.last_write = uuid, last_write
 
     def position(self):
-        return f'{self.uuid}:{-1 if self.uuid == nobody else self.newest.seqno}'
+        return f'{self.uuid}:{-1 if self.uuid == NIL_UUID else self.last_write.seqno}'
 
-    def save(self, seqno, is_alone):
-        text = f'uuid: {self.uuid}\nseqno: {seqno}\nsafe_to_bootstrap: {int(is_alone)}\n'
-        self.texts[f'{data}/grastate.dat'] = text
+    def save_grastate(self, seqno, safe_to_bootstrap):
+        text = f'uuid: {self.uuid}\nseqno: {seqno}\nsafe_to_bootstrap: {int(safe_to_bootstrap)}\n'
+        self.contents[f'{DATA_DIR}/grastate.dat'] = text
+
+    def is_safe_to_bootstrap(self):
+        return 'safe_to_bootstrap: 1' in self.contents.get(f'{DATA_DIR}/grastate.dat', '')
 
     def is_incomplete(self):
         """Returns True if the member has started to join a cluster and has no complete copy of the data."""
-        return bool(self.under(data)) and not self.holds()
+        return bool(self.paths_under(DATA_DIR)) and not self.has_data()
 
-    def holds(self):
-        return f'{data}/ibdata1' in self.texts and f'{data}/sst_in_progress' not in self.texts
+    def has_data(self):
+        return f'{DATA_DIR}/ibdata1' in self.contents and f'{DATA_DIR}/sst_in_progress' not in self.contents
 
 
 class View:
-    """Who see each other. is_past: most of them have gone on without the rest."""
-    is_past = False
+    """A set of servers that are connected to each other. Only a primary view has quorum and accepts writes."""
+
+    # True once a majority of the members has formed a newer primary view.
+    is_superseded = False
 
     def __init__(self, number, members, is_primary):
         self.number, self.members, self.is_primary = number, members, is_primary
 
 
 class Server:
-    """One run of mariadbd. view: whom it sees; primary: the last view in which it could write."""
+    """One mariadbd process."""
 
-    def __init__(self, group, pod, command):
-        self.group, self.pod, self.volume, self.clock = group, pod, pod.volume, group.clock
+    def __init__(self, cluster, pod, command):
+        self.cluster, self.pod, self.volume, self.clock = cluster, pod, pod.volume, cluster.clock
         options = dict(each.split('=', 1) for each in command if '=' in each)
-        self.begins = '--wsrep-new-cluster' in command
-        self.addresses = options['--wsrep-cluster-address'][len('gcomm://'):].split(',')
+        self.bootstraps = '--wsrep-new-cluster' in command
+        self.addresses = options['--wsrep-cluster-address'][len('gcomm://') :].split(',')
         self.donors = options.get('--wsrep-sst-donor', '').split(',')
-        self.position = options.get('--wsrep-start-position')
-        self.returncode, self.view, self.primary, self.newest = None, None, None, None
-        self.is_out = False
-        self.state, self.is_fed, self.silent_until, self.gone = '1', False, 0, []
-        self.clock.after(pod.takes('start'), self.open)
+        self.start_position = options.get('--wsrep-start-position')
+        self.returncode, self.view, self.last_primary_view, self.last_write = None, None, None, None
+        self.state, self.is_receiving_transfer, self.is_dropped, self.hung_until = JOINING, False, False, 0
+        # The members that have left gracefully since the last primary view.
+        self.departed = []
+        self.clock.after(pod.start_operation('startup'), self.finish_startup)
 
     def __repr__(self):
         return self.pod.name
 
-    # What the program does with it.
+    # The interface that the agent uses, through subprocess.Popen and the SQL client.
 
     def poll(self):
         return self.returncode
@@ -84,212 +100,239 @@ class Server:
             self.clock.sleep(0.1)
 
     def kill(self):
-        self.end(-9)
+        self.exit(-9)
 
     def terminate(self):
-        self.clock.after(self.pod.takes('end'), lambda: self.end(0))
+        self.clock.after(self.pod.start_operation('shutdown'), lambda: self.exit(0))
 
-    def is_open(self):
-        return self.returncode is None and self.view is not None and self.volume.holds()
+    def is_listening(self):
+        return self.returncode is None and self.view is not None and self.volume.has_data()
 
-    def is_silent(self):
-        return self.silent_until > self.clock.now
+    def is_hung(self):
+        return self.hung_until > self.clock.now
 
     def status(self):
-        is_primary = self.view.is_primary and self.state != '1'
+        is_primary = self.view.is_primary and self.state != JOINING
         return {
             'wsrep_cluster_conf_id': self.view.number if self.view.is_primary else 2**64 - 1,
             'wsrep_cluster_size': len(self.view.members),
             'wsrep_cluster_state_uuid': self.volume.uuid,
             'wsrep_cluster_status': 'Primary' if is_primary else 'non-Primary',
-            'wsrep_local_state': self.state if is_primary else '01'[self.is_fed],
+            'wsrep_local_state': self.state if is_primary else JOINING if self.is_receiving_transfer else '0',
             'wsrep_ready': 'ON' if is_primary else 'OFF',
         }
 
-    # What it does.
+    # The behavior of the server.
 
-    def open(self):
+    def finish_startup(self):
         if self.returncode is not None:
             return
-        if self.volume.holds() and self.volume.uuid != nobody and self.position != self.volume.position():
-            raise Wrong(f'{self} goes on from {self.position}, and its data stands at {self.volume.position()}')
-        self.newest = self.volume.newest
-        if self.begins:
-            self.group.begin(self)
+        volume = self.volume
+        if volume.has_data() and volume.uuid != NIL_UUID and self.start_position != volume.position():
+            raise InvariantViolation(f'{self} starts from {self.start_position}, but its data is at {volume.position()}')
+        self.last_write = volume.last_write
+        if self.bootstraps:
+            self.cluster.bootstrap(self)
             return
-        # pc.wait_prim_timeout; then sst-initial-timeout, for it asks for a copy for ever also where nobody can give one.
-        self.clock.after(30, lambda: self.primary or self.end(1))
-        self.clock.after(300, lambda: self.is_fed or self.volume.holds() or self.end(1))
+        # pc.wait_prim_timeout
+        self.clock.after(30, lambda: self.last_primary_view or self.exit(1))
+        # sst-initial-timeout. Until then, a joiner keeps requesting an SST even if no donor exists.
+        self.clock.after(300, lambda: self.is_receiving_transfer or self.volume.has_data() or self.exit(1))
         self.connect()
 
     def connect(self):
         if self.returncode is not None:
             return
-        if any(other.pod.address in self.addresses and self.reaches(other) for other in self.group.servers):
-            self.group.servers.append(self)
-            self.group.changes(0.3)
+        if any(other.pod.address in self.addresses and self.reaches(other) for other in self.cluster.servers):
+            self.cluster.servers.append(self)
+            self.cluster.schedule_view_change(0.3)
         else:
             self.clock.after(1, self.connect)
 
-    def end(self, code):
+    def exit(self, code):
         if self.returncode is not None:
             return
         self.returncode = code
-        if self not in self.group.servers:
+        if self not in self.cluster.servers:
             return
-        self.group.servers.remove(self)
+        self.cluster.servers.remove(self)
         if code == 0 and self.view:
-            if self.state != '1':
-                self.volume.newest = self.newest
-                self.volume.save(self.newest.seqno, self.primary and self.primary.members == [self])
+            if self.state != JOINING:
+                self.volume.last_write = self.last_write
+                was_alone = self.last_primary_view and self.last_primary_view.members == [self]
+                self.volume.save_grastate(self.last_write.seqno, was_alone)
             for other in self.view.members:
-                if self.reaches(other, leaves=True):
-                    other.gone.append(self)
-        self.group.changes(0.1 if code == 0 else 3)
+                if self.reaches(other, is_leaving=True):
+                    other.departed.append(self)
+        self.cluster.schedule_view_change(0.1 if code == 0 else 3)
 
-    def reaches(self, other, leaves=False):
-        return other is self or not (self.is_out or other.is_out) and (
-            (leaves or self.is_there()) and other.is_there() and self.pod.hears(other.pod) and other.pod.hears(self.pod)
-        )
+    def reaches(self, other, is_leaving=False):
+        """Returns True if the servers can exchange messages. A leaving server can still announce its departure."""
+        if other is self:
+            return True
+        if self.is_dropped or other.is_dropped or not (is_leaving or self.is_running()) or not other.is_running():
+            return False
+        return self.pod.can_reach(other.pod) and other.pod.can_reach(self.pod)
 
-    def is_there(self):
-        return self.returncode is None and self.pod.process.still_until <= self.clock.now
+    def is_running(self):
+        return self.returncode is None and not self.pod.is_paused()
 
     def can_write(self):
-        return self.is_open() and not self.is_silent() and self.is_there() and self.view.is_primary and self.state != '1'
+        is_responsive = self.is_listening() and not self.is_hung() and self.is_running()
+        return is_responsive and self.view.is_primary and self.state != JOINING
 
 
-class Group:
-    """All servers that have found another one, or begun."""
+def has_quorum(members, departed, last_primary_view):
+    """Galera's quorum rule. Members that left the last primary view gracefully do not count toward its size."""
+    left = [each for each in last_primary_view.members if each in departed]
+    return 2 * len(members) > len(last_primary_view.members) - len(left)
+
+
+class Cluster:
+    """The group communication between all servers that have bootstrapped or have connected to another server."""
 
     def __init__(self, world):
-        self.world, self.clock, self.servers, self.quiet_at, self.answered = world, world.clock, [], 0, None
+        self.world, self.clock, self.servers, self.view_change_at = world, world.clock, [], 0
+        # The newest write that was acknowledged to a client. It must never be lost.
+        self.acknowledged = None
         # The UUID of the cluster that was bootstrapped last.
         self.uuid = None
 
-    def start(self, pod, command):
+    def start_server(self, pod, command):
         return Server(self, pod, command)
 
-    def begin(self, server):
+    def bootstrap(self, server):
+        """Starts a new primary component. Raises InvariantViolation on a split brain or a lost write."""
         for other in self.servers:
-            last = other.primary
+            last = other.last_primary_view
             if last is None:
                 continue
             running = [each for each in last.members if each.returncode is None]
-            if self.is_most(running, other.gone, last) if other.view is last else len(running) == len(last.members):
-                raise Wrong(f'{server} begins a cluster while that of {running} serves, or may again')
-        if self.answered and not server.newest.has(self.answered):
-            raise Wrong(f'{server} begins at {server.newest.seqno}, and what was answered ends at {self.answered.seqno}')
-        if server.volume.uuid == nobody:
-            server.volume.uuid = f'{self.world.random.getrandbits(128):032x}'
-            server.volume.uuid = '-'.join(server.volume.uuid[a:b] for a, b in ((0, 8), (8, 12), (12, 16), (16, 20), (20, 32)))
+            if has_quorum(running, other.departed, last) if other.view is last else len(running) == len(last.members):
+                raise InvariantViolation(f'{server} bootstraps a cluster while {running} have or can regain quorum')
+        if self.acknowledged and not server.last_write.includes(self.acknowledged):
+            raise InvariantViolation(
+                f'{server} bootstraps at write {server.last_write.seqno} '
+                f'and loses the acknowledged write {self.acknowledged.seqno}'
+            )
+        if server.volume.uuid == NIL_UUID:
+            server.volume.uuid = str(UUID(int=self.world.random.getrandbits(128)))
         self.uuid = server.volume.uuid
         self.servers.append(server)
-        server.state = '4'
-        self.see(View(1, [server], True), [server])
+        server.state = SYNCED
+        self.install_view(View(1, [server], True), [server])
 
-    @staticmethod
-    def is_most(members, gone, last):
-        """Of the last that could write; who has left in order is not missed."""
-        left = [each for each in last.members if each in gone]
-        return 2 * len(members) + len(left) > len(last.members)
+    def schedule_view_change(self, seconds):
+        """Recomputes the membership after the delay. A later change postpones the computation."""
+        self.view_change_at = max(self.view_change_at, self.clock.now + seconds)
+        self.clock.at(self.view_change_at, self.change_views)
 
-    def changes(self, seconds):
-        """Who is in the cluster is agreed on anew once nothing more changes."""
-        self.quiet_at = max(self.quiet_at, self.clock.now + seconds)
-        self.clock.at(self.quiet_at, self.regroup)
-
-    def regroup(self):
-        if self.clock.now < self.quiet_at:
+    def change_views(self):
+        """Splits the running servers into connected components and gives each component a view."""
+        if self.clock.now < self.view_change_at:
             return
-        rest = [server for server in self.servers if server.is_there()]
-        while rest:
-            part = [rest.pop(0)]
-            for server in part:
-                near = [other for other in rest if other.reaches(server)]
-                part += near
-                rest = [other for other in rest if other not in near]
-            self.form(part)
+        remaining = [server for server in self.servers if server.is_running()]
+        while remaining:
+            component = [remaining.pop(0)]
+            for server in component:
+                neighbors = [other for other in remaining if other.reaches(server)]
+                component += neighbors
+                remaining = [other for other in remaining if other not in neighbors]
+            self.form_view(component)
 
-    def form(self, part):
-        if all(server.view is part[0].view for server in part) and part[0].view and len(part[0].view.members) == len(part):
+    def form_view(self, component):
+        view = component[0].view
+        if view and len(view.members) == len(component) and all(server.view is view for server in component):
             return
-        now = [server.view for server in part if server.view and server.view.is_primary and not server.view.is_past]
-        if any(view is not now[0] for view in now):
-            raise Wrong(f'two clusters meet: {[view.members for view in now]}')
-        last = max(now or [server.primary for server in part if server.primary], key=lambda view: view.number, default=None)
-        there = [server for server in part if last and server.primary is last]
-        is_primary = self.is_most(there, there[0].gone, last) if now else last is not None and len(there) == len(last.members)
+        views = [server.view for server in component if server.view]
+        active = [each for each in views if each.is_primary and not each.is_superseded]
+        if any(each is not active[0] for each in active):
+            raise InvariantViolation(f'two primary components merge: {[each.members for each in active]}')
+        previous = [server.last_primary_view for server in component if server.last_primary_view]
+        last = max(active or previous, key=lambda each: each.number, default=None)
+        survivors = [server for server in component if last and server.last_primary_view is last]
+        if active:
+            is_primary = has_quorum(survivors, survivors[0].departed, last)
+        else:
+            # After a loss of quorum, all members of the last primary view must reconnect.
+            is_primary = last is not None and len(survivors) == len(last.members)
         if is_primary:
-            last.is_past = True
-        self.see(View(last.number + 1 if last else 0, part, is_primary), there)
+            last.is_superseded = True
+        self.install_view(View(last.number + 1 if last else 0, component, is_primary), survivors)
 
-    def see(self, view, there):
-        self.world.note('galera', 'Primary' if view.is_primary else 'non-Primary', view.number, view.members)
+    def install_view(self, view, survivors):
+        """`survivors` were in the previous primary view. All other members need a state transfer."""
+        self.world.log('galera', 'Primary' if view.is_primary else 'non-Primary', view.number, view.members)
         for server in view.members:
             server.view = view
             if not view.is_primary:
                 continue
-            server.primary, server.gone = view, []
-            if server not in there:
-                server.state = '1'
-            if server.state == '1':
-                self.clock.after(0.2, lambda server=server: self.bring_up(server))
+            server.last_primary_view, server.departed = view, []
+            if server not in survivors:
+                server.state = JOINING
+            if server.state == JOINING:
+                self.clock.after(0.2, lambda server=server: self.transfer_state(server))
             else:
-                server.volume.newest = server.newest
-                server.volume.save(-1, len(view.members) == 1)
+                server.volume.last_write = server.last_write
+                server.volume.save_grastate(-1, len(view.members) == 1)
 
-    def bring_up(self, server):
-        """By what it has missed, or by a copy of all."""
-        if server.returncode is not None or server.state != '1' or server.is_fed or not server.view.is_primary:
+    def transfer_state(self, joiner):
+        """Updates a joiner with the writes that it has missed (IST), or with a full copy of the data (SST)."""
+        is_waiting = joiner.returncode is None and joiner.state == JOINING and not joiner.is_receiving_transfer
+        if not is_waiting or not joiner.view.is_primary:
             return
-        able = [other for other in server.view.members if other.state == '4' and other.reaches(server)]
-        if not able:
-            self.clock.after(1, lambda: self.bring_up(server))
+        donors = [other for other in joiner.view.members if other.state == SYNCED and other.reaches(joiner)]
+        if not donors:
+            self.clock.after(1, lambda: self.transfer_state(joiner))
             return
-        donor = min(able, key=lambda other: (other.pod.name not in server.donors, other.pod.name))
-        volume, is_copy = server.volume, server.volume.uuid != donor.volume.uuid or not server.volume.holds()
-        server.is_fed, donor.state = True, '2'
-        if is_copy and volume.holds() and volume.uuid not in self.world.discarded:
-            raise Wrong(f'{server} overwrites the data of cluster {volume.uuid} with that of cluster {donor.volume.uuid}')
-        if is_copy:
-            volume.texts.update({f'{data}/sst_in_progress': '', f'{data}/ibdata1': ''})
-        elif not donor.newest.has(server.newest):
-            raise Wrong(f'{server} has other data than {donor}, and both take it for the same')
+        donor = min(donors, key=lambda other: (other.pod.name not in joiner.donors, other.pod.name))
+        volume = joiner.volume
+        is_sst = volume.uuid != donor.volume.uuid or not volume.has_data()
+        joiner.is_receiving_transfer, donor.state = True, DONOR
+        if is_sst and volume.has_data() and volume.uuid not in self.world.discarded:
+            raise InvariantViolation(f'{joiner} overwrites cluster {volume.uuid} with cluster {donor.volume.uuid}')
+        if is_sst:
+            volume.contents.update({f'{DATA_DIR}/sst_in_progress': '', f'{DATA_DIR}/ibdata1': ''})
+        elif not donor.last_write.includes(joiner.last_write):
+            raise InvariantViolation(f'the data of {joiner} and {donor} has diverged under the same cluster UUID')
 
-        def done():
-            donor.state = '4' if donor.state == '2' else donor.state
-            server.is_fed = False
-            if server.returncode is not None:
+        def finish():
+            donor.state = SYNCED if donor.state == DONOR else donor.state
+            joiner.is_receiving_transfer = False
+            if joiner.returncode is not None:
                 return
-            if not server.reaches(donor) or server not in donor.view.members or not donor.view.is_primary:
-                server.end(1)
+            if not joiner.reaches(donor) or joiner not in donor.view.members or not donor.view.is_primary:
+                joiner.exit(1)
                 return
-            volume.remove(f'{data}/sst_in_progress')
-            volume.fill(data, donor.volume.uuid, donor.newest)
-            server.newest, server.state = donor.newest, '4'
-            volume.save(-1, False)
+            volume.remove(f'{DATA_DIR}/sst_in_progress')
+            volume.store_data(DATA_DIR, donor.volume.uuid, donor.last_write)
+            joiner.last_write, joiner.state = donor.last_write, SYNCED
+            volume.save_grastate(-1, False)
 
-        self.clock.after(server.pod.takes('copy' if is_copy else 'catchup'), done)
+        self.clock.after(joiner.pod.start_operation('sst' if is_sst else 'ist'), finish)
 
-    def give_up(self):
-        """A volume is lost: what is in the data of others is all there is."""
-        kept = [pod.volume.newest for pod in self.world.members() if pod.volume.holds() and pod.volume.uuid == self.uuid]
-        if self.answered and not any(newest and newest.has(self.answered) for newest in kept):
-            self.answered = max((newest for newest in kept if newest), key=lambda newest: newest.seqno, default=None)
+    def accept_lost_writes(self):
+        """After the loss of a volume, stops requiring the acknowledged writes that no remaining volume contains."""
+        volumes = [pod.volume for pod in self.world.members() if pod.volume.has_data() and pod.volume.uuid == self.uuid]
+        remaining = [volume.last_write for volume in volumes if volume.last_write]
+        if self.acknowledged and not any(write.includes(self.acknowledged) for write in remaining):
+            self.acknowledged = max(remaining, key=lambda write: write.seqno, default=None)
 
     def write(self, server):
-        """By a client, which is answered or not."""
-        near = [other for other in server.view.members if other.view is server.view and other.reaches(server)] if server.can_write() else []
-        if not near or any(other not in near and other not in server.gone for other in server.view.members):
+        """Attempts a client write. It is acknowledged only if it reaches every member of the view that has not left."""
+        if not server.can_write():
             return
-        newest = Write(server.newest)
-        if self.answered and not newest.has(self.answered):
-            raise Wrong(f'{server} writes {newest.seqno} without what was answered before')
-        self.answered = newest
-        for other in server.view.members:
-            if other.state != '1':
-                other.newest = newest
-                # Others have it, and bring it into their data a little later.
+        members = server.view.members
+        reachable = [other for other in members if other.view is server.view and other.reaches(server)]
+        if not reachable or any(other not in reachable and other not in server.departed for other in members):
+            return
+        write = Write(server.last_write)
+        if self.acknowledged and not write.includes(self.acknowledged):
+            raise InvariantViolation(f'{server} commits write {write.seqno} without an earlier acknowledged write')
+        self.acknowledged = write
+        for other in members:
+            if other.state != JOINING:
+                other.last_write = write
+                # The other members apply a write asynchronously, so it may not be on their volumes yet.
                 if other is server or self.world.random.random() < 0.5:
-                    other.volume.newest = newest
+                    other.volume.last_write = write

@@ -1,22 +1,46 @@
-/**
- * The Python agent that starts and supervises MariaDB in each Galera Pod. It joins a running cluster if the local data
- * is compatible. It bootstraps a cluster only after the members have reported their positions, so that the newest data
- * is used. The agents communicate only with each other and do not depend on the operator or the API server.
- */
-export const galeraAgentScript = String.raw`"""One server of a Galera cluster: finds where its data stands at each start, agrees with the others on who begins, and tells
-whether it is the one that is written to. The others are asked for what they say of themselves, and nobody else is."""
-import concurrent.futures, glob, http.client, http.server, json, os, re, select, shutil, signal, socket, ssl, subprocess, sys, threading, time
+"""Starts and supervises MariaDB in one Pod of a Galera cluster.
 
-etc, home = '/etc/mariadb', '/var/lib/mysql'
-data = f'{home}/data'
-port = 4569
-me = socket.gethostname()
-nobody = '00000000-0000-0000-0000-000000000000'
-# What others are told. since: the number of the view in which it became able to be written to.
-state = {'name': me, 'phase': 'starts', 'position': None, 'able': False, 'writer': False, 'leaving': False, 'since': 0}
-peers, looked, view = {}, 0, None
-told, said = '/run/mysqld/state', None
-pool = concurrent.futures.ThreadPoolExecutor(8)
+Before every start of MariaDB, the agent recovers the position of the local data. It joins a running cluster if the
+data is compatible. Otherwise the members compare their positions, and the one with the newest data bootstraps the
+cluster. While MariaDB runs, the agents elect one writer, to which HAProxy sends all clients.
+
+The agents poll each other over HTTPS and do not depend on the operator or the API server. `GET /` returns the
+MemberState as JSON. `GET /writer` responds with 200 on the writer and with 503 on all other members.
+
+Inputs:
+    MEMBERS                       Environment variable with the DNS name that resolves to all member Pods.
+    /etc/mariadb-members/count    The configured number of members.
+    /etc/mariadb-members/discard  The UUID of a cluster whose data may be overwritten. Usually empty.
+
+test/galera-sim runs this file under fault injection.
+"""
+
+from __future__ import annotations
+
+import concurrent.futures
+import glob
+import http.client
+import http.server
+import json
+import os
+import re
+import select
+import shutil
+import signal
+import socket
+import ssl
+import subprocess
+import sys
+import threading
+import time
+from collections.abc import Iterator
+from typing import Any
+
+CONFIG_DIR = '/etc/mariadb'
+DATA_DIR = '/var/lib/mysql/data'
+STATUS_FILE = '/run/mysqld/state'
+AGENT_PORT = 4569
+NIL_UUID = '00000000-0000-0000-0000-000000000000'
 
 # Status messages. test/e2e/ha/galera.test.ts looks them up by name.
 MEMBER_MISSING = 'all members must be reachable to determine which one has the newest data'
@@ -25,49 +49,85 @@ RECEIVING_SST = 'Receiving a full copy of the data (SST) from another member'
 OTHER_CLUSTER = 'This member has the data of a different Galera cluster'
 NO_COMPLETE_COPY = 'No Galera member has a complete copy of the data'
 
+# The position of a member's data in the replication history. Only `seqno` is always present.
+#   seqno       The last committed transaction. None without a complete copy, -1 for standalone or unreadable data.
+#   uuid        The cluster that wrote the data. NIL_UUID for a standalone server.
+#   last        This member was the last one to shut down.
+#   incomplete  The member has started to join a cluster, but has no complete copy.
+#   unknown     Data exists, but its position could not be recovered.
+#   discarded   The user has allowed this data to be overwritten.
+Position = dict[str, Any]
 
-def say(sentence):
-    """For people and for the probes, which succeed only if the status is Ready."""
-    global said
-    if sentence == said:
+# The state that an agent publishes to its peers.
+#   name      The Pod name.
+#   phase     'starting', 'waiting' (for the bootstrap election) or 'running'.
+#   position  The Position before the latest start of MariaDB. It is current only in the phase 'waiting'.
+#   synced    MariaDB is in the primary component and can accept writes.
+#   since     The number of the cluster view (wsrep_cluster_conf_id) in which the member became synced.
+#   writer    This member is the elected writer.
+#   leaving   The agent has received SIGTERM.
+#   uuid      The cluster UUID. Present once the member has been synced.
+#   size      The number of members in the current cluster view. Present once MariaDB has been started.
+MemberState = dict[str, Any]
+
+own_name = socket.gethostname()
+state: MemberState = dict(
+    name=own_name, phase='starting', position=None, synced=False, writer=False, leaving=False, since=0
+)
+# The other members that responded to the latest poll, by name. Each state also has the member's `address`.
+peers: dict[str, MemberState] = {}
+peers_polled_at = 0.0
+current_view: str | None = None
+current_status: str | None = None
+pool = concurrent.futures.ThreadPoolExecutor(8)
+
+
+def report_status(message: str) -> None:
+    """Logs a changed status and writes it to STATUS_FILE. The probes succeed only if the status is 'Ready'."""
+    global current_status
+    if message == current_status:
         return
-    said = sentence
-    with open(f'{told}.new', 'w') as new:
-        new.write(sentence)
-    os.rename(f'{told}.new', told)
-    print(f'galera-agent: {sentence}', flush=True)
+    current_status = message
+    with open(f'{STATUS_FILE}.new', 'w') as file:
+        file.write(message)
+    os.rename(f'{STATUS_FILE}.new', STATUS_FILE)
+    print(f'galera-agent: {message}', flush=True)
 
 
-class Answers(http.server.BaseHTTPRequestHandler):
+class StateHandler(http.server.BaseHTTPRequestHandler):
+    """Serves this member's state to the other agents and to the health checks of HAProxy."""
+
     protocol_version = 'HTTP/1.1'
     timeout = 30
 
-    def do_GET(self):
+    def do_GET(self) -> None:
         body = json.dumps(state).encode()
         self.send_response(200 if self.path == '/' or state['writer'] else 503)
         self.send_header('Content-Length', str(len(body)))
         self.end_headers()
         self.wfile.write(body)
 
-    def log_message(self, *_):
+    def log_message(self, *_: Any) -> None:
         pass
 
 
-class Server(http.server.ThreadingHTTPServer):
-    """The handshake is made by the thread of the connection: who begins one and says nothing keeps nobody waiting."""
+class StateServer(http.server.ThreadingHTTPServer):
+    """Performs the TLS handshake in the connection's thread, so a stalled client does not block other clients."""
+
     tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
 
-    def finish_request(self, request, address):
+    def finish_request(self, request: Any, address: Any) -> None:
         request.settimeout(5)
-        with self.tls.wrap_socket(request, server_side=True) as secured:
-            self.RequestHandlerClass(secured, address, self)
+        with self.tls.wrap_socket(request, server_side=True) as connection:
+            self.RequestHandlerClass(connection, address, self)
 
-    def handle_error(self, *_):
+    def handle_error(self, *_: Any) -> None:
         pass
 
 
-def ask(address):
-    connection = http.client.HTTPSConnection(address, port, timeout=1.5, context=trusted)
+def fetch_state(address: str) -> MemberState | None:
+    """Returns the state of the agent at an IP address, or None if the request fails."""
+    connection = http.client.HTTPSConnection(address, AGENT_PORT, timeout=1.5, context=client_tls)
     try:
         connection.request('GET', '/')
         return {**json.loads(connection.getresponse().read()), 'address': address}
@@ -77,57 +137,62 @@ def ask(address):
         connection.close()
 
 
-def addresses():
+def resolve_members() -> list[str]:
+    """Returns the IP addresses of all member Pods, including this one. Returns no address if the DNS lookup fails."""
     try:
-        return sorted({entry[4][0] for entry in socket.getaddrinfo(os.environ['MEMBERS'], port, type=socket.SOCK_STREAM)})
+        entries = socket.getaddrinfo(os.environ['MEMBERS'], AGENT_PORT, type=socket.SOCK_STREAM)
+        return sorted({str(entry[4][0]) for entry in entries})
     except OSError:
         return []
 
 
-def look():
-    """Two threads do: what was asked for last counts."""
-    global peers, looked
-    begun = time.monotonic()
-    found = {each['name']: each for each in pool.map(ask, addresses()) if each is not None and each['name'] != me}
-    if begun >= looked:
-        peers, looked = found, begun
+def poll_peers() -> None:
+    """Updates `peers`. Two threads call this function, and the poll that started last wins."""
+    global peers, peers_polled_at
+    started_at = time.monotonic()
+    responses = pool.map(fetch_state, resolve_members())
+    found = {peer['name']: peer for peer in responses if peer is not None and peer['name'] != own_name}
+    if started_at >= peers_polled_at:
+        peers, peers_polled_at = found, started_at
 
 
-def watch():
+def poll_peers_forever() -> None:
+    """Polls every second. Also touches STATUS_FILE, because the liveness probe checks its modification time."""
     while True:
-        look()
-        if os.path.exists(told):
-            os.utime(told)
+        poll_peers()
+        if os.path.exists(STATUS_FILE):
+            os.utime(STATUS_FILE)
         time.sleep(1)
 
 
-def count():
-    """How many there are to be, or are."""
-    with open(f'{etc}-members/count') as file:
+def member_count() -> int:
+    """Returns the configured number of members, or the number of responding members if that is higher."""
+    with open(f'{CONFIG_DIR}-members/count') as file:
         return max(int(file.read()), len(peers) + 1)
 
 
-def find():
-    """Where the data stands; always found anew, for a position from before the last run makes copies that differ."""
-    if not os.path.exists(f'{data}/ibdata1') or os.path.exists(f'{data}/sst_in_progress'):
+def recover_position() -> Position:
+    """Returns the position of the local data. Never cache it: starting from an outdated position causes divergence."""
+    if not os.path.exists(f'{DATA_DIR}/ibdata1') or os.path.exists(f'{DATA_DIR}/sst_in_progress'):
         # The directory exists only if this member has joined a cluster before.
-        return {'seqno': None, 'incomplete': os.path.exists(data)}
+        return {'seqno': None, 'incomplete': os.path.exists(DATA_DIR)}
     log = '/tmp/recover.log'
     if os.path.exists(log):
         os.remove(log)
-    beside = ['--skip-networking', '--socket=/tmp/recover.sock', '--pid-file=/tmp/recover.pid', f'--log-error={log}']
-    subprocess.run([*program, '--wsrep-recover', '--wsrep-cluster-address=gcomm://', *beside], check=False)
+    offline = ['--skip-networking', '--socket=/tmp/recover.sock', '--pid-file=/tmp/recover.pid', f'--log-error={log}']
+    subprocess.run([*mariadbd, '--wsrep-recover', '--wsrep-cluster-address=gcomm://', *offline], check=False)
     with open(log) as file:
-        said = file.read()
-    found = re.findall(r'Recovered position: ([0-9a-f-]{36}):(-?[0-9]+)', said)
+        output = file.read()
+    found = re.findall(r'Recovered position: ([0-9a-f-]{36}):(-?[0-9]+)', output)
     if not found:
-        print(said[-4000:], flush=True)
+        print(output[-4000:], flush=True)
         return {'seqno': -1, 'unknown': True}
     uuid, seqno = found[-1]
-    return {'uuid': uuid, 'seqno': -1 if uuid == nobody else int(seqno), 'last': uuid != nobody and was_last()}
+    return {'uuid': uuid, 'seqno': -1 if uuid == NIL_UUID else int(seqno), 'last': uuid != NIL_UUID and was_last()}
 
 
-def read_optional(path):
+def read_optional(path: str) -> str:
+    """Returns the content of a file, or an empty string if it does not exist."""
     try:
         with open(path) as file:
             return file.read()
@@ -135,246 +200,295 @@ def read_optional(path):
         return ''
 
 
-def was_last():
+def was_last() -> bool:
     """Returns True if this member was the last one to shut down, so no other member has newer data."""
-    return 'safe_to_bootstrap: 1' in read_optional(f'{data}/grastate.dat')
+    return 'safe_to_bootstrap: 1' in read_optional(f'{DATA_DIR}/grastate.dat')
 
 
-def local_cluster(position):
-    """Returns the UUID of the cluster that wrote the local data: all zeros for a standalone server, None if there is no data."""
-    saved = re.findall(r'uuid: +([0-9a-f-]{36})', read_optional(f'{data}/grastate.dat'))
-    return next((uuid for uuid in [position.get('uuid'), *saved] if uuid not in (None, nobody)), position.get('uuid'))
+def local_cluster_uuid(position: Position) -> str | None:
+    """Returns the UUID of the cluster that wrote the local data: NIL_UUID if it is standalone, None without data."""
+    saved = re.findall(r'uuid: +([0-9a-f-]{36})', read_optional(f'{DATA_DIR}/grastate.dat'))
+    return next((uuid for uuid in [position.get('uuid'), *saved] if uuid not in (None, NIL_UUID)), position.get('uuid'))
 
 
-def without_discarded(table):
+def without_discarded(positions: dict[str, Position]) -> dict[str, Position]:
     """Treats data that the user has discarded as absent, provided that another member has other data."""
-    if all(position['seqno'] is None or position.get('discarded') for position in table.values()):
-        return table
-    return {name: {'seqno': None} if position.get('discarded') else position for name, position in table.items()}
+    if all(position['seqno'] is None or position.get('discarded') for position in positions.values()):
+        return positions
+    return {name: {'seqno': None} if position.get('discarded') else position for name, position in positions.items()}
 
 
-def newest(table):
-    """Who has all that any of them has; of equals the last to leave, which asks nobody, or else the first. None where nobody can tell."""
-    full = {name: position for name, position in table.items() if position['seqno'] is not None}
-    if len(full) > 1 and (len({position.get('uuid') for position in full.values()}) > 1 or any(p.get('unknown') or p['uuid'] == nobody for p in full.values())):
+def newest_member(positions: dict[str, Position]) -> str | None:
+    """Returns the member with the newest data, or None if the positions cannot be compared.
+
+    A tie goes to the member that shut down last, because that member may bootstrap without waiting for the others.
+    After that, the lowest name wins.
+    """
+    with_data = {name: position for name, position in positions.items() if position['seqno'] is not None}
+    if len(with_data) > 1 and (
+        len({position.get('uuid') for position in with_data.values()}) > 1
+        or any(position.get('unknown') or position['uuid'] == NIL_UUID for position in with_data.values())
+    ):
         return None
-    return min(full or table, key=lambda name: (-(table[name]['seqno'] or 0), not table[name].get('last'), name))
+    candidates = with_data or positions
+    return min(candidates, key=lambda name: (-(positions[name]['seqno'] or 0), not positions[name].get('last'), name))
 
 
-def agree(position):
-    """Waits until a cluster is there to be joined, or until all say where they stand: then one of them begins it."""
-    state.update(phase='waits', position=position)
-    # It was with others before, and not the last of them; their number, as it is mounted here, may be a minute old.
-    was_with_others = position.get('uuid', nobody) != nobody and not position.get('last')
-    sure_at = time.monotonic() + (120 if was_with_others else 0)
-    # A volume that was restored from a snapshot can wrongly claim to be the last, so the other members get time to report.
+def elect_bootstrap_node(position: Position) -> str | None:
+    """Blocks until this member can start MariaDB.
+
+    Returns 'join' if a compatible cluster is running, 'bootstrap' if this member wins the election, and None after
+    SIGTERM.
+    """
+    state.update(phase='waiting', position=position)
+    # The mounted member count can be a minute old. A count of 1 is not trusted at first if other members outlived
+    # this one.
+    was_outlived = position.get('uuid', NIL_UUID) != NIL_UUID and not position.get('last')
+    trust_count_at = time.monotonic() + (120 if was_outlived else 0)
+    # A volume that was restored from a snapshot can wrongly claim to be the last, so the others get time to report.
     trust_last_at = time.monotonic() + 120
-    own = local_cluster(position)
-    how_to_discard = f'To overwrite the data on this member, annotate the MariaDB with openstack.k8s.io/discard-cluster-data={own}'
+    own_uuid = local_cluster_uuid(position)
+    annotation = f'openstack.k8s.io/discard-cluster-data={own_uuid}'
+    discard_hint = f'. To overwrite the data on this member, annotate the MariaDB with {annotation}'
     while not state['leaving']:
-        position['discarded'] = own == read_optional(f'{etc}-members/discard').strip()
-        look()
-        running = {peer['uuid'] for peer in peers.values() if peer['able']}
+        position['discarded'] = own_uuid == read_optional(f'{CONFIG_DIR}-members/discard').strip()
+        poll_peers()
+        running = {peer['uuid'] for peer in peers.values() if peer['synced']}
         # Joining a different cluster replaces the local data through a state snapshot transfer (SST).
-        if running and (own is None or running == {own} or position['discarded']):
+        if running and (own_uuid is None or running == {own_uuid} or position['discarded']):
             return 'join'
-        table = {me: position, **{name: peer['position'] for name, peer in peers.items() if peer['phase'] == 'waits'}}
-        names = [f'{me.rsplit("-", 1)[0]}-{ordinal}' for ordinal in range(count())]
-        missing = [name for name in names if name not in table]
-        first = newest(without_discarded(table))
-        incomplete = [name for name, each in table.items() if each.get('incomplete')]
+        positions = {
+            own_name: position,
+            **{name: peer['position'] for name, peer in peers.items() if peer['phase'] == 'waiting'},
+        }
+        members = [f'{own_name.rsplit("-", 1)[0]}-{ordinal}' for ordinal in range(member_count())]
+        missing = [name for name in members if name not in positions]
+        winner = newest_member(without_discarded(positions))
+        incomplete = [name for name, each in positions.items() if each.get('incomplete')]
         if running:
-            say(f'{OTHER_CLUSTER} ({own}) than the running members ({", ".join(running)}). {how_to_discard}')
-        elif missing and not (position.get('last') and first == me and time.monotonic() >= trust_last_at):
-            busy = [name for name in missing if name in peers]
-            say(f'Waiting for {", ".join(missing)}: ' + ('startup is in progress' if busy else MEMBER_MISSING))
-        elif first is None:
-            histories = {name: each.get('uuid', 'unreadable') for name, each in table.items() if each['seqno'] is not None}
-            say(f'The members have the data of different Galera clusters: {json.dumps(histories, sort_keys=True)}' + (f'. {how_to_discard}' if own else ''))
-        elif table[first]['seqno'] is None and incomplete:
-            say(f'{NO_COMPLETE_COPY}. To start with an empty database, delete the PVC and the Pod of {", ".join(sorted(incomplete))}')
-        elif first == me and len(names) == 1 and time.monotonic() < sure_at:
-            say('Waiting up to two minutes for other members, which may have newer data because this member was not the last to shut down')
-        elif first == me:
-            return 'begin'
+            status = f'{OTHER_CLUSTER} ({own_uuid}) than the running members ({", ".join(running)}){discard_hint}'
+        elif missing and not (position.get('last') and winner == own_name and time.monotonic() >= trust_last_at):
+            is_starting = any(name in peers for name in missing)
+            status = f'Waiting for {", ".join(missing)}: {"startup is in progress" if is_starting else MEMBER_MISSING}'
+        elif winner is None:
+            uuids = {name: p.get('uuid', 'unreadable') for name, p in positions.items() if p['seqno'] is not None}
+            status = f'The members have the data of different Galera clusters: {json.dumps(uuids, sort_keys=True)}'
+            status += discard_hint if own_uuid else ''
+        elif positions[winner]['seqno'] is None and incomplete:
+            names = ', '.join(sorted(incomplete))
+            status = f'{NO_COMPLETE_COPY}. To start with an empty database, delete the PVC and the Pod of {names}'
+        elif winner == own_name and len(members) == 1 and time.monotonic() < trust_count_at:
+            status = 'Waiting up to two minutes for other members, which may have newer data'
+            status += ' because this member was not the last to shut down'
+        elif winner == own_name:
+            return 'bootstrap'
         else:
-            say(f'Waiting for {first}, which has the newest data, to bootstrap the Galera cluster')
+            status = f'Waiting for {winner}, which has the newest data, to bootstrap the Galera cluster'
+        report_status(status)
         time.sleep(1)
     return None
 
 
-def install():
-    """The directory appears whole or not at all."""
-    shutil.rmtree(f'{data}.new', ignore_errors=True)
-    subprocess.run(['mariadb-install-db', program[1], f'--datadir={data}.new', '--skip-test-db', '--auth-root-authentication-method=normal'], check=True)
-    os.rename(f'{data}.new', data)
+def install_database() -> None:
+    """Initializes an empty database under a temporary name, so an interruption leaves no partial data directory."""
+    shutil.rmtree(f'{DATA_DIR}.new', ignore_errors=True)
+    options = [f'--datadir={DATA_DIR}.new', '--skip-test-db', '--auth-root-authentication-method=normal']
+    subprocess.run(['mariadb-install-db', defaults_option, *options], check=True)
+    os.rename(f'{DATA_DIR}.new', DATA_DIR)
 
 
-def options(part, position):
-    yield f'--wsrep-node-name={me}'
-    yield f'--wsrep-node-address={socket.gethostbyname(me)}'
-    if position.get('uuid', nobody) != nobody:
+def prepare_start(mode: str, position: Position) -> Iterator[str]:
+    """Prepares the data directory for the mode 'bootstrap' or 'join', and yields the wsrep options of mariadbd."""
+    yield f'--wsrep-node-name={own_name}'
+    yield f'--wsrep-node-address={socket.gethostbyname(own_name)}'
+    if position.get('uuid', NIL_UUID) != NIL_UUID:
         yield f'--wsrep-start-position={position["uuid"]}:{position["seqno"]}'
-    if part == 'begin':
+    if mode == 'bootstrap':
         if position['seqno'] is None:
-            install()
-        file = f'{data}/grastate.dat'
-        if os.path.exists(file):
-            with open(file) as known:
-                text = known.read().replace('safe_to_bootstrap: 0', 'safe_to_bootstrap: 1')
-            with open(file, 'w') as new:
-                new.write(text)
+            install_database()
+        grastate = f'{DATA_DIR}/grastate.dat'
+        if os.path.exists(grastate):
+            with open(grastate) as file:
+                text = file.read().replace('safe_to_bootstrap: 0', 'safe_to_bootstrap: 1')
+            with open(grastate, 'w') as file:
+                file.write(text)
         yield '--wsrep-new-cluster'
         yield '--wsrep-cluster-address=gcomm://'
         return
-    os.makedirs(data, exist_ok=True)
-    able = [peer for peer in peers.values() if peer['able']]
-    yield f'--wsrep-cluster-address=gcomm://{",".join(peer["address"] for peer in able)}'
-    # Whoever is written to gives a copy only where there is nobody else.
-    yield f'--wsrep-sst-donor={",".join(peer["name"] for peer in able if not peer["writer"])},'
+    os.makedirs(DATA_DIR, exist_ok=True)
+    synced = [peer for peer in peers.values() if peer['synced']]
+    yield f'--wsrep-cluster-address=gcomm://{",".join(peer["address"] for peer in synced)}'
+    # The trailing comma allows any other donor, so the writer is used only as a last resort.
+    yield f'--wsrep-sst-donor={",".join(peer["name"] for peer in synced if not peer["writer"])},'
 
 
-class Session:
-    """One connection to the server, kept open: a program for each question would cost more than all else here."""
-    client = None
+class SqlSession:
+    """A long-running `mariadb` client. Starting one client per query would use more CPU than the rest of the agent."""
 
-    def __init__(self, server):
+    client: Any = None
+
+    def __init__(self, server: subprocess.Popen[bytes]) -> None:
         self.server = server
 
-    def ask(self, statements):
-        """Name → value of what SHOW STATUS said; None where there was no answer."""
+    def query(self, statements: str) -> list[list[str]] | None:
+        """Returns the result rows and a final `Uptime` row. Returns None if the server does not respond within 5 s."""
         if self.client is None or self.client.poll() is not None:
-            command = ['mariadb', f'--defaults-file={etc}/local.cnf', '--batch', '--skip-column-names', '--unbuffered', '--force']
-            self.client = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
-        said, end = b'', time.monotonic() + 5
+            options = ['--batch', '--skip-column-names', '--unbuffered', '--force']
+            command = ['mariadb', f'--defaults-file={CONFIG_DIR}/local.cnf', *options]
+            pipe = subprocess.PIPE
+            self.client = subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=subprocess.DEVNULL)
+        output, deadline = b'', time.monotonic() + 5
         try:
+            # The Uptime row marks the end of the output.
             self.client.stdin.write(f"{statements};SHOW GLOBAL STATUS LIKE 'Uptime';\n".encode())
             self.client.stdin.flush()
-            while b'Uptime\t' not in said:
+            while b'Uptime\t' not in output:
                 if not select.select([self.client.stdout], [], [], 0.2)[0]:
-                    if self.server.poll() is None and time.monotonic() < end:
+                    if self.server.poll() is None and time.monotonic() < deadline:
                         continue
                     raise TimeoutError
-                more = os.read(self.client.stdout.fileno(), 65536)
-                if not more:
+                chunk = os.read(self.client.stdout.fileno(), 65536)
+                if not chunk:
                     raise EOFError
-                said += more
+                output += chunk
         except (OSError, EOFError):
             self.client.kill()
             self.client.wait()
             self.client = None
             return None
-        return [line.split('\t') for line in said.decode().splitlines()]
+        return [line.split('\t') for line in output.decode().splitlines()]
 
 
-def judge(rows):
-    """Whether it can be written to, and whether it is the one that is."""
-    global view
+def elect_writer(rows: list[list[str]] | None) -> bool:
+    """Updates `state` from the wsrep status variables. Returns True if this member is in the primary component.
+
+    The writer keeps its role while it is synced. Its successor is the member that has been synced the longest.
+    """
+    global current_view
     status = dict(row for row in rows or [] if len(row) == 2)
     is_primary = status.get('wsrep_cluster_status') == 'Primary' and status.get('wsrep_ready') == 'ON'
-    # 4: synced. 2 and 3: it gives a copy, or has; that takes nothing from those that were served before.
-    able = is_primary and (status['wsrep_local_state'] == '4' or (state['able'] and status['wsrep_local_state'] in '23'))
-    if able and not state['able']:
+    # State 4 is Synced. A donor passes through the states 2 and 3, and can keep serving its clients.
+    synced = is_primary and (
+        status['wsrep_local_state'] == '4' or (state['synced'] and status['wsrep_local_state'] in '23')
+    )
+    if synced and not state['synced']:
         state['uuid'] = status['wsrep_cluster_state_uuid']
         state['since'] = int(status['wsrep_cluster_conf_id'])
-    if view != status.get('wsrep_cluster_conf_id'):
-        # Who was heard of before may be no more, and is not to be counted for one that is not heard of.
-        view = status.get('wsrep_cluster_conf_id')
-        look()
-    others = [peer for peer in peers.values() if peer['phase'] == 'runs']
-    rivals = [(peer['since'], peer['name'], peer['writer']) for peer in others if peer['able'] and not peer['leaving']]
-    mine = (state['since'], me)
-    # Of two that are written to the later one stays: it had heard that the other was away.
-    stays = state['writer'] and not any(writer and (since, name) > mine for since, name, writer in rivals)
-    is_first = not any(writer or (since, name) < mine for since, name, writer in rivals)
-    # Who takes over has to have heard of everybody that is in the cluster: the one that was written to may be among them.
-    all_known = len(others) + 1 >= int(status.get('wsrep_cluster_size', 0))
+    if current_view != status.get('wsrep_cluster_conf_id'):
+        # Poll again, so that a peer that has left is not counted in place of an unreachable one.
+        current_view = status.get('wsrep_cluster_conf_id')
+        poll_peers()
+    others = [peer for peer in peers.values() if peer['phase'] == 'running']
+    rivals = [(p['since'], p['name'], p['writer']) for p in others if p['synced'] and not p['leaving']]
+    own_rank = (state['since'], own_name)
+    # Of two writers, the one that became synced later wins, because it took over while the other one was absent.
+    remains_writer = state['writer'] and not any(writer and (since, name) > own_rank for since, name, writer in rivals)
+    is_first = not any(writer or (since, name) < own_rank for since, name, writer in rivals)
+    # A takeover requires a response from every member of the view, because any of them could be the current writer.
+    all_reachable = len(others) + 1 >= int(status.get('wsrep_cluster_size', 0))
     state['size'] = int(status.get('wsrep_cluster_size', 0))
-    state.update(able=able, writer=able and not state['leaving'] and (stays or is_first and all_known))
+    is_writer = synced and not state['leaving'] and (remains_writer or (is_first and all_reachable))
+    state.update(synced=synced, writer=is_writer)
     return is_primary
 
 
-def is_left_out():
-    """Others serve, and are all that their cluster counts: one that is being brought up to date would be counted."""
-    sizes = [peer.get('size') for peer in peers.values() if peer['able']]
+def is_dropped() -> bool:
+    """Returns True if the synced peers form a complete cluster without this member. A joiner counts in their size."""
+    sizes = [peer.get('size') for peer in peers.values() if peer['synced']]
     return set(sizes) == {len(sizes)}
 
 
-def end_sessions(session):
-    """Nobody goes on writing where others do not."""
-    rows = session.ask("SELECT 'session', id, 1 FROM information_schema.processlist WHERE host NOT LIKE 'localhost%' AND host <> '' AND user <> 'system user'")
+def kill_client_sessions(session: SqlSession) -> None:
+    """Disconnects all remote clients, so that none of them keeps writing to a member that is not the writer."""
+    rows = session.query(
+        "SELECT 'session', id, 1 FROM information_schema.processlist "
+        "WHERE host NOT LIKE 'localhost%' AND host <> '' AND user <> 'system user'"
+    )
     ids = [row[1] for row in rows or [] if row[0] == 'session']
     if ids:
-        session.ask(';'.join(f'KILL {each}' for each in ids))
+        session.query(';'.join(f'KILL {each}' for each in ids))
 
 
-def run(part, position):
-    """Until the server ends. Whether it was able to be written to."""
-    server = subprocess.Popen([*program, f'--init-file={etc}/init.sql', *options(part, position)])
-    session, was_able, cut_off, silent, left_out, ending = Session(server), False, 0, 0, 0, None
-    state.update(phase='runs')
+def run_server(mode: str, position: Position) -> tuple[bool, int]:
+    """Supervises mariadbd until it exits. Returns whether the member was ever synced, and the exit code."""
+    server = subprocess.Popen([*mariadbd, f'--init-file={CONFIG_DIR}/init.sql', *prepare_start(mode, position)])
+    session, was_synced, stop_at = SqlSession(server), False, None
+    # Each counter is a number of consecutive checks.
+    non_primary_checks = unresponsive_checks = dropped_checks = 0
+    state.update(phase='running')
     while server.poll() is None:
         time.sleep(0.5)
-        rows = session.ask("SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_ready', 'wsrep_cluster_status', 'wsrep_local_state', 'wsrep_cluster_size', 'wsrep_cluster_conf_id', 'wsrep_cluster_state_uuid')")
-        is_primary = judge(rows)
-        was_able |= state['able']
-        if state['able']:
-            say('Ready')
+        rows = session.query(
+            "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_ready', 'wsrep_cluster_status', 'wsrep_local_state', "
+            "'wsrep_cluster_size', 'wsrep_cluster_conf_id', 'wsrep_cluster_state_uuid')"
+        )
+        is_primary = elect_writer(rows)
+        was_synced |= state['synced']
+        if state['synced']:
+            report_status('Ready')
         elif rows is None:
-            is_empty = part == 'join' and position['seqno'] is None
-            say('MariaDB is not responding' if was_able else RECEIVING_SST if is_empty else 'MariaDB is starting')
+            starting = RECEIVING_SST if mode == 'join' and position['seqno'] is None else 'MariaDB is starting'
+            report_status('MariaDB is not responding' if was_synced else starting)
         else:
-            say('Synchronizing with the other Galera members' if is_primary or ['wsrep_local_state', '1'] in rows else NO_QUORUM)
+            is_syncing = is_primary or ['wsrep_local_state', '1'] in rows
+            report_status('Synchronizing with the other Galera members' if is_syncing else NO_QUORUM)
         if not state['writer'] and rows is not None:
-            end_sessions(session)
-        silent = silent + 1 if rows is None and was_able else 0
-        if silent == 36:
-            # Of five seconds each: it never answers again.
+            kill_client_sessions(session)
+        unresponsive_checks = unresponsive_checks + 1 if rows is None and was_synced else 0
+        if unresponsive_checks == 36:
+            # Each check has timed out after five seconds, so the server has hung for three minutes.
             server.kill()
-        cut_off = 0 if is_primary or rows is None else cut_off + 1
-        left_out = left_out + 1 if cut_off and is_left_out() else 0
-        if left_out == 60:
-            # Where catching up has failed, Galera leaves the cluster and never asks again, while the server runs on.
+        non_primary_checks = 0 if is_primary or rows is None else non_primary_checks + 1
+        dropped_checks = dropped_checks + 1 if non_primary_checks and is_dropped() else 0
+        if dropped_checks == 60:
+            # After a failed incremental state transfer, Galera leaves the cluster but mariadbd keeps running.
             server.kill()
-        waiting = [peer for peer in peers.values() if peer['phase'] == 'waits']
-        # Those that were started anew wait to hear where it stands, and it waits for them; or for one that is to be no more.
-        is_needed = cut_off > 30 and (waiting or count() == 1) and len(peers) + 1 >= count() and not any(peer['able'] for peer in peers.values())
-        if (state['leaving'] or is_needed) and ending is None:
-            ending = time.monotonic() + (3 if state['able'] and peers else 0)
-        if ending is not None and time.monotonic() >= ending:
+        waiting = [peer for peer in peers.values() if peer['phase'] == 'waiting']
+        # Without quorum, the server must stop to break a deadlock. Either restarted peers wait for its position while
+        # it waits for them, or it waits for a member that a scale-down has removed.
+        must_restart = (
+            non_primary_checks > 30
+            and (waiting or member_count() == 1)
+            and len(peers) + 1 >= member_count()
+            and not any(peer['synced'] for peer in peers.values())
+        )
+        if (state['leaving'] or must_restart) and stop_at is None:
+            # The delay gives a peer time to take over as the writer.
+            stop_at = time.monotonic() + (3 if state['synced'] and peers else 0)
+        if stop_at is not None and time.monotonic() >= stop_at:
             server.terminate()
             server.wait()
-    state.update(phase='starts', able=False, writer=False)
-    return was_able, server.returncode
+    state.update(phase='starting', synced=False, writer=False)
+    return was_synced, server.returncode
 
 
-def leave(*_):
+def handle_sigterm(*_: Any) -> None:
     state['leaving'] = True
 
 
 if __name__ == '__main__':
-    provider = [file for place in ('lib', 'lib64') for file in glob.glob(f'/usr/{place}/galera*/libgalera_smm.so')]
-    # mariadbd passes the resolved path of this file to the SST scripts. In a Secret volume, the kubelet deletes that path
-    # when the Secret changes, and the member could no longer be a donor.
-    config = shutil.copyfile(f'{etc}/my.cnf', '/run/mysqld/my.cnf')
-    program = ['mariadbd', f'--defaults-file={config}', f'--wsrep-provider={provider[0]}']
-    trusted = ssl.create_default_context(cafile=f'{etc}-transport/ca.crt')
-    trusted.check_hostname = False
-    Server.tls.load_cert_chain(f'{etc}-transport/tls.crt', f'{etc}-transport/tls.key')
-    signal.signal(signal.SIGTERM, leave)
-    threading.Thread(target=Server(('', port), Answers).serve_forever, daemon=True).start()
-    threading.Thread(target=watch, daemon=True).start()
+    providers = [path for lib in ('lib', 'lib64') for path in glob.glob(f'/usr/{lib}/galera*/libgalera_smm.so')]
+    # mariadbd passes the resolved path of this file to the SST scripts. In a Secret volume, the kubelet deletes that
+    # path when the Secret changes, and the member could no longer be a donor.
+    defaults_option = '--defaults-file=' + shutil.copyfile(f'{CONFIG_DIR}/my.cnf', '/run/mysqld/my.cnf')
+    mariadbd = ['mariadbd', defaults_option, f'--wsrep-provider={providers[0]}']
+    # All members share one certificate, which does not contain their addresses.
+    client_tls = ssl.create_default_context(cafile=f'{CONFIG_DIR}-transport/ca.crt')
+    client_tls.check_hostname = False
+    StateServer.tls.load_cert_chain(f'{CONFIG_DIR}-transport/tls.crt', f'{CONFIG_DIR}-transport/tls.key')
+    signal.signal(signal.SIGTERM, handle_sigterm)
+    threading.Thread(target=StateServer(('', AGENT_PORT), StateHandler).serve_forever, daemon=True).start()
+    threading.Thread(target=poll_peers_forever, daemon=True).start()
     failures = 0
     while not state['leaving']:
-        say('MariaDB is starting')
-        position = find()
-        part = agree(position)
-        if part is None:
+        report_status('MariaDB is starting')
+        position = recover_position()
+        mode = elect_bootstrap_node(position)
+        if mode is None:
             break
-        say('Bootstrapping the Galera cluster' if part == 'begin' else 'Joining the Galera cluster')
-        was_able, code = run(part, position)
-        failures = 0 if was_able else failures + 1
-        # Kubernetes tells of it, and waits longer each time.
+        report_status('Bootstrapping the Galera cluster' if mode == 'bootstrap' else 'Joining the Galera cluster')
+        was_synced, exit_code = run_server(mode, position)
+        failures = 0 if was_synced else failures + 1
+        # Exit so that Kubernetes reports the failure and applies its restart backoff.
         if failures == 5:
-            sys.exit(code if code > 0 else 1)
-`;
+            sys.exit(exit_code if exit_code > 0 else 1)
