@@ -3,8 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { rabbitmqClusterFiles } from './kinds/rabbitmq/cluster.ts';
-import { raftMemberContainer } from './kinds/ovn/raft.ts';
+import { asset } from './engine/asset.ts';
 
 /**
  * Runs the real startup scripts of RabbitMQ and OVN database members against stubbed tools, for every combination of
@@ -32,10 +31,11 @@ const scenarios: readonly ClusterScenario[] = [0, 1, 2].flatMap((ordinal) =>
   ),
 );
 
-const shellPrelude = `did() { echo "$*" >>deeds; }
-is() { [[ $1 =~ x-([0-9]) ]] && [[ \${all[BASH_REMATCH[1]]:-gone} =~ $2 ]]; }
-getent() { ! is "$2" gone; }
-slept=0; sleep() { [ $((slept += 1)) -lt 2 ] || exit 0; }
+/** Shell functions for all stubs. `has_state TEXT PATTERN` tests the state of the member that TEXT names. */
+const shellPrelude = `record() { echo "$*" >>actions; }
+has_state() { [[ $1 =~ x-([0-9]) ]] && [[ \${member_states[BASH_REMATCH[1]]:-gone} =~ $2 ]]; }
+getent() { ! has_state "$2" gone; }
+sleeps=0; sleep() { [ $((sleeps += 1)) -lt 2 ] || exit 0; }
 kill() { :; }
 `;
 
@@ -43,15 +43,15 @@ kill() { :; }
 function runScript(script: string, { ordinal, hasData, count, memberStates }: ClusterScenario): string[] {
   const root = mkdtempSync(join(tmpdir(), 'member-'));
   const files = {
-    deeds: '',
+    actions: '',
     'etc/resolv.conf': 'search here',
     'etc/ovn-members/count': count,
     'etc/rabbitmq-members/count': count,
     'etc/rabbitmq/rabbitmq.conf': '',
     'etc/rabbitmq/cluster.conf': '',
-    'tmp/nothing': '',
-    [`var/lib/openvswitch/${hasData ? 'f.db' : 'nothing'}`]: '',
-    [`var/lib/rabbitmq/${hasData ? `mnesia/rabbit@x-${ordinal}/schema` : 'nothing'}`]: '',
+    'tmp/placeholder': '',
+    [`var/lib/openvswitch/${hasData ? 'f.db' : 'placeholder'}`]: '',
+    [`var/lib/rabbitmq/${hasData ? `mnesia/rabbit@x-${ordinal}/schema` : 'placeholder'}`]: '',
   };
   try {
     for (const [name, text] of Object.entries(files)) {
@@ -64,49 +64,51 @@ function runScript(script: string, { ordinal, hasData, count, memberStates }: Cl
       .replace(/^exec [^]*/m, 'wait $!');
     execFileSync(
       'bash',
-      ['-ec', `HOSTNAME=x-${ordinal} all=(${memberStates.join(' ')})\n${shellPrelude}${localScript}`],
+      ['-ec', `HOSTNAME=x-${ordinal} member_states=(${memberStates.join(' ')})\n${shellPrelude}${localScript}`],
       { cwd: root },
     );
-    return [...new Set(readFileSync(join(root, 'deeds'), 'utf8').split('\n'))].filter(Boolean).toSorted();
+    return [...new Set(readFileSync(join(root, 'actions'), 'utf8').split('\n'))].filter(Boolean).toSorted();
   } finally {
     rmSync(root, { recursive: true });
   }
 }
 
-const database = { id: 'x', port: 1, schema: 's', filePrefix: 'f', name: 'N', replicas: () => 3 };
-const raftScript = `ovsdb-tool() { [ "$1" != db-is-standalone ] && did "$1" && touch "$2"; }
+const raftMemberScript = `DB_NAME=N DB_FILE_PREFIX=f DB_SCHEMA=s DB_PORT=1
+${asset(import.meta.url, 'kinds/ovn/scripts/start_raft_member.sh')}`;
+
+const raftScript = `ovsdb-tool() { [ "$1" != db-is-standalone ] && record "$1" && touch "$2"; }
 ovsdb-client() {
   [[ $* = *dump* ]] || return 0
-  if is "$*" member; then echo 1234,N; else is "$*" new && echo 00000000-0000-0000-0000-000000000000,N; fi
+  if has_state "$*" member; then echo 1234,N; else has_state "$*" new && echo 00000000-0000-0000-0000-000000000000,N; fi
 }
 ovs-appctl() {
   case $3 in
-    cluster/kick) did "forget \${5#a}";;
-    cluster/leave) did leave;;
+    cluster/kick) record "forget \${5#a}";;
+    cluster/leave) record leave;;
     cluster/status)
-      local said='Status: cluster member'
+      local output='Status: cluster member'
       for n in 0 1 2; do
-        # With its data it is the one that it was.
-        if [ $n != "$own" ] || grep -q join deeds; then said+=$'\\n'"  a$n (a$n at ssl:x-$n.x.here:6643)"; fi
+        # A member that has rejoined without its data is also listed under its former server ID.
+        if [ $n != "$ordinal" ] || grep -q join actions; then output+=$'\\n'"  a$n (a$n at ssl:x-$n.x.here:6643)"; fi
       done
-      cat <<<"$said";;
+      cat <<<"$output";;
   esac
 }
-${raftMemberContainer(database).command.at(-1)}`;
+${raftMemberScript}`;
 
-const brokerScript = `connect() { [[ $1 = *127.0.0.1* ]] || is "$1" member; }
-rabbitmq-queues() { [ $2 != grow ] || did 'take queues'; }
+const brokerScript = `connect() { [[ $1 = *127.0.0.1* ]] || has_state "$1" member; }
+rabbitmq-queues() { [ $2 != grow ] || record 'replicate queues'; }
 rabbitmqctl() {
-  local said=$* running=
-  case $said in
-    *forget*) did "forget \${said##*-}";;
-    *reset) did leave;;
+  local args=$* running=
+  case $args in
+    *forget*) record "forget \${args##*-}";;
+    *reset) record leave;;
     *cluster_status*)
-      for n in 0 1 2; do if is x-$n member; then running+="rabbit@x-$n,"; fi; done
+      for n in 0 1 2; do if has_state x-$n member; then running+="rabbit@x-$n,"; fi; done
       echo '"disk_nodes":[rabbit@x-0,rabbit@x-1,rabbit@x-2],"running_nodes":['"$running]";;
   esac
 }
-${rabbitmqClusterFiles()['start.sh']?.[0] as string}`;
+${asset(import.meta.url, 'kinds/rabbitmq/scripts/start_member.sh')}`;
 
 /**
  * Returns the expected actions of a scale-down from three members to two. The third member leaves only while both
@@ -127,9 +129,13 @@ describe.each([
     },
     injectedBugs: [
       ['creates a second cluster while others are unresponsive', '"; return 1; }', '"; }'],
-      ['creates a cluster although it is not the first member', '[ "$own" != 0 ] || is_known', 'is_known'],
-      ['removes a member that is only temporarily down', '[ "$1" -lt "$(count)" ] || getent', 'getent'],
-      ['leaves while another is down', ' && [ -n "$(cluster_of "$other")" ]', ''],
+      [
+        'creates a cluster although it is not the first member',
+        '[ "$ordinal" != 0 ] || cluster_exists',
+        'cluster_exists',
+      ],
+      ['removes a member that is only temporarily down', '[ "$1" -lt "$(member_count)" ] || getent', 'getent'],
+      ['leaves while another is down', ' && [ -n "$(cluster_id_of "$peer")" ]', ''],
     ],
   },
   {
@@ -137,13 +143,13 @@ describe.each([
     script: brokerScript,
     expectedWithoutData: (ordinal: number, others: ClusterScenario['memberStates']) => [
       ...(others.includes('member') ? [`forget ${ordinal}`] : []),
-      'take queues',
+      'replicate queues',
     ],
     injectedBugs: [
       ['removes the wrong broker', '[ "$i" -ge "$1" ]', '[ "$i" -lt "$1" ]'],
-      ['removes its own membership although it has its data', '[ ! -d "$data" ] && [ $i', '[ $i'],
-      ['removes a member that is still leaving', 'getent hosts "$name-$i"', 'false'],
-      ['leaves while another is down', ' && all_run;', ';'],
+      ['removes its own membership although it has its data', '[ ! -d "$data" ] && [ "$i"', '[ "$i"'],
+      ['removes a member that is still leaving', 'getent hosts "$statefulset-$i"', 'false'],
+      ['leaves while another is down', ' && all_members_running;', ';'],
     ],
   },
 ])('$description', ({ script, expectedWithoutData, injectedBugs }) => {
@@ -172,10 +178,10 @@ it.each([
   'an OVN member with schema 7.9.0 converts a database of version $databaseVersion only if it is older',
   ({ databaseVersion, expected }) => {
     const tools = `ovsdb-tool() { [ "$1" = schema-version ] && echo 7.9.0; }
-ovsdb-client() { case $1 in needs-conversion) echo yes;; get-schema-version) echo ${databaseVersion};; convert) did convert;; esac; }
+ovsdb-client() { case $1 in needs-conversion) echo yes;; get-schema-version) echo ${databaseVersion};; convert) record convert;; esac; }
 ovs-appctl() { echo 'Status: cluster member'; }
 `;
     const scenario = { ordinal: 0, hasData: true, count: 3, memberStates: ['member', 'member', 'member'] } as const;
-    expect(runScript(tools + raftMemberContainer(database).command.at(-1), scenario)).toEqual(expected);
+    expect(runScript(tools + raftMemberScript, scenario)).toEqual(expected);
   },
 );

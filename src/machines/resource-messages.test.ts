@@ -30,6 +30,7 @@ import { exposureMethods } from './kinds/control-plane/exposure.ts';
 import type { BlockedResult } from './resources/job.ts';
 import { certManagerCertificate } from './tls/cert-manager.ts';
 import { buildCandidateCertificate } from './tls/candidate-certificate.ts';
+import { shellCommand } from './engine/asset.ts';
 
 type ScopeOptions = NonNullable<Parameters<typeof createRenderContext<object>>[0]>;
 
@@ -110,7 +111,7 @@ describe('data', () => {
     'failed resize': () => observe(volume, { objects: [claim({ capacity: { storage: '5Gi' }, conditions })] }).message,
     'nearly full volume': () => {
       const shell = new ShellScriptRunner({ df });
-      const { stdout } = shell.run(diskSpaceProbeScript('/data'));
+      const { stdout } = shell.runCommand(shellCommand(diskSpaceProbeScript, '/data'));
       shell.dispose();
       return stdout;
     },

@@ -107,7 +107,7 @@ export const galeraMutations: readonly Mutation[] = [
   {
     id: 'writer-elected-without-all-members',
     description: 'A member becomes the writer although it cannot reach all members, including the current writer.',
-    edits: [{ before: '($REMAINS_WRITER or $IS_FIRST', code: 'and $ALL_REACHABLE', after: '))' }],
+    edits: [{ before: '($REMAINS_WRITER or ($IS_FIRST', code: 'and $ALL_REACHABLE', after: '))' }],
   },
   {
     id: 'returning-writer-keeps-role',

@@ -165,7 +165,7 @@ export const operatorMutations: readonly Mutation[] = [
   {
     id: 'ovsdb-without-tcp-listener',
     description: 'ovsdb-server listens only on Unix sockets, so no other Pod can connect.',
-    edits: [{ before: '_db.sock', code: '--remote=', replacement: '--remote=punix:' }],
+    edits: [{ before: '--remote="', code: 'pssl:', after: '$$$:0.0.0.0" --private-key', replacement: 'punix:' }],
   },
   {
     id: 'northd-without-databases',

@@ -204,26 +204,6 @@ export const spreadField = z
     'Pod anti-affinity between the Pods of this cluster. Required schedules each Pod on a different node. Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.',
   );
 
-/**
- * Returns the CEL rules for a kind that runs as a single server, or as a cluster if the boolean `flagField` is true.
- */
-export function clusterReplicaRules(flagField: string, cluster: string): readonly CelValidationRule[] {
-  return [
-    {
-      rule: `self.${flagField} || !has(self.replicas) || self.replicas <= 1`,
-      message: `replicas must be 0 or 1 unless ${flagField} is true. To run ${cluster}, set ${flagField} to true`,
-    },
-    {
-      rule: `!self.${flagField} || !has(self.replicas) || self.replicas in [0, 1, 3, 5]`,
-      message: `replicas must be 0, 1, 3 or 5 when ${flagField} is true, because an even number of members does not improve fault tolerance`,
-    },
-    {
-      rule: `self.${flagField} || !oldSelf.${flagField}`,
-      message: `${flagField} must remain true, because ${cluster} cannot be converted to a standalone server. To run one member, set replicas to 1`,
-    },
-  ];
-}
-
 export const deletionPolicyField = z
   .enum(['Retain', 'Delete'])
   .default('Retain')

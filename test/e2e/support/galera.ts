@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
-import { galeraAgentScript } from '../../../src/machines/kinds/mariadb/galera-agent.ts';
 import { spawnKubectlPlugin } from '../../support/plugin.ts';
 import { installOperator, createRestrictedNamespace, runSqlAsRoot } from './cluster.ts';
 import { applyObject, readClusterInfo, kubectl, waitFor } from './kubectl.ts';
@@ -135,7 +134,8 @@ export function applyMariaDB(spec: object): Promise<string> {
 
 /** Waits until `why` names the member and reports a status of the Galera agent, given as the name of its constant. */
 export async function waitForGaleraAgentStatus(member: string, status: string): Promise<void> {
-  const message = new RegExp(`^${status} = '(.+)'$`, 'm').exec(galeraAgentScript)?.[1];
+  const agent = readFileSync('src/machines/kinds/mariadb/scripts/galera_agent.py', 'utf8');
+  const message = new RegExp(`^${status} = ['"](.+)['"]$`, 'm').exec(agent)?.[1];
   if (message === undefined) throw new Error(`the Galera agent does not define ${status}`);
   const hasStatus = (output: string): boolean => output.includes(member) && output.includes(message);
   const runWhy = async () =>

@@ -1,5 +1,8 @@
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { asset } from '../../engine/asset.ts';
+
+const rootPasswordScript = asset(import.meta.url, 'scripts/root_password.sh');
 
 /**
  * The account of all processes in a MariaDB Pod: probes, the Galera agent, SST and backups. It has no password, so a
@@ -14,7 +17,7 @@ export const mariadbSocketUser = 'mysql';
  * - `local.cnf`: client options for `mariadbSocketUser`, over the socket.
  * - `admin.cnf`: client options for root, over the Service. Jobs mount this file.
  * - `init.sql`: creates both accounts and sets the root password. The server runs it at every start.
- * - `root-password.sh`: runs `init.sql` again whenever the running server rejects the password in `admin.cnf`.
+ * - `root_password.sh`: runs `init.sql` again whenever the running server rejects the password in `admin.cnf`.
  */
 export function mariadbAccountFiles<Spec>(scope: RenderContext<Spec>): FileTemplates {
   const password = { secret: managedResourceName(scope, 'root-password'), key: 'password' };
@@ -41,24 +44,6 @@ export function mariadbAccountFiles<Spec>(scope: RenderContext<Spec>): FileTempl
       "' ACCOUNT UNLOCK;\n",
       "GRANT ALL PRIVILEGES ON *.* TO 'root'@'%' WITH GRANT OPTION;\n",
     ],
-    'root-password.sh': [rootPasswordScript],
+    'root_password.sh': [rootPasswordScript],
   };
 }
-
-/**
- * Resets the root password whenever it does not match the Secret. This can happen after an interrupted rotation, or
- * after restoring a dump that contains the `mysql` schema.
- *
- * The statements are not replicated, because members receive a changed Secret at different times and would revert each
- * other. The client's output is discarded, because an error message would quote the statement with the password.
- */
-const rootPasswordScript = `while sleep 5; do
-  mariadb --defaults-file=/etc/mariadb/admin.cnf --host=127.0.0.1 --skip-ssl --execute 'DO 0' 2>&1 |
-    grep -qE '^ERROR (1045|1130|1698|4151) ' || continue
-  if mariadb --defaults-file=/etc/mariadb/local.cnf --init-command='SET wsrep_on = OFF' </etc/mariadb/init.sql >/dev/null 2>&1; then
-    echo 'The MariaDB root password did not match the Secret. It has been set to the value in the Secret.'
-  else
-    echo 'The MariaDB root password does not match the Secret and could not be updated. Delete this Pod to set the password.'
-  fi
-done
-`;

@@ -7,22 +7,24 @@ import type { IniSections } from '../../engine/secret-template.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { podDisruptionBudget } from '../../resources/pdb.ts';
 import { deferUpdatesDuringMigrations } from '../../resources/migration-job.ts';
-import {
-  restrictedPodSpec,
-  minimalResourceRequests,
-  type ContainerMount,
-  type ContainerOptions,
-} from '../../resources/pod-spec.ts';
+import { restrictedPodSpec, minimalResourceRequests } from '../../resources/pod-spec.ts';
 import { serviceResource } from '../../resources/service.ts';
 import { deploymentResource } from '../../resources/workload.ts';
 import { configSecret } from '../../openstack/config-secret.ts';
-import { galeraAgentScript } from './galera-agent.ts';
 import { mariadbSocketUser } from './accounts.ts';
 import { memberCountSecret } from '../../openstack/member-count.ts';
 import type { ImageSpec } from '../../openstack/releases.ts';
 import { diskSpaceProbeScript } from '../../resources/disk-space-probe.ts';
 import { transportSecretName, clusterMutualTlsSecrets } from '../../tls/transport-certificate.ts';
 import { auxiliaryImage } from '../../openstack/images.ts';
+import { asset, shellCommand } from '../../engine/asset.ts';
+import { clusterMemberMounts, type ServerContainer } from '../../openstack/clusterable-server.ts';
+
+const agentScript = asset(import.meta.url, 'scripts/galera_agent.py');
+const startMemberScript = asset(import.meta.url, 'scripts/start_galera.sh');
+const statusProbeScript = asset(import.meta.url, 'scripts/galera_status_probe.sh');
+const livenessProbeScript = asset(import.meta.url, 'scripts/galera_liveness_probe.sh');
+const startProxyScript = asset(import.meta.url, 'scripts/start_haproxy.sh');
 
 /** The spec fields that configure Galera clustering. */
 export interface GaleraSpec extends ImageSpec {
@@ -104,7 +106,7 @@ export const galeraProxyResources: readonly ManagedResource<GaleraSpec>[] = [
             name: 'haproxy',
             image: proxyImage(scope),
             user: 42454,
-            command: ['sh', '-ec', proxyScript],
+            command: shellCommand(startProxyScript),
             ports: { mysql: 3306, health: 8404 },
             mounts: [
               { path: '/etc/haproxy', secret: managedResourceName(scope, 'proxy-config') },
@@ -180,67 +182,29 @@ export function galeraConfigSections(): IniSections {
   };
 }
 
-/** The Galera agent, as a file for the configuration Secret. */
-export const galeraAgentFiles: FileTemplates = { 'member.py': [galeraAgentScript] };
+/** The programs of a Galera member, as files for the configuration Secret. */
+export const galeraAgentFiles: FileTemplates = {
+  'start_galera.sh': [startMemberScript],
+  'galera_agent.py': [agentScript],
+};
 
-const agentCommand = ['python3', '/etc/mariadb/member.py'];
-/**
- * Checks the server version, and then runs the system table upgrade and the root password watcher in the background.
- * Each member upgrades its own system tables.
- */
-const startupWrapper = [
-  'bash',
-  '-c',
-  'bash /etc/mariadb/check-version.sh || exit; (bash /etc/mariadb/upgrade.sh & bash /etc/mariadb/root-password.sh &); exec "$@"',
-  'bash',
-];
-
-/** Returns the container options that a Galera member needs in addition to those of a standalone server. */
-export function galeraMemberContainer(
-  scope: GaleraScope,
-): Pick<ContainerOptions, 'command' | 'env' | 'ports' | 'startup' | 'readiness' | 'liveness'> {
+/** Returns the container of a Galera member, in which the agent starts and supervises MariaDB. */
+export function galeraMemberContainer(standalone: ServerContainer, scope: GaleraScope): ServerContainer {
+  const [status, liveness] = [shellCommand(statusProbeScript), shellCommand(livenessProbeScript)];
+  const statusAndDisk = shellCommand(statusProbeScript + diskSpaceProbeScript, '/var/lib/mysql');
+  // The status probe waits up to 300 seconds for a new message.
+  const timeoutSeconds = 600;
   return {
-    command: ['dumb-init', '--single-child', '--', ...startupWrapper, ...agentCommand],
+    ...standalone,
+    command: ['dumb-init', '--single-child', '--', 'bash', '/etc/mariadb/start_galera.sh'],
     env: { MEMBERS: managedResourceName(scope, 'members') },
     ports: { mysql: 3306, galera: 4567, state: agentPort },
+    mounts: [...standalone.mounts, ...clusterMemberMounts(scope, '/etc/mariadb')],
     // Allow up to a day, because a member may have to wait for the other members or for a full state transfer (SST).
-    startup: { ...agentStatusProbe(''), periodSeconds: 1, failureThreshold: 86_400 },
-    readiness: { ...agentStatusProbe(diskSpaceProbeScript('/var/lib/mysql')), periodSeconds: 5, failureThreshold: 1 },
-    // The agent supervises MariaDB, so this probe checks only that the agent is still updating its status file.
-    liveness: {
-      exec: { command: ['sh', '-c', `[ $(($(date +%s) - $(stat -c %Y ${agentStatusPath}))) -lt 60 ]`] },
-      periodSeconds: 20,
-      failureThreshold: 3,
-      timeoutSeconds: 10,
-    },
+    startup: { exec: { command: status }, timeoutSeconds, periodSeconds: 1, failureThreshold: 86_400 },
+    readiness: { exec: { command: statusAndDisk }, timeoutSeconds, periodSeconds: 5, failureThreshold: 1 },
+    liveness: { exec: { command: liveness }, periodSeconds: 20, failureThreshold: 3, timeoutSeconds: 10 },
   };
-}
-
-/** Mounts the member count and the replication certificate. */
-export function galeraMemberMounts(scope: GaleraScope): readonly ContainerMount[] {
-  return [
-    { path: '/etc/mariadb-members', secret: managedResourceName(scope, 'members') },
-    { path: certificateDirectory, secret: transportSecretName(scope) },
-  ];
-}
-
-const agentStatusPath = '/run/mysqld/state';
-
-/** After a burst of 25 Events for a Pod, the kubelet emits only one Event per this interval. */
-const eventIntervalSeconds = 300;
-
-/**
- * Returns a probe that fails with the agent's status message unless that message is `Ready`. The message is visible
- * outside the Pod only through probe failure Events, which are rate-limited. The probe therefore waits for a new
- * message instead of failing repeatedly with the same one.
- */
-function agentStatusProbe(extraCheck: string): V1Probe {
-  const script = `before=$(cat ${agentStatusPath}.probed 2>/dev/null || true) waited=0
-while said=$(cat ${agentStatusPath} 2>/dev/null || echo 'The Galera agent has not started yet'); [ "$said" = "$before" ] && [ $((waited += 1)) -le ${eventIntervalSeconds} ]; do sleep 1; done
-[ "$said" = Ready ] || { echo "$said" | tee ${agentStatusPath}.probed; exit 1; }
-: >${agentStatusPath}.probed
-${extraCheck}`;
-  return { exec: { command: ['sh', '-ec', script] }, timeoutSeconds: 2 * eventIntervalSeconds };
 }
 
 /**
@@ -260,17 +224,12 @@ function proxyHttpProbe(path: string): V1Probe {
 }
 
 /**
- * Starts HAProxy. HAProxy resolves only fully qualified names, so the script exports the DNS search domain. On SIGTERM
- * it triggers a soft stop, which lets open sessions finish.
+ * Returns the HAProxy configuration. Two of its settings hide a failover from clients:
+ *
+ * - `retries` and `redispatch`: a member whose name resolves again counts as up until its first health check, although
+ *   it does not listen yet.
+ * - `tcp-request`: a client that connects while no writer exists waits for up to three seconds.
  */
-const proxyScript = `DOMAIN=$(awk '/^search/ {print $2}' /etc/resolv.conf)
-export DOMAIN
-haproxy -db -f /etc/haproxy/haproxy.cfg &
-trap 'kill -USR1 $!' TERM
-wait $! || true
-wait $!
-`;
-
 function proxyFiles(scope: GaleraScope): FileTemplates {
   const members = managedResourceName(scope, 'members');
   const maxMembers = 5;
@@ -286,7 +245,6 @@ defaults
     timeout connect 3s
     timeout client 1h
     timeout server 1h
-    # A member whose name is known again counts as up until its first check, and does not listen yet.
     retries 1
     option redispatch 1
 resolvers cluster
@@ -302,7 +260,6 @@ frontend health
 listen mariadb
     mode tcp
     bind :3306
-    # Who comes while another member takes over is kept waiting, not turned away.
     tcp-request inspect-delay 3s
     tcp-request content accept if { nbsrv(mariadb) gt 0 } || WAIT_END
     option clitcpka

@@ -5,17 +5,12 @@ import { defineKind } from '../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { iniTemplate } from '../../engine/secret-template.ts';
 import { mariadbAccountFiles } from './accounts.ts';
-import { mariadbVersionCheckScript } from './version-check.ts';
 import { preventDowngrade } from '../../openstack/downgrade-guard.ts';
 import { diskSpaceProbeScript } from '../../resources/disk-space-probe.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/secret.ts';
 import { backedUpCondition, backupMaxAgeHoursField } from './backup.ts';
 import { configSecret, configSourceDigest } from '../../openstack/config-secret.ts';
-import {
-  replicatedVolumes,
-  getReplicatedDataID,
-  rejectStandaloneOnClusterData,
-} from '../../resources/replicated-volumes.ts';
+import { replicatedVolumes, getReplicatedDataID } from '../../resources/replicated-volumes.ts';
 import {
   galeraConfigSections,
   galeraProxyResources,
@@ -23,45 +18,34 @@ import {
   isGaleraEnabled,
   galeraMemberContainer,
   galeraAgentFiles,
-  galeraMemberMounts,
   selectMariadbServiceTarget,
   mariadbStatefulSetOptions,
 } from './galera.ts';
 import { serverCertificateFiles, serverCertificateSecrets } from '../../tls/server-tls.ts';
 import { findMissingClaim, singleReplicaVolume } from '../../resources/volume.ts';
 import { ingressNetworkPolicy, networkPolicyField } from '../../resources/network-policy.ts';
-import { podAntiAffinityFor, restrictedPodSpec } from '../../resources/pod-spec.ts';
 import { deferUpdatesDuringMigrations } from '../../resources/migration-job.ts';
 import { serviceResource } from '../../resources/service.ts';
-import { statefulSetResource } from '../../resources/stateful-set.ts';
 import { singleOrClusteredResource } from '../../resources/for-each.ts';
-import {
-  clusterReplicaRules,
-  deletionPolicyField,
-  imageField,
-  schedulingFields,
-  releaseField,
-  releaseMatchesImageRules,
-  replicasField,
-  spreadField,
-  storageField,
-  storageRules,
-} from '../../openstack/spec-fields.ts';
+import { deletionPolicyField, spreadField } from '../../openstack/spec-fields.ts';
 import { imageFor } from '../../openstack/images.ts';
 import { tcpKeepaliveSysctls } from '../../openstack/timeouts.ts';
+import { asset, shellCommand } from '../../engine/asset.ts';
+import {
+  clusterableServer,
+  clusterableServerFields,
+  clusterableServerRules,
+  clusteringField,
+  type ServerContainer,
+} from '../../openstack/clusterable-server.ts';
+
+const checkVersionScript = asset(import.meta.url, 'scripts/check_version.sh');
+const startScript = asset(import.meta.url, 'scripts/start.sh');
+const upgradeScript = asset(import.meta.url, 'scripts/upgrade.sh');
 
 const spec = z.strictObject({
-  replicas: replicasField(5),
-  image: imageField,
-  release: releaseField,
-  ...schedulingFields,
-  storage: storageField,
-  galeraEnabled: z
-    .boolean()
-    .default(false)
-    .describe(
-      'Whether to run MariaDB as a Galera cluster. A cluster of 3 members tolerates the loss of one member. Cannot be disabled after it is enabled. Defaults to false.',
-    ),
+  ...clusterableServerFields,
+  galeraEnabled: clusteringField('MariaDB as a Galera cluster'),
   spread: spreadField,
   backupMaxAgeHours: backupMaxAgeHoursField,
   networkPolicy: networkPolicyField,
@@ -70,21 +54,19 @@ const spec = z.strictObject({
 
 type Spec = z.output<typeof spec>;
 
-const serviceUid = 42434;
+const image = (scope: RenderContext<Spec>): string => imageFor(scope, 'mariadb-server');
 
-const dataVolumeOptions = {
-  id: 'data',
-  component: 'server',
+const server = clusterableServer<Spec, 'galeraEnabled'>({
   statefulSet: mariadbStatefulSetOptions,
-  statefulSetName: (scope: RenderContext<Spec>) => scope.name,
-  replicas: (cr: Spec) => cr.replicas,
-  storage: (cr: Spec) => cr.storage,
-};
-const dataVolumes = singleOrClusteredResource(
-  singleReplicaVolume<Spec>({ ...dataVolumeOptions, definesDataID: true }),
-  replicatedVolumes<Spec>(dataVolumeOptions),
-  isGaleraEnabled,
-);
+  flagField: 'galeraEnabled',
+  volumeId: 'data',
+  storage: (cr) => cr.storage,
+  service: (scope) => (isGaleraEnabled(scope.cr.spec) ? managedResourceName(scope, 'members') : scope.name),
+  image,
+  config: (scope) => configSourceDigest(scope, renderConfigFiles),
+  container: serverContainer,
+  asMember: galeraMemberContainer,
+});
 
 /**
  * The MariaDB kind: a standalone server with one volume, or a Galera cluster. It hosts the databases of all OpenStack
@@ -112,7 +94,7 @@ export const mariadb = defineKind(
           'Most recent value of the openstack.k8s.io/accept-data annotation that the operator processed. An administrator sets this annotation to confirm replaced or restored data.',
         ),
     }),
-    rules: [...releaseMatchesImageRules, ...clusterReplicaRules('galeraEnabled', 'a Galera cluster'), ...storageRules],
+    rules: clusterableServerRules('galeraEnabled', 'a Galera cluster'),
   },
   {
     version: 1,
@@ -158,65 +140,12 @@ export const mariadb = defineKind(
             // Otherwise, clients would try a proxy on a failed node first, until the Pod of that proxy is deleted.
             publishesOnlyReady: (scope) => selectMariadbServiceTarget(scope) === 'proxy',
           }),
-          preventDowngrade(
-            deferUpdatesDuringMigrations(
-              statefulSetResource<Spec>({
-                id: 'server',
-                suffix: '',
-                service: (scope) =>
-                  isGaleraEnabled(scope.cr.spec) ? managedResourceName(scope, 'members') : scope.name,
-                replicas: (cr) => cr.replicas,
-                isQuorumCluster: isGaleraEnabled,
-                blockedBy: (scope) =>
-                  isGaleraEnabled(scope.cr.spec)
-                    ? undefined
-                    : rejectStandaloneOnClusterData(scope, dataVolumeOptions, 'galeraEnabled: true'),
-                image: (scope) => imageFor(scope, 'mariadb-server'),
-                storage: (cr) => cr.storage,
-                config: (scope) => configSourceDigest(scope, renderConfigFiles),
-                pod: (scope) => ({
-                  ...(isGaleraEnabled(scope.cr.spec) ? podAntiAffinityFor(scope, 'server', scope.cr.spec.spread) : {}),
-                  ...restrictedPodSpec(scope, {
-                    name: 'mariadb',
-                    image: imageFor(scope, 'mariadb-server'),
-                    user: serviceUid,
-                    command: ['bash', '-c', 'bash /etc/mariadb/check-version.sh && exec bash /etc/mariadb/start.sh'],
-                    ports: { mysql: 3306 },
-                    mounts: [
-                      { path: '/etc/mariadb', secret: managedResourceName(scope, 'config') },
-                      { path: '/var/lib/mysql', volume: 'data' },
-                      { path: '/run/mysqld', empty: true },
-                      { path: '/tmp', empty: true },
-                      ...(isGaleraEnabled(scope.cr.spec) ? galeraMemberMounts(scope) : []),
-                    ],
-                    startup: {
-                      exec: { command: testQueryCommand },
-                      periodSeconds: 1,
-                      failureThreshold: 300,
-                      timeoutSeconds: 5,
-                    },
-                    readiness: {
-                      exec: { command: readinessCommand },
-                      periodSeconds: 5,
-                      timeoutSeconds: 5,
-                    },
-                    liveness: {
-                      exec: { command: pingCommand },
-                      periodSeconds: 10,
-                      failureThreshold: 6,
-                      timeoutSeconds: 5,
-                    },
-                    gracePeriodSeconds: 60,
-                    requests: { cpu: '200m', memory: '384Mi' },
-                    scheduling: scope.cr.spec,
-                    ...(isGaleraEnabled(scope.cr.spec) ? galeraMemberContainer(scope) : {}),
-                  }),
-                }),
-              }),
-            ),
-            { image: (scope) => imageFor(scope, 'mariadb-server') },
+          preventDowngrade(deferUpdatesDuringMigrations(server.workload), { image }),
+          singleOrClusteredResource(
+            singleReplicaVolume<Spec>({ ...server.volumes, definesDataID: true }),
+            replicatedVolumes<Spec>(server.volumes),
+            isGaleraEnabled,
           ),
-          dataVolumes,
           ...galeraProxyResources,
         ],
       },
@@ -236,38 +165,38 @@ export const mariadb = defineKind(
  * resources compare the value with the one in their checkpoint.
  */
 function dataIDStatus(scope: RenderContext<Spec>): { dataID?: string } {
-  const identity = isGaleraEnabled(scope.cr.spec) ? getReplicatedDataID(scope, dataVolumeOptions) : undefined;
+  const identity = isGaleraEnabled(scope.cr.spec) ? getReplicatedDataID(scope, server.volumes) : undefined;
   if (identity !== undefined) return { dataID: identity };
-  const claim = scope.lookup.get(Builtin.PersistentVolumeClaim, {
-    namespace: scope.namespace,
-    name: firstClaimName(scope),
-  });
+  const { lookup, namespace, name } = scope;
+  const claim = lookup.get(Builtin.PersistentVolumeClaim, { namespace, name: `data-${name}-0` });
   const id = claim?.metadata.uid ?? scope.checkpoint.dataID;
   return id === undefined ? {} : { dataID: id };
 }
 
-/** Runs a query, because `ping` also succeeds when access is denied. */
-const testQueryCommand = ['mariadb', '--defaults-file=/etc/mariadb/local.cnf', '--batch', '--execute', 'SELECT 1'];
-
-/**
- * Checks the free disk space and then runs a query, because a server with a full volume still responds to queries. The
- * query replaces the shell through `exec`, because a probe that hangs finishes only after all of its processes have
- * exited.
- */
-const readinessCommand = [
-  'sh',
-  '-ec',
-  `${diskSpaceProbeScript('/var/lib/mysql')}exec ${testQueryCommand.slice(0, -1).join(' ')} 'SELECT 1'`,
-];
-
-/**
- * Succeeds whenever the server responds. A plain TCP probe is not used, because MariaDB would log each probe as an
- * aborted connection.
- */
-const pingCommand = ['mariadb-admin', '--defaults-file=/etc/mariadb/local.cnf', 'ping'];
-
-function firstClaimName(scope: { readonly name: string }): string {
-  return `data-${scope.name}-0`;
+function serverContainer(scope: RenderContext<Spec>): ServerContainer {
+  // A query is needed to test the server, because `ping` also succeeds when access is denied.
+  const query = ['mariadb', '--defaults-file=/etc/mariadb/local.cnf', '--batch', '--execute', 'SELECT 1'];
+  // A server with a full volume still responds to queries.
+  const checkDiskAndQuery = shellCommand(diskSpaceProbeScript, '/var/lib/mysql', ...query);
+  // A TCP probe is not used, because MariaDB would log each one as an aborted connection.
+  const ping = ['mariadb-admin', '--defaults-file=/etc/mariadb/local.cnf', 'ping'];
+  return {
+    name: 'mariadb',
+    user: 42434,
+    command: ['bash', '-c', 'bash /etc/mariadb/check_version.sh && exec bash /etc/mariadb/start.sh'],
+    ports: { mysql: 3306 },
+    mounts: [
+      { path: '/etc/mariadb', secret: managedResourceName(scope, 'config') },
+      { path: '/var/lib/mysql', volume: 'data' },
+      { path: '/run/mysqld', empty: true },
+      { path: '/tmp', empty: true },
+    ],
+    startup: { exec: { command: query }, periodSeconds: 1, failureThreshold: 300, timeoutSeconds: 5 },
+    readiness: { exec: { command: checkDiskAndQuery }, periodSeconds: 5, timeoutSeconds: 5 },
+    liveness: { exec: { command: ping }, periodSeconds: 10, failureThreshold: 6, timeoutSeconds: 5 },
+    gracePeriodSeconds: 60,
+    requests: { cpu: '200m', memory: '384Mi' },
+  };
 }
 
 function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
@@ -297,41 +226,8 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
     }),
     ...mariadbAccountFiles(scope),
     ...serverCertificateFiles(scope),
-    'check-version.sh': [mariadbVersionCheckScript],
+    'check_version.sh': [checkVersionScript],
     'upgrade.sh': [upgradeScript],
-    ...(galera === undefined
-      ? { 'start.sh': [startScript + backgroundTasksScript + execServerScript] }
-      : galeraAgentFiles),
+    ...(galera === undefined ? { 'start.sh': [startScript] } : galeraAgentFiles),
   };
 }
-
-/** Upgrades MariaDB's system tables if a different server version wrote them. The service databases need no upgrade. */
-const upgradeScript = `until mariadb --defaults-file=/etc/mariadb/local.cnf --execute 'SELECT 1' >/dev/null 2>&1; do sleep 2; done
-if mariadb-upgrade --defaults-file=/etc/mariadb/local.cnf --check-if-upgrade-is-needed; then
-  exec mariadb-upgrade --defaults-file=/etc/mariadb/local.cnf
-fi
-`;
-
-/**
- * Initializes the data directory under a temporary name and renames it atomically, so an interrupted installation never
- * leaves a partial data directory.
- */
-const startScript = `set -eu
-if [ ! -d /var/lib/mysql/data ]; then
-  rm -rf /var/lib/mysql/data.new
-  mariadb-install-db --defaults-file=/etc/mariadb/my.cnf --datadir=/var/lib/mysql/data.new --skip-test-db \\
-    --auth-root-authentication-method=normal
-  mv /var/lib/mysql/data.new /var/lib/mysql/data
-fi
-`;
-
-const execServerScript = 'exec mariadbd --defaults-file=/etc/mariadb/my.cnf --init-file=/etc/mariadb/init.sql\n';
-
-/**
- * Starts the upgrade and root password scripts in the background. The server replaces the shell and never waits for
- * child processes, so SIGCHLD is ignored to make the kernel reap them.
- */
-const backgroundTasksScript = `trap '' CHLD
-env --default-signal=CHLD bash /etc/mariadb/upgrade.sh &
-env --default-signal=CHLD bash /etc/mariadb/root-password.sh &
-`;

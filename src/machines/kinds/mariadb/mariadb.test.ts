@@ -13,11 +13,11 @@ const certificate = buildLiveObject(Builtin.Secret, 'a-tls', {
 function renderFile(name: string): string {
   const config = mariadb.managedResources.find(({ id }) => id === 'config');
   const spec = mariadb.declaration.spec.parse({});
-  const due = config?.observe(
+  const action = config?.observe(
     createRenderContext<unknown>({ kind: 'MariaDB', spec, objects: [secret, certificate] }),
   ).action;
-  if (due?.verb !== 'create') throw new Error('expected an action that creates the configuration');
-  return renderTemplate(due.files?.[name] ?? [], () => 'pw');
+  if (action?.verb !== 'create') throw new Error('expected an action that creates the configuration');
+  return renderTemplate(action.files?.[name] ?? [], () => 'pw');
 }
 
 const fakeInstallScript = 'for word; do case $word in --datadir=*) mkdir "${word#--datadir=}";; esac; done';
@@ -42,7 +42,7 @@ describe('MariaDB startup', () => {
   ])('rejects a server that is older than one that has used the volume: $versions', ({ versions, started }) => {
     const results = versions.map((version) => {
       shell.addStub('mariadbd', `echo 'mariadbd  Ver ${version}-MariaDB for debian-linux-gnu on x86_64 (Debian 12.1)'`);
-      return shell.run(renderFile('check-version.sh'), { '/var/lib/mysql/': '' }).status === 0;
+      return shell.run(renderFile('check_version.sh'), { '/var/lib/mysql/': '' }).status === 0;
     });
     expect(results).toEqual(started);
   });

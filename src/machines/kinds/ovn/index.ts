@@ -5,15 +5,8 @@ import { defineKind } from '../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { nodesStatusSchema } from '../../engine/status/nodes.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
-import { replicatedVolumes, rejectStandaloneOnClusterData } from '../../resources/replicated-volumes.ts';
-import {
-  schemaNotNewerShellTest,
-  raftScaleDownMode,
-  raftMemberContainer,
-  raftMemberMounts,
-  raftClusterResources,
-  type OvnDatabase,
-} from './raft.ts';
+import { replicatedVolumes } from '../../resources/replicated-volumes.ts';
+import { raftMemberContainer, raftClusterResources } from './raft.ts';
 import { northdLivenessCommand } from '../../openstack/ovn-liveness-probes.ts';
 import { clusterMutualTlsSecrets } from '../../tls/transport-certificate.ts';
 import { singleReplicaVolume } from '../../resources/volume.ts';
@@ -23,23 +16,36 @@ import { ovnNodeAgentResources } from './node-agents.ts';
 import { ovnNetworkValidationRules, ovnNetworkSpecSchema as spec } from './spec.ts';
 import { ingressNetworkPolicy } from '../../resources/network-policy.ts';
 import { podDisruptionBudget } from '../../resources/pdb.ts';
-import { podAntiAffinityFor, restrictedPodSpec, minimalResourceRequests } from '../../resources/pod-spec.ts';
+import { restrictedPodSpec, minimalResourceRequests } from '../../resources/pod-spec.ts';
 import { serviceResource } from '../../resources/service.ts';
-import { statefulSetResource } from '../../resources/stateful-set.ts';
 import { orderWorkloadUpgrades } from '../../openstack/workload-upgrade-order.ts';
 import { deploymentResource } from '../../resources/workload.ts';
 import { resourcePerName, singleOrClusteredResource } from '../../resources/for-each.ts';
 import { relatedServiceImage } from '../../openstack/images.ts';
 import { ovnCertificateMount, ovnTlsArgs } from '../../openstack/ovn-client.ts';
+import { asset, shellCommand } from '../../engine/asset.ts';
+import { clusterableServer, type ServerContainer } from '../../openstack/clusterable-server.ts';
+
+const startStandaloneScript = asset(import.meta.url, 'scripts/start_standalone_db.sh');
+const northdReadinessScript = asset(import.meta.url, 'scripts/northd_readiness_probe.sh');
 
 type Spec = z.output<typeof spec>;
 
 const serviceUid = 42476;
 
 /** Settings for the OVN northbound or southbound database. */
-interface OvnDatabaseServer extends OvnDatabase<Spec> {
+interface OvnDatabaseServer {
+  /** The ID of the database's StatefulSet. */
   readonly id: 'nb-db' | 'sb-db';
+  readonly port: number;
   readonly image: string;
+  /** The path of the schema file in the image. */
+  readonly schema: string;
+  /** The prefix of the database's file names, such as `ovnnb`. */
+  readonly filePrefix: string;
+  /** The OVSDB database name, such as `OVN_Northbound`. */
+  readonly name: string;
+  readonly replicas: (spec: Spec) => number;
 }
 
 function isRaftCluster(cr: Spec): boolean {
@@ -87,6 +93,8 @@ const inUpgradeOrder = orderWorkloadUpgrades<Spec>(
   ],
   'reverse',
 );
+
+const northdReadinessProbe = { exec: { command: shellCommand(northdReadinessScript) }, timeoutSeconds: 5 };
 
 const ovnController = (): ManagedResource<Spec> => nodeResources.find(({ id }) => id === 'controller')!;
 
@@ -185,13 +193,8 @@ export const ovnNetwork = defineKind(
                 ],
                 env: { OVS_RUNDIR: '/run/ovn' },
                 mounts: [{ path: '/run/ovn', empty: true }, { path: '/tmp', empty: true }, ovnCertificateMount(scope)],
-                startup: {
-                  exec: { command: northdReadinessCommand },
-                  periodSeconds: 1,
-                  failureThreshold: 600,
-                  timeoutSeconds: 5,
-                },
-                readiness: { exec: { command: northdReadinessCommand }, periodSeconds: 10, timeoutSeconds: 5 },
+                startup: { ...northdReadinessProbe, periodSeconds: 1, failureThreshold: 600 },
+                readiness: { ...northdReadinessProbe, periodSeconds: 10 },
                 liveness: {
                   exec: { command: northdLivenessCommand('/run/ovn/ovn-northd.ctl') },
                   periodSeconds: 15,
@@ -219,80 +222,59 @@ export const ovnNetwork = defineKind(
   },
 );
 
-/** Succeeds if ovn-northd is active or on standby, and is connected to both databases. */
-const northdReadinessCommand = [
-  'sh',
-  '-c',
-  'ctl="ovn-appctl -t /run/ovn/ovn-northd.ctl"; $ctl status | grep -Eq "active|standby" && $ctl nb-connection-status | grep -qx connected && $ctl sb-connection-status | grep -qx connected',
-];
-
 function optionalField(name: string, value: string | undefined): Record<string, string> {
   return value === undefined ? {} : { [name]: value };
 }
 
 function databaseResources(database: OvnDatabaseServer): ManagedResource<Spec>[] {
-  const { id, port } = database;
-  const controlSocket = `/run/ovn/${database.filePrefix}_db.ctl`;
-  const image = (scope: RenderContext<Spec>): string => relatedServiceImage(scope, northboundDb.image, database.image);
-  const dataVolumeOptions = {
-    id: `${id}-data`,
-    component: id,
-    statefulSet: { id, replicas: database.replicas },
-    statefulSetName: (scope: RenderContext<Spec>) => managedResourceName(scope, id),
-    replicas: database.replicas,
-    storage: (cr: Spec) => cr.dbStorage,
-  };
+  const { id, port, replicas } = database;
+  // On scale-down, a Raft member removes itself from the cluster before its Pod is deleted.
+  const statefulSet = { id, replicas, scaleDownMode: 'selfRemoval' } as const;
+  const { workload, volumes } = clusterableServer<Spec, 'enableRaftClustering'>({
+    statefulSet,
+    flagField: 'enableRaftClustering',
+    volumeId: `${id}-data`,
+    storage: (cr) => cr.dbStorage,
+    service: (scope) => managedResourceName(scope, id),
+    image: (scope) => relatedServiceImage(scope, northboundDb.image, database.image),
+    container: (scope) => databaseContainer(scope, database),
+    asMember: (standalone, scope) => raftMemberContainer(standalone, scope, id),
+  });
   return [
     serviceResource<Spec>({ id: `${id}-service`, suffix: id, workloadId: id, ports: { ovsdb: port }, headless: true }),
     memberServices(database),
-    statefulSetResource<Spec>({
-      id,
-      service: (scope) => managedResourceName(scope, id),
-      replicas: database.replicas,
-      isQuorumCluster: isRaftCluster,
-      blockedBy: (scope) =>
-        isRaftCluster(scope.cr.spec)
-          ? undefined
-          : rejectStandaloneOnClusterData(scope, dataVolumeOptions, 'enableRaftClustering: true'),
-      scaleDownMode: raftScaleDownMode,
-      image,
-      storage: (cr) => cr.dbStorage,
-      pod: (scope) => ({
-        ...(isRaftCluster(scope.cr.spec) ? podAntiAffinityFor(scope, id, scope.cr.spec.spread) : {}),
-        ...restrictedPodSpec(scope, {
-          name: 'ovsdb',
-          image: image(scope),
-          user: serviceUid,
-          command: ['sh', '-ec', startScript(database)],
-          env: { OVS_RUNDIR: '/run/ovn' },
-          ports: { ovsdb: port },
-          mounts: [
-            { path: '/var/lib/openvswitch', volume: 'data' },
-            { path: '/run/ovn', empty: true },
-            { path: '/tmp', empty: true },
-            ...(isRaftCluster(scope.cr.spec) ? raftMemberMounts(scope, database) : [ovnCertificateMount(scope)]),
-          ],
-          startup: { ...listDatabasesProbe(port), periodSeconds: 1, failureThreshold: 300 },
-          readiness: { ...listDatabasesProbe(port), periodSeconds: 10 },
-          liveness: {
-            exec: { command: ['ovs-appctl', '-t', controlSocket, 'version'] },
-            periodSeconds: 30,
-            failureThreshold: 3,
-            timeoutSeconds: 10,
-          },
-          requests: minimalResourceRequests,
-          scheduling: scope.cr.spec,
-          ...(isRaftCluster(scope.cr.spec) ? raftMemberContainer(database) : {}),
-        }),
-      }),
-    }),
+    workload,
     singleOrClusteredResource(
-      singleReplicaVolume<Spec>(dataVolumeOptions),
-      replicatedVolumes<Spec>({ ...dataVolumeOptions, isRebuildable: true }),
+      singleReplicaVolume<Spec>(volumes),
+      replicatedVolumes<Spec>({ ...volumes, isRebuildable: true }),
       isRaftCluster,
     ),
-    ...raftClusterResources(database, isRaftCluster),
+    ...raftClusterResources(statefulSet, isRaftCluster),
   ];
+}
+
+function databaseContainer(scope: RenderContext<Spec>, database: OvnDatabaseServer): ServerContainer {
+  const { name, filePrefix, schema, port } = database;
+  // Query the client port, because a probe on the local Unix socket would not prove that clients can connect.
+  const listDatabases = ['ovsdb-client', '--timeout=3', ...ovnTlsArgs(), 'list-dbs', `ssl:127.0.0.1:${port}`];
+  const printVersion = ['ovs-appctl', '-t', `/run/ovn/${filePrefix}_db.ctl`, 'version'];
+  return {
+    name: 'ovsdb',
+    user: serviceUid,
+    command: shellCommand(startStandaloneScript),
+    env: { OVS_RUNDIR: '/run/ovn', DB_NAME: name, DB_FILE_PREFIX: filePrefix, DB_SCHEMA: schema, DB_PORT: `${port}` },
+    ports: { ovsdb: port },
+    mounts: [
+      { path: '/var/lib/openvswitch', volume: 'data' },
+      { path: '/run/ovn', empty: true },
+      { path: '/tmp', empty: true },
+      ovnCertificateMount(scope),
+    ],
+    startup: { exec: { command: listDatabases }, timeoutSeconds: 5, periodSeconds: 1, failureThreshold: 300 },
+    readiness: { exec: { command: listDatabases }, timeoutSeconds: 5, periodSeconds: 10 },
+    liveness: { exec: { command: printVersion }, periodSeconds: 30, failureThreshold: 3, timeoutSeconds: 10 },
+    requests: minimalResourceRequests,
+  };
 }
 
 /**
@@ -311,33 +293,6 @@ function memberServices({ id, port, replicas }: OvnDatabaseServer): ManagedResou
       serviceResource({ ...common, id: childId, suffix: `${id}-${name}`, podIndex: name }),
   });
   return singleOrClusteredResource(single, perMember, isRaftCluster);
-}
-
-/**
- * Returns a probe that queries the database on its client port. A probe on the local Unix socket would not prove that
- * clients can connect.
- */
-function listDatabasesProbe(port: number) {
-  const clientArguments = [...ovnTlsArgs(), 'list-dbs', `ssl:127.0.0.1:${port}`];
-  return { exec: { command: ['ovsdb-client', '--timeout=3', ...clientArguments] }, timeoutSeconds: 5 };
-}
-
-/**
- * Returns the start script of a standalone database. The script creates the database file atomically, or converts an
- * existing file to the schema of the image.
- */
-function startScript({ filePrefix, port, schema }: OvnDatabaseServer): string {
-  const remote = [`pssl:${port}:0.0.0.0`, ...ovnTlsArgs()].join(' ');
-  const db = `/var/lib/openvswitch/${filePrefix}.db`;
-  return `if [ ! -f ${db} ]; then
-  rm -f ${db}.new; ovsdb-tool create ${db}.new ${schema}; mv ${db}.new ${db}
-elif [ "$(ovsdb-tool needs-conversion ${db} ${schema})" = yes ] &&
-  ${schemaNotNewerShellTest(schema, `ovsdb-tool db-version ${db}`)}; then
-  ovsdb-tool convert ${db} ${schema}
-fi
-exec ovsdb-server -vconsole:info --pidfile=/run/ovn/${filePrefix}_db.pid --unixctl=/run/ovn/${filePrefix}_db.ctl \\
-  --remote=punix:/run/ovn/${filePrefix}_db.sock --remote=${remote} ${db}
-`;
 }
 
 /**

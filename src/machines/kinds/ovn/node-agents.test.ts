@@ -11,7 +11,6 @@ import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { Observation } from '../../engine/managed-resource.ts';
 import { renderTemplate } from '../../engine/secret-template.ts';
 import { ovnNetwork } from './index.ts';
-import { detectDatapathScript } from './node-agents.ts';
 
 const namespace = buildLiveObject(Builtin.Namespace, 'ns', {
   metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } },
@@ -55,7 +54,7 @@ function runDatapathScript(exitCodes: Record<string, number>): { output: string;
     for (const [name, code] of Object.entries(exitCodes)) {
       writeFileSync(join(dir, name), `#!/bin/sh\nexit ${code}\n`, { mode: 0o755 });
     }
-    const script = detectDatapathScript.replaceAll('/run/openvswitch', dir);
+    const script = renderPodSpec('ovs').initContainers?.[1]?.command?.[2]?.replaceAll('/run/openvswitch', dir) ?? '';
     const env = { ...process.env, PATH: `${dir}:${process.env['PATH'] ?? ''}` };
     const output = execFileSync('sh', ['-ec', script], { encoding: 'utf8', env });
     return { output, savedDatapath: readFileSync(join(dir, 'datapath'), 'utf8') };
@@ -110,7 +109,7 @@ describe('Open vSwitch on a node', () => {
   it('loads the kernel module in an init container, and not again in the main container', () => {
     const { initContainers, containers } = renderPodSpec('ovs');
     expect(initContainers?.map(({ name, securityContext }) => [name, securityContext?.privileged])).toEqual([
-      ['alone', undefined],
+      ['check-no-other-ovs', undefined],
       ['datapath', true],
     ]);
     expect(initContainers?.[1]?.volumeMounts).toContainEqual({

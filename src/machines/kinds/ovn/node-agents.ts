@@ -10,6 +10,11 @@ import { daemonSetResource } from '../../resources/daemon-set.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/node-agent.ts';
 import { relatedServiceImage } from '../../openstack/images.ts';
 import { ovnTlsArgs } from '../../openstack/ovn-client.ts';
+import { asset } from '../../engine/asset.ts';
+
+const checkNoOtherOvsScript = asset(import.meta.url, 'scripts/check_no_other_ovs.sh');
+const detectDatapathScript = asset(import.meta.url, 'scripts/detect_datapath.sh');
+const setExternalIdsScript = asset(import.meta.url, 'scripts/set_external_ids.sh');
 
 /** The fields of the OVNNetwork spec that the node agents depend on. */
 export interface OvnNodeAgentSpec extends ImageSpec {
@@ -26,20 +31,6 @@ export const openVSwitchDbAddresses = { socket: 'unix:/run/openvswitch/db.sock',
 const kernelModules: HostMount = { path: '/lib/modules', readOnly: true };
 
 const controlSocketPath = (daemon: string): string => `/run/openvswitch/${daemon}.ctl`;
-
-/** The file that stores the node's datapath type. An init container writes it before Open vSwitch starts. */
-const datapathFile = '/run/openvswitch/datapath';
-
-/** Shell fragment that waits for Open vSwitch and sets `$datapath` to the datapath type for all bridges on the node. */
-export const readDatapathTypeScript = `${ovsVsctlCommand('--no-wait init')}datapath=$(cat ${datapathFile})\n`;
-
-/**
- * Returns a shell line that runs `ovs-vsctl` with the given arguments. It waits up to 120 seconds for the database to
- * start.
- */
-export function ovsVsctlCommand(...args: readonly string[]): string {
-  return `ovs-vsctl --db=${openVSwitchDbAddresses.socket} --retry --timeout=120 ${args.join(' ')}\n`;
-}
 
 /**
  * Returns the node-level resources of an OVNNetwork: the config Secret, the Open vSwitch DaemonSet and the
@@ -82,9 +73,9 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
             tolerations: scope.cr.spec.tolerations,
             initContainers: [
               {
-                name: 'alone',
+                name: 'check-no-other-ovs',
                 image: image(scope, 'openvswitch-db-server'),
-                script: checkNoOtherSwitchScript,
+                script: checkNoOtherOvsScript,
                 mounts: [openVSwitchRunMount],
               },
               {
@@ -134,48 +125,6 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
 function networkNodeSelector<Spec>(scope: RenderContext<Spec>): Record<string, string> {
   return nodeRoleLabel('network', scope.namespace, scope.name);
 }
-
-/**
- * Fails if Open vSwitch already runs on the node, for another cloud or for the cluster's own network. A second instance
- * would take over its bridges.
- */
-const checkNoOtherSwitchScript = `if ovsdb-client --timeout=3 list-dbs ${openVSwitchDbAddresses.socket} >/dev/null 2>&1; then
-  echo "Another Open vSwitch is already running on this node. Stop it, or remove the network label from the node."
-  exit 1
-fi
-`;
-
-/**
- * Shell script that selects the kernel datapath if it is available, and the userspace datapath otherwise. It loads the
- * kernel module before ovs-vswitchd starts, because the daemon checks for the module only once.
- */
-export const detectDatapathScript = `modprobe -q openvswitch || true
-if ovs-dpctl dump-dps >/dev/null 2>&1; then
-  echo "The openvswitch kernel module is available. Using the kernel datapath (datapath system)."
-  datapath=system
-else
-  echo "The openvswitch kernel module is not available. Using the slower userspace datapath (datapath netdev)."
-  datapath=netdev
-fi
-echo "$datapath" >${datapathFile}
-`;
-
-/**
- * Writes the `external_ids` that configure ovn-controller. The chassis is named after the node, because that name
- * survives the loss of the local database and matches the Nova compute host name.
- */
-const setExternalIdsScript =
-  readDatapathTypeScript +
-  ovsVsctlCommand(
-    '--no-wait set Open_vSwitch .',
-    'external_ids:system-id="$NODE"',
-    'external_ids:hostname="$NODE"',
-    'external_ids:ovn-remote="$SOUTHBOUND"',
-    'external_ids:ovn-encap-type=geneve',
-    'external_ids:ovn-encap-ip="$HOST_IP"',
-    'external_ids:ovn-bridge=br-int',
-    'external_ids:ovn-bridge-datapath-type="$datapath"',
-  );
 
 function ovsdbServerContainer(image: string): KollaContainer {
   return {

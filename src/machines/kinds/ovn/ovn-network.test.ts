@@ -37,9 +37,9 @@ function specOf(
     });
   });
   const scopeOptions = { kind: 'OVNNetwork', spec, objects: [...objects, ...claims] };
-  const due = resource?.observe(createRenderContext<unknown>(scopeOptions)).action;
-  if (due?.verb !== 'create') throw new Error(`${id} is not created`);
-  return due.object['spec'] as ReturnType<typeof specOf>;
+  const action = resource?.observe(createRenderContext<unknown>(scopeOptions)).action;
+  if (action?.verb !== 'create') throw new Error(`${id} is not created`);
+  return action.object['spec'] as ReturnType<typeof specOf>;
 }
 
 function containerOf(id: string, objects: readonly KubeObject[] = []): V1Container {
@@ -65,7 +65,9 @@ describe.each([
   const start = (needsConversion: 'yes' | 'no' = 'no', databaseVersion = '7.3.0') => {
     shell.write('version', databaseVersion);
     shell.write('answer', needsConversion);
-    expect(shell.run(containerOf(id).command?.at(-1) ?? '', { '/var/lib/openvswitch/': '' }).status).toBe(0);
+    const { command, env = [] } = containerOf(id);
+    const variables = Object.fromEntries(env.map(({ name, value = '' }) => [name, value]));
+    expect(shell.runCommand(command, { '/var/lib/openvswitch/': '' }, variables).status).toBe(0);
     return shell.calls();
   };
 

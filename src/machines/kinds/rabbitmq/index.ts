@@ -7,15 +7,13 @@ import { managedResourceName, type RenderContext } from '../../engine/render-con
 import {
   rabbitmqClusterFiles,
   rabbitmqMemberContainer,
-  rabbitmqMemberMounts,
   rabbitmqMemberResources,
   rabbitmqStatefulSetOptions,
   rabbitmqClusterSecrets,
-  queuesReplicatedProbeScript,
   isRabbitmqClustered,
 } from './cluster.ts';
 import { isLeastPrivilegeEnabled, leastPrivilegeField } from '../../openstack/credentials/least-privilege.ts';
-import { clusterMemberVolumes, rejectStandaloneOnClusterData } from '../../resources/replicated-volumes.ts';
+import { clusterMemberVolumes } from '../../resources/replicated-volumes.ts';
 import { preventDowngrade } from '../../openstack/downgrade-guard.ts';
 import { diskSpaceProbeScript } from '../../resources/disk-space-probe.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/secret.ts';
@@ -29,36 +27,24 @@ import {
   rabbitmqManagementTlsPort,
 } from '../../openstack/messaging.ts';
 import { ingressNetworkPolicy, networkPolicyField } from '../../resources/network-policy.ts';
-import { podAntiAffinityFor, restrictedPodSpec, type ContainerOptions } from '../../resources/pod-spec.ts';
 import { serviceResource } from '../../resources/service.ts';
-import { statefulSetResource } from '../../resources/stateful-set.ts';
 import { singleOrClusteredResource } from '../../resources/for-each.ts';
-import {
-  clusterReplicaRules,
-  deletionPolicyField,
-  imageField,
-  schedulingFields,
-  releaseField,
-  releaseMatchesImageRules,
-  replicasField,
-  spreadField,
-  storageField,
-  storageRules,
-} from '../../openstack/spec-fields.ts';
+import { deletionPolicyField, spreadField } from '../../openstack/spec-fields.ts';
 import { imageFor } from '../../openstack/images.ts';
+import { asset } from '../../engine/asset.ts';
+import {
+  clusterableServer,
+  clusterableServerFields,
+  clusterableServerRules,
+  clusteringField,
+  type ServerContainer,
+} from '../../openstack/clusterable-server.ts';
+
+const readinessProbeScript = asset(import.meta.url, 'scripts/readiness_probe.sh');
 
 const spec = z.strictObject({
-  replicas: replicasField(5),
-  image: imageField,
-  release: releaseField,
-  ...schedulingFields,
-  storage: storageField,
-  clusterEnabled: z
-    .boolean()
-    .default(false)
-    .describe(
-      'Whether to run RabbitMQ as a cluster. A cluster of 3 members tolerates the loss of one member. Cannot be disabled after it is enabled. Defaults to false.',
-    ),
+  ...clusterableServerFields,
+  clusterEnabled: clusteringField('RabbitMQ as a cluster'),
   spread: spreadField,
   networkPolicy: networkPolicyField,
   leastPrivilege: leastPrivilegeField.describe(
@@ -69,21 +55,19 @@ const spec = z.strictObject({
 
 type Spec = z.output<typeof spec>;
 
-const serviceUid = 42439;
+const image = (scope: RenderContext<Spec>): string => imageFor(scope, 'rabbitmq');
 
-const dataVolumeOptions = {
-  id: 'data',
-  component: 'server',
+const server = clusterableServer<Spec, 'clusterEnabled'>({
   statefulSet: rabbitmqStatefulSetOptions,
-  statefulSetName: (scope: RenderContext<Spec>) => scope.name,
-  replicas: (cr: Spec) => cr.replicas,
-  storage: (cr: Spec) => cr.storage,
-};
-const dataVolumes = singleOrClusteredResource(
-  singleReplicaVolume<Spec>(dataVolumeOptions),
-  clusterMemberVolumes<Spec>(dataVolumeOptions),
-  isRabbitmqClustered,
-);
+  flagField: 'clusterEnabled',
+  volumeId: 'data',
+  storage: (cr) => cr.storage,
+  service: (scope) => scope.name,
+  image,
+  config: (scope) => configSourceDigest(scope, renderConfigFiles),
+  container: brokerContainer,
+  asMember: rabbitmqMemberContainer,
+});
 
 /**
  * The RabbitMQ kind: a standalone broker with one volume, or a cluster. The Nova and Neutron services use it for RPC.
@@ -103,11 +87,7 @@ export const rabbitmq = defineKind(
           'Identifier that changes when a RabbitMQ volume is replaced. After a change, the OpenStack services recreate their RabbitMQ users. Present only if spec.leastPrivilege is true.',
         ),
     }),
-    rules: [
-      ...releaseMatchesImageRules,
-      ...clusterReplicaRules('clusterEnabled', 'a RabbitMQ cluster'),
-      ...storageRules,
-    ],
+    rules: clusterableServerRules('clusterEnabled', 'a RabbitMQ cluster'),
   },
   {
     version: 1,
@@ -124,7 +104,7 @@ export const rabbitmq = defineKind(
             id: 'credentials',
             keys: { username: passwordGenerator(16), password: passwordGenerator(32), cookie: passwordGenerator(32) },
             findDependentData: (scope) => {
-              const name = firstClaimName(scope);
+              const name = `data-${scope.name}-0`;
               const claim = scope.lookup.get(Builtin.PersistentVolumeClaim, { namespace: scope.namespace, name });
               return claim === undefined
                 ? undefined
@@ -147,66 +127,12 @@ export const rabbitmq = defineKind(
             ports: { amqp: amqpPort, amqps: amqpsPort, prometheus: 15692 },
             headless: true,
           }),
-          preventDowngrade(
-            statefulSetResource<Spec>({
-              id: 'server',
-              suffix: '',
-              service: (scope) => scope.name,
-              replicas: (cr) => cr.replicas,
-              isQuorumCluster: isRabbitmqClustered,
-              blockedBy: (scope) =>
-                isRabbitmqClustered(scope.cr.spec)
-                  ? undefined
-                  : rejectStandaloneOnClusterData(scope, dataVolumeOptions, 'clusterEnabled: true'),
-              scaleDownMode: rabbitmqStatefulSetOptions.scaleDownMode,
-              image: (scope) => imageFor(scope, 'rabbitmq'),
-              storage: (cr) => cr.storage,
-              config: (scope) => configSourceDigest(scope, renderConfigFiles),
-              pod: (scope) => ({
-                ...(isRabbitmqClustered(scope.cr.spec)
-                  ? podAntiAffinityFor(scope, 'server', scope.cr.spec.spread)
-                  : {}),
-                ...restrictedPodSpec(scope, {
-                  name: 'rabbitmq',
-                  image: imageFor(scope, 'rabbitmq'),
-                  user: serviceUid,
-                  // Bypass the wrapper script on the PATH, which redirects the broker's output to a file.
-                  command: ['/usr/lib/rabbitmq/bin/rabbitmq-server'],
-                  env: brokerEnv(scope),
-                  ports: {
-                    amqp: amqpPort,
-                    management: isLeastPrivilegeEnabled(scope.cr.spec) ? rabbitmqManagementTlsPort : 15672,
-                    prometheus: 15692,
-                  },
-                  mounts: [
-                    { path: '/etc/rabbitmq', secret: managedResourceName(scope, 'config') },
-                    { path: '/var/lib/rabbitmq', volume: 'data' },
-                    { path: '/var/log/rabbitmq', empty: true },
-                    { path: '/tmp', empty: true },
-                    ...(isRabbitmqClustered(scope.cr.spec) ? rabbitmqMemberMounts(scope) : []),
-                  ],
-                  // A TCP probe is sufficient. RabbitMQ opens the port last during startup, and does not log
-                  // connections that send no data.
-                  startup: { ...amqpPortProbe, periodSeconds: 1, failureThreshold: 300 },
-                  readiness: brokerReadinessProbe(scope.cr.spec),
-                  // This command starts a separate Erlang VM, which is slow when CPU is scarce, so the probe runs
-                  // infrequently.
-                  liveness: {
-                    exec: { command: ['rabbitmq-diagnostics', '--quiet', 'ping'] },
-                    periodSeconds: 60,
-                    failureThreshold: 5,
-                    timeoutSeconds: 60,
-                  },
-                  gracePeriodSeconds: 60,
-                  requests: { cpu: '100m' },
-                  scheduling: scope.cr.spec,
-                  ...(isRabbitmqClustered(scope.cr.spec) ? rabbitmqMemberContainer(brokerEnv(scope)) : {}),
-                }),
-              }),
-            }),
-            { image: (scope) => imageFor(scope, 'rabbitmq') },
+          preventDowngrade(server.workload, { image }),
+          singleOrClusteredResource(
+            singleReplicaVolume<Spec>(server.volumes),
+            clusterMemberVolumes<Spec>(server.volumes),
+            isRabbitmqClustered,
           ),
-          dataVolumes,
           ...rabbitmqMemberResources,
         ],
       },
@@ -215,44 +141,37 @@ export const rabbitmq = defineKind(
   },
 );
 
-/**
- * Returns a readiness probe that fails during a resource alarm, which blocks all publishers. The probe reads the alarms
- * from the metrics endpoint, because the RabbitMQ CLI tools start an Erlang VM on every call.
- */
-const brokerReadinessProbe = (cr: Spec) => ({
-  exec: {
-    command: [
-      'bash',
-      '-ec',
-      `${isRabbitmqClustered(cr) ? queuesReplicatedProbeScript : ''}exec 3<>/dev/tcp/127.0.0.1/${amqpPort}
-exec 4<>/dev/tcp/127.0.0.1/15692
-printf 'GET /metrics HTTP/1.0\\r\\n\\r\\n' >&4
-alarms=$(timeout 4 grep -oE '^rabbitmq_alarms_[a-z_]+ 1' <&4 || [ $? = 1 ])
-if [ -n "$alarms" ]; then
-  echo "RabbitMQ is blocking publishers because of a resource alarm: $alarms"
-  exit 1
-fi
-${diskSpaceProbeScript('/var/lib/rabbitmq')}`,
-    ],
-  },
-  periodSeconds: 10,
-  timeoutSeconds: 5,
-});
-
-function brokerEnv(scope: RenderContext<Spec>): NonNullable<ContainerOptions['env']> {
+function brokerContainer(scope: RenderContext<Spec>): ServerContainer {
+  const managementPort = isLeastPrivilegeEnabled(scope.cr.spec) ? rabbitmqManagementTlsPort : 15672;
+  const checkBrokerAndDisk = ['bash', '-ec', readinessProbeScript + diskSpaceProbeScript, 'bash', '/var/lib/rabbitmq'];
+  const ping = ['rabbitmq-diagnostics', '--quiet', 'ping'];
   return {
-    HOME: '/var/lib/rabbitmq',
-    RABBITMQ_LOGS: '-',
-    RABBITMQ_ERLANG_COOKIE: { secret: rabbitmqCredentialsSecretName(scope.name), key: 'cookie' },
-    // Disable busy-waiting in idle Erlang schedulers, which wastes CPU.
-    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: '+sbwt none +sbwtdcpu none +sbwtdio none',
+    name: 'rabbitmq',
+    user: 42439,
+    // Bypass the wrapper script on the PATH, which redirects the broker's output to a file.
+    command: ['/usr/lib/rabbitmq/bin/rabbitmq-server'],
+    env: {
+      HOME: '/var/lib/rabbitmq',
+      RABBITMQ_LOGS: '-',
+      RABBITMQ_ERLANG_COOKIE: { secret: rabbitmqCredentialsSecretName(scope.name), key: 'cookie' },
+      // Disable busy-waiting in idle Erlang schedulers, which wastes CPU.
+      RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: '+sbwt none +sbwtdcpu none +sbwtdio none',
+    },
+    ports: { amqp: amqpPort, management: managementPort, prometheus: 15692 },
+    mounts: [
+      { path: '/etc/rabbitmq', secret: managedResourceName(scope, 'config') },
+      { path: '/var/lib/rabbitmq', volume: 'data' },
+      { path: '/var/log/rabbitmq', empty: true },
+      { path: '/tmp', empty: true },
+    ],
+    // A TCP probe is sufficient. RabbitMQ opens the port last, and does not log connections that send no data.
+    startup: { tcpSocket: { port: amqpPort }, timeoutSeconds: 5, periodSeconds: 1, failureThreshold: 300 },
+    readiness: { exec: { command: checkBrokerAndDisk }, periodSeconds: 10, timeoutSeconds: 5 },
+    // The command starts a separate Erlang VM, which is slow when CPU is scarce, so the probe runs infrequently.
+    liveness: { exec: { command: ping }, periodSeconds: 60, failureThreshold: 5, timeoutSeconds: 60 },
+    gracePeriodSeconds: 60,
+    requests: { cpu: '100m' },
   };
-}
-
-const amqpPortProbe = { tcpSocket: { port: amqpPort }, timeoutSeconds: 5 };
-
-function firstClaimName(scope: { readonly name: string }): string {
-  return `data-${scope.name}-0`;
 }
 
 /** Only TLS 1.3 is enabled, because Erlang cannot use the operator's type of certificate with older TLS versions. */

@@ -25,11 +25,11 @@ const claim = buildLiveObject(Builtin.PersistentVolumeClaim, 'data-a-0', {
 function createActionFor(id: string) {
   const resource = rabbitmq.managedResources.find((item) => item.id === id);
   const spec = rabbitmq.declaration.spec.parse({});
-  const due = resource?.observe(
+  const action = resource?.observe(
     createRenderContext<unknown>({ kind: 'RabbitMQ', spec, objects: [credentials, certificate, claim] }),
   ).action;
-  if (due?.verb !== 'create') throw new Error(`${id} is not created`);
-  return due;
+  if (action?.verb !== 'create') throw new Error(`${id} is not created`);
+  return action;
 }
 
 function container(): V1Container | undefined {
@@ -39,7 +39,7 @@ function container(): V1Container | undefined {
 describe('the RabbitMQ Pod', () => {
   it('is probed on its port, because each rabbitmq-diagnostics call starts an Erlang VM that competes with the broker', () => {
     expect(container()?.startupProbe).toMatchObject({ tcpSocket: { port: 5672 }, periodSeconds: 1 });
-    const readinessCommand = container()?.readinessProbe?.exec?.command?.at(-1);
+    const readinessCommand = container()?.readinessProbe?.exec?.command?.join(' ');
     expect(readinessCommand).toContain('/127.0.0.1/5672');
     expect(readinessCommand).not.toContain('rabbitmq-diagnostics');
   });

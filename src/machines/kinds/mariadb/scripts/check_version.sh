@@ -1,8 +1,7 @@
-/**
- * Runs before every start of MariaDB. It records the server's major and minor version on the volume, and exits with code 1
- * if a newer server has used the volume. Unlike the operator's check, it needs neither an image tag nor the checkpoint.
- */
-export const mariadbVersionCheckScript = String.raw`set -eu
+#!/bin/bash
+# Runs before every start of MariaDB. Records the server's major and minor version on the volume, and exits with code 1
+# if a newer server has used the volume. Unlike the operator's check, it needs neither an image tag nor the checkpoint.
+set -eu
 file=/var/lib/mysql/server-version
 version=$(mariadbd --no-defaults --version | grep -oE 'Ver [0-9]+\.[0-9]+' | grep -o '[0-9].*')
 recorded=$(cat "$file" 2>/dev/null || true)
@@ -14,4 +13,3 @@ fi
 echo "$version" >"$file.new"
 sync "$file.new"
 mv "$file.new" "$file"
-`;
