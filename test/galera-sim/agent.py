@@ -5,13 +5,13 @@ import io
 import pathlib
 from types import SimpleNamespace as Namespace
 
-AGENT_PATH = pathlib.Path(__file__).parents[2] / 'src/machines/kinds/mariadb/scripts/galera_agent.py'
-AGENT_CODE = compile(AGENT_PATH.read_text(), AGENT_PATH, 'exec')
-VOLUME_PATH = '/var/lib/mysql'
-STATUS_FILE = '/run/mysqld/state'
+AGENT_PATH = pathlib.Path(__file__).parents[2] / "src/machines/kinds/mariadb/scripts/galera_agent.py"
+AGENT_CODE = compile(AGENT_PATH.read_text(), AGENT_PATH, "exec")
+VOLUME_PATH = "/var/lib/mysql"
+STATUS_FILE = "/run/mysqld/state"
 
 # The agent gets the real version of these modules, because they perform no I/O.
-REAL_MODULES = ('__future__', 'collections.abc', 'json', 're', 'sys', 'typing')
+REAL_MODULES = ("__future__", "collections.abc", "json", "re", "sys", "typing")
 
 
 class FileSystem:
@@ -21,7 +21,7 @@ class FileSystem:
         self.contents = {}
 
     def paths_under(self, path):
-        return [each for each in self.contents if each == path or each.startswith(f'{path}/')]
+        return [each for each in self.contents if each == path or each.startswith(f"{path}/")]
 
     def remove(self, path):
         for each in self.paths_under(path):
@@ -64,17 +64,17 @@ class SqlClient:
 
     def write(self, statements):
         if self.server is not self.pod.server or not self.server.is_listening():
-            self.output = b''
+            self.output = b""
             return
-        rows = self.server.status() if b'wsrep_ready' in statements else {}
-        self.output = ''.join(f'{name}\t{value}\n' for name, value in [*rows.items(), ('Uptime', 1)]).encode()
+        rows = self.server.status() if b"wsrep_ready" in statements else {}
+        self.output = "".join(f"{name}\t{value}\n" for name, value in [*rows.items(), ("Uptime", 1)]).encode()
 
     def is_readable(self):
         return not self.server.is_hung() or not self.server.is_listening()
 
     def read(self):
-        output, self.output = self.output, b''
-        return output if self.server.is_listening() else b''
+        output, self.output = self.output, b""
+        return output if self.server.is_listening() else b""
 
 
 class RequestHandler:
@@ -100,12 +100,12 @@ def run_agent(world, pod):
     def file_system(path):
         return pod.volume if path.startswith(VOLUME_PATH) else files
 
-    def open_file(path, mode='r'):
-        if mode == 'w':
+    def open_file(path, mode="r"):
+        if mode == "w":
             return WritableFile(file_system(path), path)
-        if path.endswith('-members/count'):
-            return io.StringIO(f'{pod.mounted_count}\n')
-        if path.endswith('-members/discard'):
+        if path.endswith("-members/count"):
+            return io.StringIO(f"{pod.mounted_count}\n")
+        if path.endswith("-members/discard"):
             return io.StringIO(pod.mounted_discard)
         if path not in file_system(path).contents:
             raise FileNotFoundError(path)
@@ -143,18 +143,18 @@ def run_agent(world, pod):
             pass
 
     def run(command, **_):
-        if '--wsrep-recover' in command:
-            clock.sleep(pod.start_operation('recovery'))
-            log = next(each for each in command if each.startswith('--log-error=')).split('=')[1]
-            files.contents[log] = f'Recovered position: {pod.volume.position()}'
+        if "--wsrep-recover" in command:
+            clock.sleep(pod.start_operation("recovery"))
+            log = next(each for each in command if each.startswith("--log-error=")).split("=")[1]
+            files.contents[log] = f"Recovered position: {pod.volume.position()}"
         else:
             world.check_installation(pod)
-            clock.sleep(pod.start_operation('installation'))
+            clock.sleep(pod.start_operation("installation"))
             pod.volume.install(command)
 
     def popen(command, **_):
-        clock.sleep(pod.start_operation('spawn'))
-        if command[0] == 'mariadb':
+        clock.sleep(pod.start_operation("spawn"))
+        if command[0] == "mariadb":
             return SqlClient(pod)
         pod.server = world.cluster.start_server(pod, command)
         return pod.server
@@ -166,51 +166,51 @@ def run_agent(world, pod):
         return readable, [], []
 
     fake_modules = {
-        'concurrent': Namespace(futures=Namespace(ThreadPoolExecutor=Pool)),
-        'glob': Namespace(glob=lambda path: ['libgalera_smm.so'] if '/lib/' in path else []),
-        'http': Namespace(
+        "concurrent": Namespace(futures=Namespace(ThreadPoolExecutor=Pool)),
+        "glob": Namespace(glob=lambda path: ["libgalera_smm.so"] if "/lib/" in path else []),
+        "http": Namespace(
             client=Namespace(HTTPSConnection=Connection, HTTPException=ValueError),
             server=Namespace(BaseHTTPRequestHandler=RequestHandler, ThreadingHTTPServer=HttpServer),
         ),
-        'os': Namespace(
-            environ={'MEMBERS': 'members'},
+        "os": Namespace(
+            environ={"MEMBERS": "members"},
             path=Namespace(exists=lambda path: bool(file_system(path).paths_under(path))),
             remove=lambda path: file_system(path).remove(path),
             rename=lambda source, target: file_system(source).rename(source, target),
-            makedirs=lambda path, **_: file_system(path).contents.setdefault(path, ''),
+            makedirs=lambda path, **_: file_system(path).contents.setdefault(path, ""),
             utime=lambda _: None,
             read=lambda stream, _: stream.read(),
         ),
-        'select': Namespace(select=select),
-        'shutil': Namespace(rmtree=lambda path, **_: pod.volume.remove(path), copyfile=lambda _, target: target),
-        'signal': Namespace(SIGTERM=15, signal=lambda _, handler: setattr(pod, 'send_sigterm', handler)),
-        'socket': Namespace(
+        "select": Namespace(select=select),
+        "shutil": Namespace(rmtree=lambda path, **_: pod.volume.remove(path), copyfile=lambda _, target: target),
+        "signal": Namespace(SIGTERM=15, signal=lambda _, handler: setattr(pod, "send_sigterm", handler)),
+        "socket": Namespace(
             SOCK_STREAM=1,
             gethostname=lambda: pod.name,
             gethostbyname=lambda _: pod.address,
-            getaddrinfo=lambda *_, **__: [(0, 0, 0, '', (address, 0)) for address in pod.resolve_members()],
+            getaddrinfo=lambda *_, **__: [(0, 0, 0, "", (address, 0)) for address in pod.resolve_members()],
         ),
-        'ssl': Namespace(
+        "ssl": Namespace(
             Purpose=Namespace(CLIENT_AUTH=1),
             create_default_context=lambda *_, **__: Namespace(load_cert_chain=lambda *_: None),
         ),
-        'subprocess': Namespace(PIPE=1, DEVNULL=2, run=run, Popen=popen),
-        'threading': Namespace(Thread=lambda target, daemon: Namespace(start=lambda: clock.start(process, target))),
-        'time': Namespace(sleep=clock.sleep, monotonic=lambda: clock.now),
+        "subprocess": Namespace(PIPE=1, DEVNULL=2, run=run, Popen=popen),
+        "threading": Namespace(Thread=lambda target, daemon: Namespace(start=lambda: clock.start(process, target))),
+        "time": Namespace(sleep=clock.sleep, monotonic=lambda: clock.now),
     }
 
     def import_module(name, *args):
-        return __import__(name, *args) if name in REAL_MODULES else fake_modules[name.split('.')[0]]
+        return __import__(name, *args) if name in REAL_MODULES else fake_modules[name.split(".")[0]]
 
     fake_builtins = {
         **vars(builtins),
-        '__import__': import_module,
-        'open': open_file,
-        'print': lambda *values, **_: world.log(pod.name, *values),
+        "__import__": import_module,
+        "open": open_file,
+        "print": lambda *values, **_: world.log(pod.name, *values),
     }
     # Every container needs its own globals and fake modules, so a normal import cannot be used.
     try:
-        exec(AGENT_CODE, {'__name__': '__main__', '__builtins__': fake_builtins})
+        exec(AGENT_CODE, {"__name__": "__main__", "__builtins__": fake_builtins})
     except SystemExit as system_exit:
         return system_exit.code
     return 0

@@ -4,11 +4,11 @@ from uuid import UUID
 
 from agent import VOLUME_PATH, FileSystem
 
-NIL_UUID = '00000000-0000-0000-0000-000000000000'
-DATA_DIR = f'{VOLUME_PATH}/data'
+NIL_UUID = "00000000-0000-0000-0000-000000000000"
+DATA_DIR = f"{VOLUME_PATH}/data"
 
 # Values of wsrep_local_state.
-JOINING, DONOR, SYNCED = '1', '2', '4'
+JOINING, DONOR, SYNCED = "1", "2", "4"
 
 
 class InvariantViolation(Exception):
@@ -36,29 +36,29 @@ class Volume(FileSystem):
 
     def install(self, command):
         """Simulates mariadb-install-db."""
-        directory = next(each for each in command if each.startswith('--datadir=')).split('=')[1]
+        directory = next(each for each in command if each.startswith("--datadir=")).split("=")[1]
         self.store_data(directory, NIL_UUID, Write())
 
     def store_data(self, directory, uuid, last_write):
-        self.contents[f'{directory}/ibdata1'] = ''
+        self.contents[f"{directory}/ibdata1"] = ""
         self.uuid, self.last_write = uuid, last_write
 
     def position(self):
-        return f'{self.uuid}:{-1 if self.uuid == NIL_UUID else self.last_write.seqno}'
+        return f"{self.uuid}:{-1 if self.uuid == NIL_UUID else self.last_write.seqno}"
 
     def save_grastate(self, seqno, safe_to_bootstrap):
-        text = f'uuid: {self.uuid}\nseqno: {seqno}\nsafe_to_bootstrap: {int(safe_to_bootstrap)}\n'
-        self.contents[f'{DATA_DIR}/grastate.dat'] = text
+        text = f"uuid: {self.uuid}\nseqno: {seqno}\nsafe_to_bootstrap: {int(safe_to_bootstrap)}\n"
+        self.contents[f"{DATA_DIR}/grastate.dat"] = text
 
     def is_safe_to_bootstrap(self):
-        return 'safe_to_bootstrap: 1' in self.contents.get(f'{DATA_DIR}/grastate.dat', '')
+        return "safe_to_bootstrap: 1" in self.contents.get(f"{DATA_DIR}/grastate.dat", "")
 
     def is_incomplete(self):
         """Returns True if the member has started to join a cluster and has no complete copy of the data."""
         return bool(self.paths_under(DATA_DIR)) and not self.has_data()
 
     def has_data(self):
-        return f'{DATA_DIR}/ibdata1' in self.contents and f'{DATA_DIR}/sst_in_progress' not in self.contents
+        return f"{DATA_DIR}/ibdata1" in self.contents and f"{DATA_DIR}/sst_in_progress" not in self.contents
 
 
 class View:
@@ -76,16 +76,16 @@ class Server:
 
     def __init__(self, cluster, pod, command):
         self.cluster, self.pod, self.volume, self.clock = cluster, pod, pod.volume, cluster.clock
-        options = dict(each.split('=', 1) for each in command if '=' in each)
-        self.bootstraps = '--wsrep-new-cluster' in command
-        self.addresses = options['--wsrep-cluster-address'][len('gcomm://') :].split(',')
-        self.donors = options.get('--wsrep-sst-donor', '').split(',')
-        self.start_position = options.get('--wsrep-start-position')
+        options = dict(each.split("=", 1) for each in command if "=" in each)
+        self.bootstraps = "--wsrep-new-cluster" in command
+        self.addresses = options["--wsrep-cluster-address"][len("gcomm://") :].split(",")
+        self.donors = options.get("--wsrep-sst-donor", "").split(",")
+        self.start_position = options.get("--wsrep-start-position")
         self.returncode, self.view, self.last_primary_view, self.last_write = None, None, None, None
         self.state, self.is_receiving_transfer, self.is_dropped, self.hung_until = JOINING, False, False, 0
         # The members that have left gracefully since the last primary view.
         self.departed = []
-        self.clock.after(pod.start_operation('startup'), self.finish_startup)
+        self.clock.after(pod.start_operation("startup"), self.finish_startup)
 
     def __repr__(self):
         return self.pod.name
@@ -103,7 +103,7 @@ class Server:
         self.exit(-9)
 
     def terminate(self):
-        self.clock.after(self.pod.start_operation('shutdown'), lambda: self.exit(0))
+        self.clock.after(self.pod.start_operation("shutdown"), lambda: self.exit(0))
 
     def is_listening(self):
         return self.returncode is None and self.view is not None and self.volume.has_data()
@@ -114,12 +114,12 @@ class Server:
     def status(self):
         is_primary = self.view.is_primary and self.state != JOINING
         return {
-            'wsrep_cluster_conf_id': self.view.number if self.view.is_primary else 2**64 - 1,
-            'wsrep_cluster_size': len(self.view.members),
-            'wsrep_cluster_state_uuid': self.volume.uuid,
-            'wsrep_cluster_status': 'Primary' if is_primary else 'non-Primary',
-            'wsrep_local_state': self.state if is_primary else JOINING if self.is_receiving_transfer else '0',
-            'wsrep_ready': 'ON' if is_primary else 'OFF',
+            "wsrep_cluster_conf_id": self.view.number if self.view.is_primary else 2**64 - 1,
+            "wsrep_cluster_size": len(self.view.members),
+            "wsrep_cluster_state_uuid": self.volume.uuid,
+            "wsrep_cluster_status": "Primary" if is_primary else "non-Primary",
+            "wsrep_local_state": self.state if is_primary else JOINING if self.is_receiving_transfer else "0",
+            "wsrep_ready": "ON" if is_primary else "OFF",
         }
 
     # The behavior of the server.
@@ -129,7 +129,9 @@ class Server:
             return
         volume = self.volume
         if volume.has_data() and volume.uuid != NIL_UUID and self.start_position != volume.position():
-            raise InvariantViolation(f'{self} starts from {self.start_position}, but its data is at {volume.position()}')
+            raise InvariantViolation(
+                f"{self} starts from {self.start_position}, but its data is at {volume.position()}"
+            )
         self.last_write = volume.last_write
         if self.bootstraps:
             self.cluster.bootstrap(self)
@@ -209,11 +211,11 @@ class Cluster:
                 continue
             running = [each for each in last.members if each.returncode is None]
             if has_quorum(running, other.departed, last) if other.view is last else len(running) == len(last.members):
-                raise InvariantViolation(f'{server} bootstraps a cluster while {running} have or can regain quorum')
+                raise InvariantViolation(f"{server} bootstraps a cluster while {running} have or can regain quorum")
         if self.acknowledged and not server.last_write.includes(self.acknowledged):
             raise InvariantViolation(
-                f'{server} bootstraps at write {server.last_write.seqno} '
-                f'and loses the acknowledged write {self.acknowledged.seqno}'
+                f"{server} bootstraps at write {server.last_write.seqno} "
+                f"and loses the acknowledged write {self.acknowledged.seqno}"
             )
         if server.volume.uuid == NIL_UUID:
             server.volume.uuid = str(UUID(int=self.world.random.getrandbits(128)))
@@ -247,7 +249,7 @@ class Cluster:
         views = [server.view for server in component if server.view]
         active = [each for each in views if each.is_primary and not each.is_superseded]
         if any(each is not active[0] for each in active):
-            raise InvariantViolation(f'two primary components merge: {[each.members for each in active]}')
+            raise InvariantViolation(f"two primary components merge: {[each.members for each in active]}")
         previous = [server.last_primary_view for server in component if server.last_primary_view]
         last = max(active or previous, key=lambda each: each.number, default=None)
         survivors = [server for server in component if last and server.last_primary_view is last]
@@ -262,7 +264,7 @@ class Cluster:
 
     def install_view(self, view, survivors):
         """`survivors` were in the previous primary view. All other members need a state transfer."""
-        self.world.log('galera', 'Primary' if view.is_primary else 'non-Primary', view.number, view.members)
+        self.world.log("galera", "Primary" if view.is_primary else "non-Primary", view.number, view.members)
         for server in view.members:
             server.view = view
             if not view.is_primary:
@@ -290,11 +292,11 @@ class Cluster:
         is_sst = volume.uuid != donor.volume.uuid or not volume.has_data()
         joiner.is_receiving_transfer, donor.state = True, DONOR
         if is_sst and volume.has_data() and volume.uuid not in self.world.discarded:
-            raise InvariantViolation(f'{joiner} overwrites cluster {volume.uuid} with cluster {donor.volume.uuid}')
+            raise InvariantViolation(f"{joiner} overwrites cluster {volume.uuid} with cluster {donor.volume.uuid}")
         if is_sst:
-            volume.contents.update({f'{DATA_DIR}/sst_in_progress': '', f'{DATA_DIR}/ibdata1': ''})
+            volume.contents.update({f"{DATA_DIR}/sst_in_progress": "", f"{DATA_DIR}/ibdata1": ""})
         elif not donor.last_write.includes(joiner.last_write):
-            raise InvariantViolation(f'the data of {joiner} and {donor} has diverged under the same cluster UUID')
+            raise InvariantViolation(f"the data of {joiner} and {donor} has diverged under the same cluster UUID")
 
         def finish():
             donor.state = SYNCED if donor.state == DONOR else donor.state
@@ -304,12 +306,12 @@ class Cluster:
             if not joiner.reaches(donor) or joiner not in donor.view.members or not donor.view.is_primary:
                 joiner.exit(1)
                 return
-            volume.remove(f'{DATA_DIR}/sst_in_progress')
+            volume.remove(f"{DATA_DIR}/sst_in_progress")
             volume.store_data(DATA_DIR, donor.volume.uuid, donor.last_write)
             joiner.last_write, joiner.state = donor.last_write, SYNCED
             volume.save_grastate(-1, False)
 
-        self.clock.after(joiner.pod.start_operation('sst' if is_sst else 'ist'), finish)
+        self.clock.after(joiner.pod.start_operation("sst" if is_sst else "ist"), finish)
 
     def accept_lost_writes(self):
         """After the loss of a volume, stops requiring the acknowledged writes that no remaining volume contains."""
@@ -328,7 +330,7 @@ class Cluster:
             return
         write = Write(server.last_write)
         if self.acknowledged and not write.includes(self.acknowledged):
-            raise InvariantViolation(f'{server} commits write {write.seqno} without an earlier acknowledged write')
+            raise InvariantViolation(f"{server} commits write {write.seqno} without an earlier acknowledged write")
         self.acknowledged = write
         for other in members:
             if other.state != JOINING:

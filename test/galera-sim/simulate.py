@@ -53,7 +53,7 @@ def run_scenario(world, only_faults):
 
 
 def inject(world, fault, pod):
-    world.log('---', fault.__name__, pod.name)
+    world.log("---", fault.__name__, pod.name)
     fault(world, pod)
 
 
@@ -92,7 +92,7 @@ def restore_snapshot(world):
     resize(world, 0)
     # Prefer a snapshot that claims to have the newest data.
     index = max(range(size), key=lambda each: snapshots[each].is_safe_to_bootstrap())
-    world.log('--- restore a snapshot', world.pods[index].name)
+    world.log("--- restore a snapshot", world.pods[index].name)
     world.pods[index].volume = snapshots[index]
     resize(world, size)
 
@@ -101,7 +101,7 @@ def expect_recovery(world):
     """Waits until all Pods and network links are back. The cluster must then become healthy and stay healthy."""
     world.crash_probability, world.slowdown = 0, 1
     world.clock.sleep(200)
-    world.log('--- no more faults')
+    world.log("--- no more faults")
     world.wait_until_healthy(RECOVERY_TIMEOUT)
     world.clock.sleep(10)
     world.wait_until_healthy(0)
@@ -121,9 +121,9 @@ def run(seed, trace=False, only_faults=None):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--seed', type=int, default=1, help='first seed')
-    parser.add_argument('--runs', type=int, default=300, help='number of seeds')
-    parser.add_argument('--trace', action='store_true', help='print every event')
+    parser.add_argument("--seed", type=int, default=1, help="first seed")
+    parser.add_argument("--runs", type=int, default=300, help="number of seeds")
+    parser.add_argument("--trace", action="store_true", help="print every event")
     args = parser.parse_args()
     started_at, longest_dual_writer, failed = time.time(), 0, 0
     for seed in range(args.seed, args.seed + args.runs):
@@ -131,12 +131,12 @@ def main():
         longest_dual_writer = max(longest_dual_writer, world.longest_dual_writer)
         if error:
             failed += 1
-            print(f'seed {seed}: {type(error).__name__}: {error}')
-            print(f'  Replay: python3 -B test/galera-sim/simulate.py --seed {seed} --runs 1 --trace', flush=True)
-    print(f'Finished in {time.time() - started_at:.0f} s. Longest overlap of two writers: {longest_dual_writer:.1f} s')
-    print(f'{args.runs - failed} passed, {failed} failed')
+            print(f"seed {seed}: {type(error).__name__}: {error}")
+            print(f"  Replay: python3 -B test/galera-sim/simulate.py --seed {seed} --runs 1 --trace", flush=True)
+    print(f"Finished in {time.time() - started_at:.0f} s. Longest overlap of two writers: {longest_dual_writer:.1f} s")
+    print(f"{args.runs - failed} passed, {failed} failed")
     sys.exit(failed > 0)
 
 
-if __name__ == '__main__':
+if __name__ == "__main__":
     main()

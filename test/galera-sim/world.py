@@ -9,13 +9,13 @@ from galera import SYNCED, Cluster, InvariantViolation, Volume
 
 # The minimum and maximum duration of each operation, in seconds. One in five is multiplied by World.slowdown.
 DURATIONS = {
-    'spawn': (0, 0.05),
-    'recovery': (0.5, 3),
-    'installation': (2, 5),
-    'startup': (0.5, 3),
-    'ist': (0.3, 4),
-    'sst': (3, 15),
-    'shutdown': (0.2, 4),
+    "spawn": (0, 0.05),
+    "recovery": (0.5, 3),
+    "installation": (2, 5),
+    "startup": (0.5, 3),
+    "ist": (0.3, 4),
+    "sst": (3, 15),
+    "shutdown": (0.2, 4),
 }
 # The longest allowed time during which two writable members both report that they are the writer.
 MAX_DUAL_WRITER_SECONDS = 8
@@ -37,7 +37,7 @@ class Pod:
         if self.address or self.name not in self.world.desired_names():
             return
         self.generation += 1
-        self.address, self.recreate_within, self.restarts = f'{self.name}.{self.generation}', None, 0
+        self.address, self.recreate_within, self.restarts = f"{self.name}.{self.generation}", None, 0
         self.dns_cache, self.dns_cache_expires_at, self.files = [], 0, FileSystem()
         self.update_mount()
         self.start_container()
@@ -53,7 +53,7 @@ class Pod:
 
     def on_container_exit(self, code):
         """Recreates a terminating Pod. Otherwise restarts the container with exponential backoff."""
-        self.world.log(self.name, f'exited with {code}')
+        self.world.log(self.name, f"exited with {code}")
         self.process.has_exited, self.handler = True, None
         self.kill_server()
         if self.recreate_within:
@@ -113,14 +113,14 @@ class Pod:
 
     def agent_state(self):
         """Returns the state that the agent publishes, or None if the agent is not running."""
-        return self.handler and json.loads(self.handler('/').wfile.getvalue())
+        return self.handler and json.loads(self.handler("/").wfile.getvalue())
 
     def status_message(self):
-        return self.files.contents.get(STATUS_FILE, '')
+        return self.files.contents.get(STATUS_FILE, "")
 
     def is_writer(self):
         """Performs the health check of HAProxy."""
-        return self.handler is not None and not self.is_paused() and self.handler('/writer').code == 200
+        return self.handler is not None and not self.is_paused() and self.handler("/writer").code == 200
 
 
 class World:
@@ -136,7 +136,7 @@ class World:
         # `replicas` belongs to the StatefulSet. `size` is the member count, which a stopped cluster keeps.
         self.replicas, self.size = 0, 0
         # The values that the discard-cluster-data annotation has had.
-        self.discarded = ['']
+        self.discarded = [""]
 
     def members(self):
         return self.pods[: self.size]
@@ -144,7 +144,7 @@ class World:
     def check_installation(self, pod):
         """Raises InvariantViolation if `pod` initializes a database although its volume has data, complete or not."""
         if pod.volume.has_data() or pod.volume.is_incomplete():
-            raise InvariantViolation(f'{pod.name} initializes an empty database on a volume that has data')
+            raise InvariantViolation(f"{pod.name} initializes an empty database on a volume that has data")
 
     def update_mounts(self):
         """The kubelet updates the Secret volume of each running Pod within a minute."""
@@ -157,27 +157,27 @@ class World:
         complete = [pod.volume.uuid for pod in members if pod.volume.has_data()]
         for pod in members:
             message = pod.status_message()
-            if not complete and pod.volume.is_incomplete() and 'delete the PVC' in message:
-                self.log('--- an administrator deletes the volume of', pod.name)
+            if not complete and pod.volume.is_incomplete() and "delete the PVC" in message:
+                self.log("--- an administrator deletes the volume of", pod.name)
                 pod.delete(grace_period=0)
                 pod.volume = Volume()
             is_outdated = pod.volume.uuid != self.cluster.uuid and self.cluster.uuid in complete
-            if is_outdated and f'discard-cluster-data={pod.volume.uuid}' in message:
+            if is_outdated and f"discard-cluster-data={pod.volume.uuid}" in message:
                 if self.discarded[-1] != pod.volume.uuid:
-                    self.log('--- an administrator discards', pod.volume.uuid)
+                    self.log("--- an administrator discards", pod.volume.uuid)
                     self.discarded.append(pod.volume.uuid)
                     self.update_mounts()
                 return
 
     def log(self, *values):
         if self.trace:
-            print(f'{self.clock.now:8.2f}', *values)
+            print(f"{self.clock.now:8.2f}", *values)
 
     def desired_names(self):
-        return [f'm-{ordinal}' for ordinal in range(self.replicas)]
+        return [f"m-{ordinal}" for ordinal in range(self.replicas)]
 
     def scale(self, replicas):
-        self.log('scale to', replicas)
+        self.log("scale to", replicas)
         self.replicas, self.size = replicas, replicas or self.size
         self.update_mounts()
         for pod in self.pods:
@@ -193,7 +193,7 @@ class World:
 
         def respond():
             if target.handler and target.address == address and not target.is_paused() and pod.can_reach(target):
-                responses[address] = target.handler('/').wfile.getvalue()
+                responses[address] = target.handler("/").wfile.getvalue()
 
         if target is None or not pod.can_reach(target) or target.is_paused():
             return 1.5
@@ -216,17 +216,17 @@ class World:
         writable = [pod for pod in writers if pod.server and pod.server.can_write()]
         for pod, process, since in self.previous_writers:
             state = pod.agent_state()
-            is_unchanged = state and pod.process is process and state['since'] == since
-            if is_unchanged and not writable and state['synced'] and not state['writer'] and not state['leaving']:
-                raise InvariantViolation(f'{pod.name} is healthy, but resigns as the writer without a successor')
-        self.previous_writers = [(pod, pod.process, pod.agent_state()['since']) for pod in writable]
+            is_unchanged = state and pod.process is process and state["since"] == since
+            if is_unchanged and not writable and state["synced"] and not state["writer"] and not state["leaving"]:
+                raise InvariantViolation(f"{pod.name} is healthy, but resigns as the writer without a successor")
+        self.previous_writers = [(pod, pod.process, pod.agent_state()["since"]) for pod in writable]
         self.dual_writer_since = (self.dual_writer_since or self.clock.now) if len(writable) > 1 else None
         if self.dual_writer_since:
             overlap = self.clock.now - self.dual_writer_since
             self.longest_dual_writer = max(self.longest_dual_writer, overlap)
             if overlap > MAX_DUAL_WRITER_SECONDS:
                 names = [pod.name for pod in writable]
-                raise InvariantViolation(f'{names} have been writers together for {MAX_DUAL_WRITER_SECONDS} s')
+                raise InvariantViolation(f"{names} have been writers together for {MAX_DUAL_WRITER_SECONDS} s")
 
     def is_healthy(self):
         """Returns True if all desired members are ready and synced in one view, and exactly one is the writer."""
@@ -238,7 +238,7 @@ class World:
             all(each and each.can_write() and each.state == SYNCED and each.view is servers[0].view for each in servers)
             and len(servers[0].view.members) == self.replicas
             and sum(pod.is_writer() for pod in self.pods) == 1
-            and all(pod.status_message() == 'Ready' for pod in pods)
+            and all(pod.status_message() == "Ready" for pod in pods)
         )
 
     def wait_until_healthy(self, timeout):
@@ -247,6 +247,6 @@ class World:
         while not self.is_healthy():
             if self.clock.now > deadline:
                 messages = {pod.name: pod.status_message() for pod in self.pods if pod.address}
-                raise InvariantViolation(f'the cluster is unhealthy after {timeout} s without faults: {messages}')
+                raise InvariantViolation(f"the cluster is unhealthy after {timeout} s without faults: {messages}")
             self.intervene()
             self.clock.sleep(1)

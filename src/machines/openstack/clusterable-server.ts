@@ -75,7 +75,7 @@ interface ClusterableServerOptions<Spec, Flag> {
  * PVCs. Cluster members are spread across nodes. A standalone server never starts on the volumes of a cluster.
  */
 export function clusterableServer<
-  Spec extends PodScheduling & Record<Flag, boolean> & { readonly spread: 'Required' | 'Preferred' },
+  Spec extends PodScheduling & Record<Flag, boolean> & { readonly spread?: 'Required' | 'Preferred' | undefined },
   Flag extends string,
 >({ statefulSet, flagField, volumeId, container, asMember, ...options }: ClusterableServerOptions<Spec, Flag>) {
   const { id, suffix = id, replicas } = statefulSet;

@@ -36,18 +36,18 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-CONFIG_DIR = '/etc/mariadb'
-DATA_DIR = '/var/lib/mysql/data'
-STATUS_FILE = '/run/mysqld/state'
+CONFIG_DIR = "/etc/mariadb"
+DATA_DIR = "/var/lib/mysql/data"
+STATUS_FILE = "/run/mysqld/state"
 AGENT_PORT = 4569
-NIL_UUID = '00000000-0000-0000-0000-000000000000'
+NIL_UUID = "00000000-0000-0000-0000-000000000000"
 
 # Status messages. test/e2e/ha/galera.test.ts looks them up by name.
-MEMBER_MISSING = 'all members must be reachable to determine which one has the newest data'
-NO_QUORUM = 'No quorum: this member cannot reach a majority of the Galera cluster'
-RECEIVING_SST = 'Receiving a full copy of the data (SST) from another member'
-OTHER_CLUSTER = 'This member has the data of a different Galera cluster'
-NO_COMPLETE_COPY = 'No Galera member has a complete copy of the data'
+MEMBER_MISSING = "all members must be reachable to determine which one has the newest data"
+NO_QUORUM = "No quorum: this member cannot reach a majority of the Galera cluster"
+RECEIVING_SST = "Receiving a full copy of the data (SST) from another member"
+OTHER_CLUSTER = "This member has the data of a different Galera cluster"
+NO_COMPLETE_COPY = "No Galera member has a complete copy of the data"
 
 # The position of a member's data in the replication history. Only `seqno` is always present.
 #   seqno       The last committed transaction. None without a complete copy, -1 for standalone or unreadable data.
@@ -72,7 +72,7 @@ MemberState = dict[str, Any]
 
 own_name = socket.gethostname()
 state: MemberState = dict(
-    name=own_name, phase='starting', position=None, synced=False, writer=False, leaving=False, since=0
+    name=own_name, phase="starting", position=None, synced=False, writer=False, leaving=False, since=0
 )
 # The other members that responded to the latest poll, by name. Each state also has the member's `address`.
 peers: dict[str, MemberState] = {}
@@ -88,22 +88,22 @@ def report_status(message: str) -> None:
     if message == current_status:
         return
     current_status = message
-    with open(f'{STATUS_FILE}.new', 'w') as file:
+    with open(f"{STATUS_FILE}.new", "w") as file:
         file.write(message)
-    os.rename(f'{STATUS_FILE}.new', STATUS_FILE)
-    print(f'galera-agent: {message}', flush=True)
+    os.rename(f"{STATUS_FILE}.new", STATUS_FILE)
+    print(f"galera-agent: {message}", flush=True)
 
 
 class StateHandler(http.server.BaseHTTPRequestHandler):
     """Serves this member's state to the other agents and to the health checks of HAProxy."""
 
-    protocol_version = 'HTTP/1.1'
+    protocol_version = "HTTP/1.1"
     timeout = 30
 
     def do_GET(self) -> None:
         body = json.dumps(state).encode()
-        self.send_response(200 if self.path == '/' or state['writer'] else 503)
-        self.send_header('Content-Length', str(len(body)))
+        self.send_response(200 if self.path == "/" or state["writer"] else 503)
+        self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)
 
@@ -119,7 +119,7 @@ class StateServer(http.server.ThreadingHTTPServer):
     def finish_request(self, request: Any, address: Any) -> None:
         request.settimeout(5)
         with self.tls.wrap_socket(request, server_side=True) as connection:
-            self.RequestHandlerClass(connection, address, self)
+            StateHandler(connection, address, self)
 
     def handle_error(self, *_: Any) -> None:
         pass
@@ -129,8 +129,8 @@ def fetch_state(address: str) -> MemberState | None:
     """Returns the state of the agent at an IP address, or None if the request fails."""
     connection = http.client.HTTPSConnection(address, AGENT_PORT, timeout=1.5, context=client_tls)
     try:
-        connection.request('GET', '/')
-        return {**json.loads(connection.getresponse().read()), 'address': address}
+        connection.request("GET", "/")
+        return {**json.loads(connection.getresponse().read()), "address": address}
     except (OSError, ValueError, http.client.HTTPException):
         return None
     finally:
@@ -140,7 +140,7 @@ def fetch_state(address: str) -> MemberState | None:
 def resolve_members() -> list[str]:
     """Returns the IP addresses of all member Pods, including this one. Returns no address if the DNS lookup fails."""
     try:
-        entries = socket.getaddrinfo(os.environ['MEMBERS'], AGENT_PORT, type=socket.SOCK_STREAM)
+        entries = socket.getaddrinfo(os.environ["MEMBERS"], AGENT_PORT, type=socket.SOCK_STREAM)
         return sorted({str(entry[4][0]) for entry in entries})
     except OSError:
         return []
@@ -151,7 +151,7 @@ def poll_peers() -> None:
     global peers, peers_polled_at
     started_at = time.monotonic()
     responses = pool.map(fetch_state, resolve_members())
-    found = {peer['name']: peer for peer in responses if peer is not None and peer['name'] != own_name}
+    found = {peer["name"]: peer for peer in responses if peer is not None and peer["name"] != own_name}
     if started_at >= peers_polled_at:
         peers, peers_polled_at = found, started_at
 
@@ -167,28 +167,28 @@ def poll_peers_forever() -> None:
 
 def member_count() -> int:
     """Returns the configured number of members, or the number of responding members if that is higher."""
-    with open(f'{CONFIG_DIR}-members/count') as file:
+    with open(f"{CONFIG_DIR}-members/count") as file:
         return max(int(file.read()), len(peers) + 1)
 
 
 def recover_position() -> Position:
     """Returns the position of the local data. Never cache it: starting from an outdated position causes divergence."""
-    if not os.path.exists(f'{DATA_DIR}/ibdata1') or os.path.exists(f'{DATA_DIR}/sst_in_progress'):
+    if not os.path.exists(f"{DATA_DIR}/ibdata1") or os.path.exists(f"{DATA_DIR}/sst_in_progress"):
         # The directory exists only if this member has joined a cluster before.
-        return {'seqno': None, 'incomplete': os.path.exists(DATA_DIR)}
-    log = '/tmp/recover.log'
+        return {"seqno": None, "incomplete": os.path.exists(DATA_DIR)}
+    log = "/tmp/recover.log"
     if os.path.exists(log):
         os.remove(log)
-    offline = ['--skip-networking', '--socket=/tmp/recover.sock', '--pid-file=/tmp/recover.pid', f'--log-error={log}']
-    subprocess.run([*mariadbd, '--wsrep-recover', '--wsrep-cluster-address=gcomm://', *offline], check=False)
+    offline = ["--skip-networking", "--socket=/tmp/recover.sock", "--pid-file=/tmp/recover.pid", f"--log-error={log}"]
+    subprocess.run([*mariadbd, "--wsrep-recover", "--wsrep-cluster-address=gcomm://", *offline], check=False)
     with open(log) as file:
         output = file.read()
-    found = re.findall(r'Recovered position: ([0-9a-f-]{36}):(-?[0-9]+)', output)
+    found = re.findall(r"Recovered position: ([0-9a-f-]{36}):(-?[0-9]+)", output)
     if not found:
         print(output[-4000:], flush=True)
-        return {'seqno': -1, 'unknown': True}
+        return {"seqno": -1, "unknown": True}
     uuid, seqno = found[-1]
-    return {'uuid': uuid, 'seqno': -1 if uuid == NIL_UUID else int(seqno), 'last': uuid != NIL_UUID and was_last()}
+    return {"uuid": uuid, "seqno": -1 if uuid == NIL_UUID else int(seqno), "last": uuid != NIL_UUID and was_last()}
 
 
 def read_optional(path: str) -> str:
@@ -197,25 +197,25 @@ def read_optional(path: str) -> str:
         with open(path) as file:
             return file.read()
     except FileNotFoundError:
-        return ''
+        return ""
 
 
 def was_last() -> bool:
     """Returns True if this member was the last one to shut down, so no other member has newer data."""
-    return 'safe_to_bootstrap: 1' in read_optional(f'{DATA_DIR}/grastate.dat')
+    return "safe_to_bootstrap: 1" in read_optional(f"{DATA_DIR}/grastate.dat")
 
 
 def local_cluster_uuid(position: Position) -> str | None:
     """Returns the UUID of the cluster that wrote the local data: NIL_UUID if it is standalone, None without data."""
-    saved = re.findall(r'uuid: +([0-9a-f-]{36})', read_optional(f'{DATA_DIR}/grastate.dat'))
-    return next((uuid for uuid in [position.get('uuid'), *saved] if uuid not in (None, NIL_UUID)), position.get('uuid'))
+    saved = re.findall(r"uuid: +([0-9a-f-]{36})", read_optional(f"{DATA_DIR}/grastate.dat"))
+    return next((uuid for uuid in [position.get("uuid"), *saved] if uuid not in (None, NIL_UUID)), position.get("uuid"))
 
 
 def without_discarded(positions: dict[str, Position]) -> dict[str, Position]:
     """Treats data that the user has discarded as absent, provided that another member has other data."""
-    if all(position['seqno'] is None or position.get('discarded') for position in positions.values()):
+    if all(position["seqno"] is None or position.get("discarded") for position in positions.values()):
         return positions
-    return {name: {'seqno': None} if position.get('discarded') else position for name, position in positions.items()}
+    return {name: {"seqno": None} if position.get("discarded") else position for name, position in positions.items()}
 
 
 def newest_member(positions: dict[str, Position]) -> str | None:
@@ -224,14 +224,14 @@ def newest_member(positions: dict[str, Position]) -> str | None:
     A tie goes to the member that shut down last, because that member may bootstrap without waiting for the others.
     After that, the lowest name wins.
     """
-    with_data = {name: position for name, position in positions.items() if position['seqno'] is not None}
+    with_data = {name: position for name, position in positions.items() if position["seqno"] is not None}
     if len(with_data) > 1 and (
-        len({position.get('uuid') for position in with_data.values()}) > 1
-        or any(position.get('unknown') or position['uuid'] == NIL_UUID for position in with_data.values())
+        len({position.get("uuid") for position in with_data.values()}) > 1
+        or any(position.get("unknown") or position["uuid"] == NIL_UUID for position in with_data.values())
     ):
         return None
     candidates = with_data or positions
-    return min(candidates, key=lambda name: (-(positions[name]['seqno'] or 0), not positions[name].get('last'), name))
+    return min(candidates, key=lambda name: (-(positions[name]["seqno"] or 0), not positions[name].get("last"), name))
 
 
 def elect_bootstrap_node(position: Position) -> str | None:
@@ -240,50 +240,50 @@ def elect_bootstrap_node(position: Position) -> str | None:
     Returns 'join' if a compatible cluster is running, 'bootstrap' if this member wins the election, and None after
     SIGTERM.
     """
-    state.update(phase='waiting', position=position)
+    state.update(phase="waiting", position=position)
     # The mounted member count can be a minute old. A count of 1 is not trusted at first if other members outlived
     # this one.
-    was_outlived = position.get('uuid', NIL_UUID) != NIL_UUID and not position.get('last')
+    was_outlived = position.get("uuid", NIL_UUID) != NIL_UUID and not position.get("last")
     trust_count_at = time.monotonic() + (120 if was_outlived else 0)
     # A volume that was restored from a snapshot can wrongly claim to be the last, so the others get time to report.
     trust_last_at = time.monotonic() + 120
     own_uuid = local_cluster_uuid(position)
-    annotation = f'openstack.k8s.io/discard-cluster-data={own_uuid}'
-    discard_hint = f'. To overwrite the data on this member, annotate the MariaDB with {annotation}'
-    while not state['leaving']:
-        position['discarded'] = own_uuid == read_optional(f'{CONFIG_DIR}-members/discard').strip()
+    annotation = f"openstack.k8s.io/discard-cluster-data={own_uuid}"
+    discard_hint = f". To overwrite the data on this member, annotate the MariaDB with {annotation}"
+    while not state["leaving"]:
+        position["discarded"] = own_uuid == read_optional(f"{CONFIG_DIR}-members/discard").strip()
         poll_peers()
-        running = {peer['uuid'] for peer in peers.values() if peer['synced']}
+        running = {peer["uuid"] for peer in peers.values() if peer["synced"]}
         # Joining a different cluster replaces the local data through a state snapshot transfer (SST).
-        if running and (own_uuid is None or running == {own_uuid} or position['discarded']):
-            return 'join'
+        if running and (own_uuid is None or running == {own_uuid} or position["discarded"]):
+            return "join"
         positions = {
             own_name: position,
-            **{name: peer['position'] for name, peer in peers.items() if peer['phase'] == 'waiting'},
+            **{name: peer["position"] for name, peer in peers.items() if peer["phase"] == "waiting"},
         }
-        members = [f'{own_name.rsplit("-", 1)[0]}-{ordinal}' for ordinal in range(member_count())]
+        members = [f"{own_name.rsplit('-', 1)[0]}-{ordinal}" for ordinal in range(member_count())]
         missing = [name for name in members if name not in positions]
         winner = newest_member(without_discarded(positions))
-        incomplete = [name for name, each in positions.items() if each.get('incomplete')]
+        incomplete = [name for name, each in positions.items() if each.get("incomplete")]
         if running:
-            status = f'{OTHER_CLUSTER} ({own_uuid}) than the running members ({", ".join(running)}){discard_hint}'
-        elif missing and not (position.get('last') and winner == own_name and time.monotonic() >= trust_last_at):
+            status = f"{OTHER_CLUSTER} ({own_uuid}) than the running members ({', '.join(running)}){discard_hint}"
+        elif missing and not (position.get("last") and winner == own_name and time.monotonic() >= trust_last_at):
             is_starting = any(name in peers for name in missing)
-            status = f'Waiting for {", ".join(missing)}: {"startup is in progress" if is_starting else MEMBER_MISSING}'
+            status = f"Waiting for {', '.join(missing)}: {'startup is in progress' if is_starting else MEMBER_MISSING}"
         elif winner is None:
-            uuids = {name: p.get('uuid', 'unreadable') for name, p in positions.items() if p['seqno'] is not None}
-            status = f'The members have the data of different Galera clusters: {json.dumps(uuids, sort_keys=True)}'
-            status += discard_hint if own_uuid else ''
-        elif positions[winner]['seqno'] is None and incomplete:
-            names = ', '.join(sorted(incomplete))
-            status = f'{NO_COMPLETE_COPY}. To start with an empty database, delete the PVC and the Pod of {names}'
+            uuids = {name: p.get("uuid", "unreadable") for name, p in positions.items() if p["seqno"] is not None}
+            status = f"The members have the data of different Galera clusters: {json.dumps(uuids, sort_keys=True)}"
+            status += discard_hint if own_uuid else ""
+        elif positions[winner]["seqno"] is None and incomplete:
+            names = ", ".join(sorted(incomplete))
+            status = f"{NO_COMPLETE_COPY}. To start with an empty database, delete the PVC and the Pod of {names}"
         elif winner == own_name and len(members) == 1 and time.monotonic() < trust_count_at:
-            status = 'Waiting up to two minutes for other members, which may have newer data'
-            status += ' because this member was not the last to shut down'
+            status = "Waiting up to two minutes for other members, which may have newer data"
+            status += " because this member was not the last to shut down"
         elif winner == own_name:
-            return 'bootstrap'
+            return "bootstrap"
         else:
-            status = f'Waiting for {winner}, which has the newest data, to bootstrap the Galera cluster'
+            status = f"Waiting for {winner}, which has the newest data, to bootstrap the Galera cluster"
         report_status(status)
         time.sleep(1)
     return None
@@ -291,35 +291,35 @@ def elect_bootstrap_node(position: Position) -> str | None:
 
 def install_database() -> None:
     """Initializes an empty database under a temporary name, so an interruption leaves no partial data directory."""
-    shutil.rmtree(f'{DATA_DIR}.new', ignore_errors=True)
-    options = [f'--datadir={DATA_DIR}.new', '--skip-test-db', '--auth-root-authentication-method=normal']
-    subprocess.run(['mariadb-install-db', defaults_option, *options], check=True)
-    os.rename(f'{DATA_DIR}.new', DATA_DIR)
+    shutil.rmtree(f"{DATA_DIR}.new", ignore_errors=True)
+    options = [f"--datadir={DATA_DIR}.new", "--skip-test-db", "--auth-root-authentication-method=normal"]
+    subprocess.run(["mariadb-install-db", defaults_option, *options], check=True)
+    os.rename(f"{DATA_DIR}.new", DATA_DIR)
 
 
 def prepare_start(mode: str, position: Position) -> Iterator[str]:
     """Prepares the data directory for the mode 'bootstrap' or 'join', and yields the wsrep options of mariadbd."""
-    yield f'--wsrep-node-name={own_name}'
-    yield f'--wsrep-node-address={socket.gethostbyname(own_name)}'
-    if position.get('uuid', NIL_UUID) != NIL_UUID:
-        yield f'--wsrep-start-position={position["uuid"]}:{position["seqno"]}'
-    if mode == 'bootstrap':
-        if position['seqno'] is None:
+    yield f"--wsrep-node-name={own_name}"
+    yield f"--wsrep-node-address={socket.gethostbyname(own_name)}"
+    if position.get("uuid", NIL_UUID) != NIL_UUID:
+        yield f"--wsrep-start-position={position['uuid']}:{position['seqno']}"
+    if mode == "bootstrap":
+        if position["seqno"] is None:
             install_database()
-        grastate = f'{DATA_DIR}/grastate.dat'
+        grastate = f"{DATA_DIR}/grastate.dat"
         if os.path.exists(grastate):
             with open(grastate) as file:
-                text = file.read().replace('safe_to_bootstrap: 0', 'safe_to_bootstrap: 1')
-            with open(grastate, 'w') as file:
+                text = file.read().replace("safe_to_bootstrap: 0", "safe_to_bootstrap: 1")
+            with open(grastate, "w") as file:
                 file.write(text)
-        yield '--wsrep-new-cluster'
-        yield '--wsrep-cluster-address=gcomm://'
+        yield "--wsrep-new-cluster"
+        yield "--wsrep-cluster-address=gcomm://"
         return
     os.makedirs(DATA_DIR, exist_ok=True)
-    synced = [peer for peer in peers.values() if peer['synced']]
-    yield f'--wsrep-cluster-address=gcomm://{",".join(peer["address"] for peer in synced)}'
+    synced = [peer for peer in peers.values() if peer["synced"]]
+    yield f"--wsrep-cluster-address=gcomm://{','.join(peer['address'] for peer in synced)}"
     # The trailing comma allows any other donor, so the writer is used only as a last resort.
-    yield f'--wsrep-sst-donor={",".join(peer["name"] for peer in synced if not peer["writer"])},'
+    yield f"--wsrep-sst-donor={','.join(peer['name'] for peer in synced if not peer['writer'])},"
 
 
 class SqlSession:
@@ -333,16 +333,16 @@ class SqlSession:
     def query(self, statements: str) -> list[list[str]] | None:
         """Returns the result rows and a final `Uptime` row. Returns None if the server does not respond within 5 s."""
         if self.client is None or self.client.poll() is not None:
-            options = ['--batch', '--skip-column-names', '--unbuffered', '--force']
-            command = ['mariadb', f'--defaults-file={CONFIG_DIR}/local.cnf', *options]
+            options = ["--batch", "--skip-column-names", "--unbuffered", "--force"]
+            command = ["mariadb", f"--defaults-file={CONFIG_DIR}/local.cnf", *options]
             pipe = subprocess.PIPE
             self.client = subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=subprocess.DEVNULL)
-        output, deadline = b'', time.monotonic() + 5
+        output, deadline = b"", time.monotonic() + 5
         try:
             # The Uptime row marks the end of the output.
             self.client.stdin.write(f"{statements};SHOW GLOBAL STATUS LIKE 'Uptime';\n".encode())
             self.client.stdin.flush()
-            while b'Uptime\t' not in output:
+            while b"Uptime\t" not in output:
                 if not select.select([self.client.stdout], [], [], 0.2)[0]:
                     if self.server.poll() is None and time.monotonic() < deadline:
                         continue
@@ -356,7 +356,7 @@ class SqlSession:
             self.client.wait()
             self.client = None
             return None
-        return [line.split('\t') for line in output.decode().splitlines()]
+        return [line.split("\t") for line in output.decode().splitlines()]
 
 
 def elect_writer(rows: list[list[str]] | None) -> bool:
@@ -366,35 +366,35 @@ def elect_writer(rows: list[list[str]] | None) -> bool:
     """
     global current_view
     status = dict(row for row in rows or [] if len(row) == 2)
-    is_primary = status.get('wsrep_cluster_status') == 'Primary' and status.get('wsrep_ready') == 'ON'
+    is_primary = status.get("wsrep_cluster_status") == "Primary" and status.get("wsrep_ready") == "ON"
     # State 4 is Synced. A donor passes through the states 2 and 3, and can keep serving its clients.
     synced = is_primary and (
-        status['wsrep_local_state'] == '4' or (state['synced'] and status['wsrep_local_state'] in '23')
+        status["wsrep_local_state"] == "4" or (state["synced"] and status["wsrep_local_state"] in "23")
     )
-    if synced and not state['synced']:
-        state['uuid'] = status['wsrep_cluster_state_uuid']
-        state['since'] = int(status['wsrep_cluster_conf_id'])
-    if current_view != status.get('wsrep_cluster_conf_id'):
+    if synced and not state["synced"]:
+        state["uuid"] = status["wsrep_cluster_state_uuid"]
+        state["since"] = int(status["wsrep_cluster_conf_id"])
+    if current_view != status.get("wsrep_cluster_conf_id"):
         # Poll again, so that a peer that has left is not counted in place of an unreachable one.
-        current_view = status.get('wsrep_cluster_conf_id')
+        current_view = status.get("wsrep_cluster_conf_id")
         poll_peers()
-    others = [peer for peer in peers.values() if peer['phase'] == 'running']
-    rivals = [(p['since'], p['name'], p['writer']) for p in others if p['synced'] and not p['leaving']]
-    own_rank = (state['since'], own_name)
+    others = [peer for peer in peers.values() if peer["phase"] == "running"]
+    rivals = [(p["since"], p["name"], p["writer"]) for p in others if p["synced"] and not p["leaving"]]
+    own_rank = (state["since"], own_name)
     # Of two writers, the one that became synced later wins, because it took over while the other one was absent.
-    remains_writer = state['writer'] and not any(writer and (since, name) > own_rank for since, name, writer in rivals)
+    remains_writer = state["writer"] and not any(writer and (since, name) > own_rank for since, name, writer in rivals)
     is_first = not any(writer or (since, name) < own_rank for since, name, writer in rivals)
     # A takeover requires a response from every member of the view, because any of them could be the current writer.
-    all_reachable = len(others) + 1 >= int(status.get('wsrep_cluster_size', 0))
-    state['size'] = int(status.get('wsrep_cluster_size', 0))
-    is_writer = synced and not state['leaving'] and (remains_writer or (is_first and all_reachable))
+    all_reachable = len(others) + 1 >= int(status.get("wsrep_cluster_size", 0))
+    state["size"] = int(status.get("wsrep_cluster_size", 0))
+    is_writer = synced and not state["leaving"] and (remains_writer or (is_first and all_reachable))
     state.update(synced=synced, writer=is_writer)
     return is_primary
 
 
 def is_dropped() -> bool:
     """Returns True if the synced peers form a complete cluster without this member. A joiner counts in their size."""
-    sizes = [peer.get('size') for peer in peers.values() if peer['synced']]
+    sizes = [peer.get("size") for peer in peers.values() if peer["synced"]]
     return set(sizes) == {len(sizes)}
 
 
@@ -404,18 +404,18 @@ def kill_client_sessions(session: SqlSession) -> None:
         "SELECT 'session', id, 1 FROM information_schema.processlist "
         "WHERE host NOT LIKE 'localhost%' AND host <> '' AND user <> 'system user'"
     )
-    ids = [row[1] for row in rows or [] if row[0] == 'session']
+    ids = [row[1] for row in rows or [] if row[0] == "session"]
     if ids:
-        session.query(';'.join(f'KILL {each}' for each in ids))
+        session.query(";".join(f"KILL {each}" for each in ids))
 
 
 def run_server(mode: str, position: Position) -> tuple[bool, int]:
     """Supervises mariadbd until it exits. Returns whether the member was ever synced, and the exit code."""
-    server = subprocess.Popen([*mariadbd, f'--init-file={CONFIG_DIR}/init.sql', *prepare_start(mode, position)])
+    server = subprocess.Popen([*mariadbd, f"--init-file={CONFIG_DIR}/init.sql", *prepare_start(mode, position)])
     session, was_synced, stop_at = SqlSession(server), False, None
     # Each counter is a number of consecutive checks.
     non_primary_checks = unresponsive_checks = dropped_checks = 0
-    state.update(phase='running')
+    state.update(phase="running")
     while server.poll() is None:
         time.sleep(0.5)
         rows = session.query(
@@ -423,16 +423,16 @@ def run_server(mode: str, position: Position) -> tuple[bool, int]:
             "'wsrep_cluster_size', 'wsrep_cluster_conf_id', 'wsrep_cluster_state_uuid')"
         )
         is_primary = elect_writer(rows)
-        was_synced |= state['synced']
-        if state['synced']:
-            report_status('Ready')
+        was_synced |= state["synced"]
+        if state["synced"]:
+            report_status("Ready")
         elif rows is None:
-            starting = RECEIVING_SST if mode == 'join' and position['seqno'] is None else 'MariaDB is starting'
-            report_status('MariaDB is not responding' if was_synced else starting)
+            starting = RECEIVING_SST if mode == "join" and position["seqno"] is None else "MariaDB is starting"
+            report_status("MariaDB is not responding" if was_synced else starting)
         else:
-            is_syncing = is_primary or ['wsrep_local_state', '1'] in rows
-            report_status('Synchronizing with the other Galera members' if is_syncing else NO_QUORUM)
-        if not state['writer'] and rows is not None:
+            is_syncing = is_primary or ["wsrep_local_state", "1"] in rows
+            report_status("Synchronizing with the other Galera members" if is_syncing else NO_QUORUM)
+        if not state["writer"] and rows is not None:
             kill_client_sessions(session)
         unresponsive_checks = unresponsive_checks + 1 if rows is None and was_synced else 0
         if unresponsive_checks == 36:
@@ -443,50 +443,50 @@ def run_server(mode: str, position: Position) -> tuple[bool, int]:
         if dropped_checks == 60:
             # After a failed incremental state transfer, Galera leaves the cluster but mariadbd keeps running.
             server.kill()
-        waiting = [peer for peer in peers.values() if peer['phase'] == 'waiting']
+        waiting = [peer for peer in peers.values() if peer["phase"] == "waiting"]
         # Without quorum, the server must stop to break a deadlock. Either restarted peers wait for its position while
         # it waits for them, or it waits for a member that a scale-down has removed.
         must_restart = (
             non_primary_checks > 30
             and (waiting or member_count() == 1)
             and len(peers) + 1 >= member_count()
-            and not any(peer['synced'] for peer in peers.values())
+            and not any(peer["synced"] for peer in peers.values())
         )
-        if (state['leaving'] or must_restart) and stop_at is None:
+        if (state["leaving"] or must_restart) and stop_at is None:
             # The delay gives a peer time to take over as the writer.
-            stop_at = time.monotonic() + (3 if state['synced'] and peers else 0)
+            stop_at = time.monotonic() + (3 if state["synced"] and peers else 0)
         if stop_at is not None and time.monotonic() >= stop_at:
             server.terminate()
             server.wait()
-    state.update(phase='starting', synced=False, writer=False)
+    state.update(phase="starting", synced=False, writer=False)
     return was_synced, server.returncode
 
 
 def handle_sigterm(*_: Any) -> None:
-    state['leaving'] = True
+    state["leaving"] = True
 
 
-if __name__ == '__main__':
-    providers = [path for lib in ('lib', 'lib64') for path in glob.glob(f'/usr/{lib}/galera*/libgalera_smm.so')]
+if __name__ == "__main__":
+    providers = [path for lib in ("lib", "lib64") for path in glob.glob(f"/usr/{lib}/galera*/libgalera_smm.so")]
     # mariadbd passes the resolved path of this file to the SST scripts. In a Secret volume, the kubelet deletes that
     # path when the Secret changes, and the member could no longer be a donor.
-    defaults_option = '--defaults-file=' + shutil.copyfile(f'{CONFIG_DIR}/my.cnf', '/run/mysqld/my.cnf')
-    mariadbd = ['mariadbd', defaults_option, f'--wsrep-provider={providers[0]}']
+    defaults_option = "--defaults-file=" + shutil.copyfile(f"{CONFIG_DIR}/my.cnf", "/run/mysqld/my.cnf")
+    mariadbd = ["mariadbd", defaults_option, f"--wsrep-provider={providers[0]}"]
     # All members share one certificate, which does not contain their addresses.
-    client_tls = ssl.create_default_context(cafile=f'{CONFIG_DIR}-transport/ca.crt')
+    client_tls = ssl.create_default_context(cafile=f"{CONFIG_DIR}-transport/ca.crt")
     client_tls.check_hostname = False
-    StateServer.tls.load_cert_chain(f'{CONFIG_DIR}-transport/tls.crt', f'{CONFIG_DIR}-transport/tls.key')
+    StateServer.tls.load_cert_chain(f"{CONFIG_DIR}-transport/tls.crt", f"{CONFIG_DIR}-transport/tls.key")
     signal.signal(signal.SIGTERM, handle_sigterm)
-    threading.Thread(target=StateServer(('', AGENT_PORT), StateHandler).serve_forever, daemon=True).start()
+    threading.Thread(target=StateServer(("", AGENT_PORT), StateHandler).serve_forever, daemon=True).start()
     threading.Thread(target=poll_peers_forever, daemon=True).start()
     failures = 0
-    while not state['leaving']:
-        report_status('MariaDB is starting')
+    while not state["leaving"]:
+        report_status("MariaDB is starting")
         position = recover_position()
         mode = elect_bootstrap_node(position)
         if mode is None:
             break
-        report_status('Bootstrapping the Galera cluster' if mode == 'bootstrap' else 'Joining the Galera cluster')
+        report_status("Bootstrapping the Galera cluster" if mode == "bootstrap" else "Joining the Galera cluster")
         was_synced, exit_code = run_server(mode, position)
         failures = 0 if was_synced else failures + 1
         # Exit so that Kubernetes reports the failure and applies its restart backoff.
