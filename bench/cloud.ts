@@ -6,7 +6,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { openStackControlPlane } from '../src/machines/kinds/control-plane/index.ts';
+import { openStackControlPlane } from '../src/machines/index.ts';
 import { systemClock as clock } from '../src/runtime/system.ts';
 import { isWriteRequest, OperatorProcess, readOperatorRequests } from '../test/api-server/operator.ts';
 import { readCpuSeconds } from './cpu.ts';

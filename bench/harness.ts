@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isApiError } from '../src/kube/errors.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../src/kube/object.ts';
-import { openStackControlPlane } from '../src/machines/kinds/control-plane/index.ts';
+import { openStackControlPlane } from '../src/machines/index.ts';
 import { HttpKubeClient } from '../src/runtime/client/client.ts';
 import { loadKubeConfig } from '../src/runtime/client/kubeconfig.ts';
 import { systemClock as clock } from '../src/runtime/system.ts';

@@ -396,6 +396,21 @@ spec:
                         - Optional
                         - Preferred
                         - Required
+                networkPolicy:
+                  description: If set, the operator creates a NetworkPolicy that allows incoming connections only from the clients that need this service. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.
+                  type: object
+                  properties:
+                    nodeCIDRs:
+                      description: IP address ranges of the Kubernetes nodes, such as 10.0.0.0/24. Pods that use the host network, such as nova-compute, can connect only from these ranges.
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 43
+                        pattern: ^[0-9a-f.:]+\/[0-9]{1,3}$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
+                            message: each entry of nodeCIDRs must be an IP address range in CIDR notation, such as 10.0.0.0/24
                 availability:
                   description: Whether the service is tuned for high availability. HA raises the CPU request of the API Pods and shortens timeouts, so that the service quickly fails over when a database or RabbitMQ cluster member stops responding. Single keeps the standard settings. If omitted, the service is tuned for high availability when its dependencies, such as MariaDB, run as clusters.
                   type: string
@@ -415,6 +430,13 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                deletionPolicy:
+                  default: Retain
+                  description: Whether volumes, databases, passwords and keys are kept when this custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to Retain.
+                  type: string
+                  enum:
+                    - Retain
+                    - Delete
                 region:
                   default: RegionOne
                   description: OpenStack region in which the service endpoints are registered. Immutable. Defaults to RegionOne.
@@ -516,37 +538,15 @@ spec:
                       - file
                       - section
                       - key
-                networkPolicy:
-                  description: If set, the operator creates a NetworkPolicy that allows incoming connections only from the clients that need this service. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.
-                  type: object
-                  properties:
-                    nodeCIDRs:
-                      description: IP address ranges of the Kubernetes nodes, such as 10.0.0.0/24. Pods that use the host network, such as nova-compute, can connect only from these ranges.
-                      maxItems: 16
-                      type: array
-                      items:
-                        type: string
-                        maxLength: 43
-                        pattern: ^[0-9a-f.:]+\/[0-9]{1,3}$
-                        x-kubernetes-validations:
-                          - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
-                            message: each entry of nodeCIDRs must be an IP address range in CIDR notation, such as 10.0.0.0/24
-                deletionPolicy:
-                  default: Retain
-                  description: Whether volumes, databases, passwords and keys are kept when this custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to Retain.
-                  type: string
-                  enum:
-                    - Retain
-                    - Delete
               default:
                 replicas: 1
                 mariadbRef: mariadb
                 memcachedRef: memcached
                 database: {}
+                deletionPolicy: Retain
                 region: RegionOne
                 fernetKeyRotationInterval: 24
                 extraConfig: []
-                deletionPolicy: Retain
               description: Desired state of the Keystone resource.
               x-kubernetes-validations:
                 - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"

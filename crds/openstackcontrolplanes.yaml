@@ -95,7 +95,7 @@ spec:
                     - "2026.1"
                     - "2026.2"
                 availability:
-                  description: Whether the control plane is highly available. By default, Single runs 1 replica of each component. HA runs 3 replicas of MariaDB, RabbitMQ, the OVN databases and Keystone, 2 replicas of Placement, Neutron and Nova, and 1 replica of Glance and Memcached. You cannot change HA back to Single. Defaults to Single.
+                  description: Whether the control plane is highly available. By default, Single runs 1 replica of each component. HA runs 3 replicas of MariaDB, RabbitMQ, the OVN databases and Keystone, 2 replicas of Placement, Neutron, Nova and Barbican, and 1 replica of Glance and Memcached. You cannot change HA back to Single. Defaults to Single.
                   type: string
                   enum:
                     - Single
@@ -124,14 +124,14 @@ spec:
                       x-kubernetes-validations:
                         - rule: has(self.gateway) || has(self.ingress) || has(self.service)
                           message: at least one of gateway, ingress and service must be set
-                        - rule: "!has(self.hosts) || !((has(self.gateway) || has(self.ingress)) || has(self.port)) || self.hosts.all(a, self.hosts[a].all(h, self.hosts.all(b, a == b || !(h in self.hosts[b])) && (!has(self.domains) || self.domains.all(d, ['keystone', 'glance', 'placement', 'neutron', 'nova', 'novnc'].all(b, a == b || h != b + '.' + d)))))"
+                        - rule: "!has(self.hosts) || !((has(self.gateway) || has(self.ingress)) || has(self.port)) || self.hosts.all(a, self.hosts[a].all(h, self.hosts.all(b, a == b || !(h in self.hosts[b])) && (!has(self.domains) || self.domains.all(d, ['keystone', 'glance', 'placement', 'neutron', 'nova', 'barbican', 'novnc'].all(b, a == b || h != b + '.' + d)))))"
                           message: hosts must be different for each API when gateway, ingress or port is set, because the APIs share one port
                         - rule: "!has(self.port) || (has(self.gateway) || has(self.ingress)) || (has(self.service) && self.service.type == 'LoadBalancer')"
                           message: port must not be set with service.type NodePort, because Kubernetes allocates the node ports
-                        - rule: "!has(self.service) || !has(self.service.apiAnnotations) || self.service.apiAnnotations.all(api, api in ['keystone', 'glance', 'placement', 'neutron', 'nova', 'novnc'])"
-                          message: the keys of service.apiAnnotations must be among keystone, glance, placement, neutron, nova, novnc
-                        - rule: "!has(self.hosts) || self.hosts.all(name, name in ['keystone', 'glance', 'placement', 'neutron', 'nova'] || name == 'novnc')"
-                          message: the keys of hosts must be among keystone, glance, placement, neutron, nova, novnc
+                        - rule: "!has(self.service) || !has(self.service.apiAnnotations) || self.service.apiAnnotations.all(api, api in ['keystone', 'glance', 'placement', 'neutron', 'nova', 'barbican', 'novnc'])"
+                          message: the keys of service.apiAnnotations must be among keystone, glance, placement, neutron, nova, barbican, novnc
+                        - rule: "!has(self.hosts) || self.hosts.all(name, name in ['keystone', 'glance', 'placement', 'neutron', 'nova', 'barbican'] || name == 'novnc')"
+                          message: the keys of hosts must be among keystone, glance, placement, neutron, nova, barbican, novnc
                         - rule: has(self.domains) || ((has(self.service) && self.service.type == 'LoadBalancer') && !(has(self.gateway) || has(self.ingress))) || (has(self.hosts) && ['keystone', 'glance', 'placement', 'neutron', 'nova'].all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || 'novnc' in self.hosts))
                           message: each API must have a hostname. Set domains, or list every API in hosts
                         - rule: "!has(oldSelf.domains) || !has(self.domains) || oldSelf.domains[0] in self.domains"
@@ -153,7 +153,7 @@ spec:
                               - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                 message: each domain and host must be a DNS name that contains only a-z, 0-9, hyphens and dots, such as cloud.example.org
                         hosts:
-                          maxProperties: 6
+                          maxProperties: 7
                           description: Hostnames for individual APIs, keyed by API name, such as keystone. These hostnames take precedence over the hostnames that are derived from the `domains` field.
                           type: object
                           additionalProperties:
@@ -463,7 +463,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron and Nova. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
                       type: integer
                       minimum: 0
                       maximum: 5
@@ -665,7 +665,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron and Nova. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
                       type: integer
                       minimum: 0
                       maximum: 5
@@ -856,7 +856,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron and Nova. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -1257,7 +1257,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron and Nova. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -1413,6 +1413,12 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                    deletionPolicy:
+                      description: Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.
+                      type: string
+                      enum:
+                        - Retain
+                        - Delete
                     adminPasswordSecretName:
                       description: Name of a Secret that contains the password of the OpenStack admin user in the key `password`. If omitted, the operator generates a password.
                       type: string
@@ -1505,12 +1511,6 @@ spec:
                           - file
                           - section
                           - key
-                    deletionPolicy:
-                      description: Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.
-                      type: string
-                      enum:
-                        - Retain
-                        - Delete
                 glance:
                   default:
                     database: {}
@@ -1530,7 +1530,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron and Nova. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -1800,7 +1800,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron and Nova. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2056,7 +2056,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron and Nova. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2372,7 +2372,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron and Nova. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2658,6 +2658,252 @@ spec:
                           - file
                           - section
                           - key
+                barbican:
+                  x-kubernetes-validations:
+                    - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
+                      message: release must match the release in the image tag. Use the same release in both fields, or remove release
+                  description: Settings for the Barbican resource of the control plane. Barbican deploys the OpenStack Key Manager service, which stores keys, passwords and certificates for users.
+                  type: object
+                  properties:
+                    replicas:
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
+                      type: integer
+                      minimum: 0
+                      maximum: 32
+                    image:
+                      description: Container image to run. The image must be on the operator's list of allowed images. Defaults to the Kolla image for the selected OpenStack release, pulled from the registry that the operator's --image-prefix flag specifies.
+                      type: string
+                      maxLength: 255
+                      pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
+                          message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
+                    release:
+                      description: OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
+                      type: string
+                      enum:
+                        - "2025.1"
+                        - "2025.2"
+                        - "2026.1"
+                        - "2026.2"
+                    resources:
+                      x-kubernetes-validations:
+                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                          message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
+                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                          message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
+                      description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                      type: object
+                      properties:
+                        requests:
+                          description: CPU and memory that Kubernetes reserves for each container.
+                          type: object
+                          properties:
+                            cpu:
+                              description: Amount of CPU in cores, such as "500m" or 2.
+                              x-kubernetes-validations:
+                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
+                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                              maxLength: 32
+                              x-kubernetes-int-or-string: true
+                            memory:
+                              description: Amount of memory, such as 512Mi or 2Gi.
+                              x-kubernetes-validations:
+                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
+                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
+                              maxLength: 32
+                              x-kubernetes-int-or-string: true
+                        limits:
+                          description: Maximum CPU and memory that each container can use.
+                          type: object
+                          properties:
+                            cpu:
+                              description: Amount of CPU in cores, such as "500m" or 2.
+                              x-kubernetes-validations:
+                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
+                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                              maxLength: 32
+                              x-kubernetes-int-or-string: true
+                            memory:
+                              description: Amount of memory, such as 512Mi or 2Gi.
+                              x-kubernetes-validations:
+                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
+                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
+                              maxLength: 32
+                              x-kubernetes-int-or-string: true
+                    nodeSelector:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                          message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                      description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to the DaemonSets on compute and network nodes.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                            message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                    tolerations:
+                      description: Tolerations that allow the Pods to run on nodes with matching taints.
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: object
+                        x-kubernetes-validations:
+                          - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
+                            message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
+                          - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                            message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
+                          - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
+                            message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
+                        properties:
+                          key:
+                            description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
+                            type: string
+                            maxLength: 253
+                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                                message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                          operator:
+                            description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
+                            type: string
+                            enum:
+                              - Exists
+                              - Equal
+                          value:
+                            description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
+                            type: string
+                            maxLength: 63
+                            pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                                message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                          effect:
+                            description: Taint effect that the toleration matches. If omitted, the toleration matches all effects.
+                            type: string
+                            enum:
+                              - NoSchedule
+                              - PreferNoSchedule
+                              - NoExecute
+                          tolerationSeconds:
+                            description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
+                            type: integer
+                            minimum: 0
+                            maximum: 86400
+                    priorityClassName:
+                      description: Name of the PriorityClass for the Pods. Does not apply to Pods that use the host network.
+                      type: string
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: the name of a PriorityClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                    topologyKey:
+                      description: Node label that identifies a failure domain, such as topology.kubernetes.io/zone. Replicas are spread across these domains as well as across nodes.
+                      type: string
+                      maxLength: 253
+                      pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                          message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                    database:
+                      description: Credentials that the service uses to connect to its MariaDB database.
+                      default: {}
+                      type: object
+                      properties:
+                        secretName:
+                          description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
+                          type: string
+                          maxLength: 63
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                              message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                    deletionPolicy:
+                      description: Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If omitted, they are kept when you remove this section, and spec.deletionPolicy applies when you delete the control plane.
+                      type: string
+                      enum:
+                        - Retain
+                        - Delete
+                    extraConfig:
+                      default: []
+                      description: OpenStack configuration options that override the generated configuration. You cannot set options that the operator manages, or options that hold credentials, affect access control or execute code.
+                      maxItems: 64
+                      type: array
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys:
+                        - file
+                        - section
+                        - key
+                      items:
+                        type: object
+                        x-kubernetes-validations:
+                          - rule: has(self.value) != has(self.values)
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must have exactly one of value and values'"
+                          - rule: "!has(self.values) || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
+                          - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url kek login nss_password approle_role_id approle_secret_id fixed_key root_token_id '.contains(' ' + self.key + ' '))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it is a credential that every reader of this resource could see. Remove the option, and use a spec field that references a Secret'"
+                          - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri auth_endpoint barbican_endpoint vault_url verify_ssl '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(dogtag_plugin/dogtag_host|kmip_plugin/host)$'))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
+                          - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required admin_role allow_anonymous_access '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and assign roles in Keystone instead'"
+                          - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user library_path sql_pool_class api_class '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(crypto/namespace|secretstore/namespace|key_manager/backend)$'))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
+                          - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
+                          - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username enabled_crypto_plugins enabled_secretstore_plugins host_href '.contains(' ' + self.key + ' '))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
+                          - rule: "!self.key.matches('[A-Z]')"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
+                        properties:
+                          file:
+                            type: string
+                            enum:
+                              - barbican.conf
+                            description: Name of the configuration file in which to set the option.
+                          section:
+                            type: string
+                            maxLength: 64
+                            pattern: ^[A-Za-z][\w.:-]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
+                                message: section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets
+                            description: Section of the configuration file, without brackets, such as DEFAULT.
+                          key:
+                            type: string
+                            maxLength: 64
+                            pattern: ^[A-Za-z][\w.]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][\w.]*$')
+                                message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
+                            description: Name of the configuration option, such as debug.
+                          value:
+                            description: Value of the configuration option, on a single line. Set either the `value` field or the `values` field, but not both.
+                            type: string
+                            maxLength: 1024
+                            pattern: ^[^\r\n\x00]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[^\r\n\x00]*$')
+                                message: each value must be a single line without NUL characters
+                          values:
+                            description: Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.
+                            maxItems: 16
+                            type: array
+                            items:
+                              type: string
+                              maxLength: 1024
+                              pattern: ^[^\r\n\x00]*$
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[^\r\n\x00]*$')
+                                  message: each value must be a single line without NUL characters
+                        required:
+                          - file
+                          - section
+                          - key
                 deletionPolicy:
                   default: Retain
                   description: Whether volumes, databases, passwords and keys are kept when this custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to Retain.
@@ -2685,6 +2931,8 @@ spec:
                   message: ovnNetwork or neutron.ovnRef must be set. Set ovnNetwork to {} to deploy OVN, or set neutron.ovnRef to the name of an existing OVNNetwork
                 - rule: "!has(self.ovnNetwork) || !has(self.neutron.ovnRef)"
                   message: ovnNetwork and neutron.ovnRef must not both be set, because Neutron uses only one OVN deployment. Remove one of them
+                - rule: "!has(self.barbican) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'barbican' in self.endpoints.public.hosts)"
+                  message: barbican must have a hostname when the APIs are exposed. Set endpoints.public.domains, or add barbican to endpoints.public.hosts
             status:
               type: object
               description: "Observed state of the resource. Read-only: only the operator updates it."

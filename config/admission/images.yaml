@@ -33,6 +33,7 @@ spec:
     - name: images
       expression: |-
         [dyn(object), dyn(oldObject)].map(it, it == null ? {} : {
+          'spec.barbican.image': it.?spec.?barbican.?image.orValue(''),
           'spec.glance.image': it.?spec.?glance.?image.orValue(''),
           'spec.image': it.?spec.?image.orValue(''),
           'spec.keystone.image': it.?spec.?keystone.?image.orValue(''),

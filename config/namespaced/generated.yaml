@@ -10,7 +10,6 @@ rules:
   - apiGroups:
       - openstack.k8s.io
     resources:
-      - barbicans
       - openstackcontrolplanes
     verbs:
       - get
@@ -20,6 +19,7 @@ rules:
   - apiGroups:
       - openstack.k8s.io
     resources:
+      - barbicans
       - glances
       - keystones
       - mariadbs

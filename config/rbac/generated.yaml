@@ -9,7 +9,6 @@ rules:
   - apiGroups:
       - openstack.k8s.io
     resources:
-      - barbicans
       - openstackcontrolplanes
     verbs:
       - get
@@ -19,6 +18,7 @@ rules:
   - apiGroups:
       - openstack.k8s.io
     resources:
+      - barbicans
       - glances
       - keystones
       - mariadbs

@@ -266,7 +266,7 @@ describe('least privilege', () => {
         name: 'rabbitmq',
         object: buildLiveObject(rabbitmq.type, 'rabbitmq', { spec: {} }),
       });
-      return rabbitmqUserCredential().blocker?.({ ...scope(), dependency: peer })?.message;
+      return rabbitmqUserCredential({}).blocker?.({ ...scope(), dependency: peer })?.message;
     },
   });
 });

@@ -3,6 +3,8 @@ import type { KubeObject } from '../../src/kube/object.ts';
 import { buildCrd } from '../../src/codegen/crd.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { kinds } from '../../src/machines/index.ts';
+import { listComponentSections } from '../../src/machines/kinds/control-plane/components.ts';
+import { isOpenStackService } from '../../src/machines/openstack/service-descriptor.ts';
 import { type CelRule, findCelRule, celMessagePattern } from '../support/cel-rules.ts';
 import {
   type FieldValidationCases,
@@ -36,17 +38,9 @@ export interface AcceptedUpdateCase extends AcceptedResourceCase {
 }
 
 /** Maps each section of the control plane spec to the kind whose fields it embeds. */
-export const controlPlaneSectionKinds: Readonly<Record<string, string>> = {
-  mariadb: 'MariaDB',
-  rabbitmq: 'RabbitMQ',
-  memcached: 'Memcached',
-  ovnNetwork: 'OVNNetwork',
-  keystone: 'Keystone',
-  glance: 'Glance',
-  placement: 'Placement',
-  neutron: 'Neutron',
-  nova: 'Nova',
-};
+export const controlPlaneSectionKinds: Readonly<Record<string, string>> = Object.fromEntries(
+  listComponentSections(kinds.filter(isOpenStackService)).map(({ section, kind }) => [section, kind.type.kind]),
+);
 
 const controlPlaneKind = 'OpenStackControlPlane';
 

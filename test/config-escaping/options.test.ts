@@ -1,9 +1,9 @@
 import { beforeAll, expect, it } from 'vitest';
 import { supportedReleases } from '../../src/machines/openstack/releases.ts';
-import { multiValuedOptions, optionNamesForFile } from '../../src/machines/openstack/forbidden-options.ts';
 import {
   isOptionAccepted,
   kindByConfigFile,
+  optionNamesForFile,
   formatOptionVerdicts,
   sharedOptionsFile,
   type ServiceOption,
@@ -61,7 +61,7 @@ it('no rejected option can be set indirectly through an accepted option that its
 
 it('extraConfig accepts multiple values for exactly the multi-valued options', () => {
   for (const [file, fileOptions] of optionsByFile) {
-    const names = optionNamesForFile(file, multiValuedOptions);
+    const names = optionNamesForFile(file, 'multiValued');
     const accepted = fileOptions.filter(
       ([section, key, , isMultiValued]) => isMultiValued && isAccepted(file, section, key),
     );

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { barbican } from '../../src/machines/kinds/barbican.ts';
+import { barbican } from '../../src/machines/kinds/barbican/index.ts';
 import { renderTemplate } from '../../src/machines/engine/secret-template.ts';
 import { glance } from '../../src/machines/kinds/glance/index.ts';
 import { keystone } from '../../src/machines/kinds/keystone/index.ts';

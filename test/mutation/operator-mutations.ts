@@ -102,9 +102,13 @@ export const operatorMutations: readonly Mutation[] = [
   },
   {
     id: 'db-sync-without-config',
-    description: 'The Placement db-sync Job has no configuration file, so it cannot connect to the database.',
+    description: 'The db-sync Job has no configuration file, so it cannot connect to the database.',
     edits: [
-      { before: "'placement-manage'), $$$, 'db', 'sync'], $MOUNTS:", code: '$GET_MOUNTS($$$)', replacement: '[]' },
+      {
+        before: '// mutation-site: db-sync-without-config return { ...$DEFAULTS,',
+        after: '...',
+        replacement: ' mounts: [], ',
+      },
     ],
   },
   {
@@ -235,7 +239,7 @@ export const operatorMutations: readonly Mutation[] = [
   {
     id: 'glance-rolling-update',
     description: 'Glance uses a rolling update, so the new Pod waits forever for the volume of the old Pod.',
-    edits: [{ code: "$STRATEGY: 'Recreate',", after: '$NEXT_OPTION:' }],
+    edits: [{ before: ': {', code: "$STRATEGY: 'Recreate'", after: '})' }],
   },
   {
     id: 'api-without-probes',
@@ -250,7 +254,7 @@ export const operatorMutations: readonly Mutation[] = [
   {
     id: 'nova-endpoint-without-version',
     description: 'The Nova endpoint in the catalog has no version, so clients do not find the API.',
-    edits: [{ before: ')}', code: '/v2.1', after: '`' }],
+    edits: [{ before: "$PATH: '", code: '/v2.1', after: "'" }],
   },
   {
     id: 'contract-ignores-terminating-pods',

@@ -1,11 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import {
-  pluginNameOptions,
-  optionNamesForFile,
-  forbiddenConfigOptions,
-} from '../../src/machines/openstack/forbidden-options.ts';
-import { kindByConfigFile, formatOptionVerdicts, parseOptionList } from '../support/options.ts';
+import { forbiddenOptionMessages } from '../../src/machines/openstack/forbidden-options.ts';
+import { kindByConfigFile, formatOptionVerdicts, optionNamesForFile, parseOptionList } from '../support/options.ts';
 
 /** All options of all services. `test/config-escaping/options.test.ts` compares this list with the packages. */
 const path = new URL('../config-escaping/options.txt', import.meta.url);
@@ -18,9 +14,9 @@ it('accepts or rejects each OpenStack option in extraConfig as the snapshot list
 
 it('has no unknown or duplicate name among the rejected options', () => {
   const known = new Set(options.flatMap(([, section, key]) => [key, `${section}/${key}`]));
-  const texts = [...Object.values(forbiddenConfigOptions).map((category) => category.options), pluginNameOptions];
+  const groups = [...Object.keys(forbiddenOptionMessages), 'pluginNames'];
   for (const file of Object.keys(kindByConfigFile)) {
-    const refused = texts.flatMap((text) => optionNamesForFile(file, text));
+    const refused = groups.flatMap((group) => optionNamesForFile(file, group));
     expect(
       refused.filter((name) => !known.has(name)),
       file,

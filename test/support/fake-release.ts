@@ -14,7 +14,7 @@ export function registerFakeRelease(): () => void {
     oldestComputeRelease: '2026.1',
     minPythonVersion: '3.11',
     contractMigrations: ['Keystone'],
-    compatibleWith: { '2026.2': ['Keystone'] },
+    compatibleWith: ['2026.2'],
   };
   return () => delete known[fakeReleaseName];
 }

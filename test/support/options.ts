@@ -1,6 +1,8 @@
+import { readFileSync } from 'node:fs';
 import { ApiError } from '../../src/kube/errors.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { forbiddenConfigOptions } from '../../src/machines/openstack/forbidden-options.ts';
+import { forbiddenOptionMessages, restrictedOptionNames } from '../../src/machines/openstack/forbidden-options.ts';
+import { isOpenStackService } from '../../src/machines/openstack/service-descriptor.ts';
 import { admitCustomResource } from '../../src/sandbox/schema/custom-resource.ts';
 import {
   getCrdForKind,
@@ -14,17 +16,28 @@ import { celMessagePattern } from './cel-rules.ts';
 /** An OpenStack configuration option, identified by the generated config file, the section and the key. */
 export type ServiceOption = readonly [file: string, section: string, key: string];
 
+const testImages = readFileSync(new URL('../../cluster/images/names', import.meta.url), 'utf8').split(/\s/);
+
+/** The services whose packages the test images contain. Only their options can be listed. */
+const packagedServices = kinds.filter(isOpenStackService).filter(({ service }) => testImages.includes(service.image));
+
 /**
- * Maps the first config file of each kind that has `extraConfig` to that kind. One file is enough, because a service
- * reads the same options from all of its files.
+ * Maps the first config file of each packaged service to its kind. One file is enough, because a service reads the same
+ * options from all of its files.
  */
 export const kindByConfigFile: Readonly<Record<string, string>> = Object.fromEntries(
-  kinds.flatMap(({ type: { kind } }) => {
+  packagedServices.flatMap(({ type: { kind } }) => {
     const { extraConfig } = getCrdSchema(getCrdForKind(kind)).properties?.['spec']?.properties ?? {};
     const [file] = extraConfig?.items?.properties?.['file']?.enum ?? [];
     return file === undefined ? [] : [[file, kind]];
   }),
 );
+
+/** Returns the names in one group of restricted options, for the service that reads `file`. */
+export function optionNamesForFile(file: string, group: string): readonly string[] {
+  const kind = packagedServices.find(({ type }) => type.kind === kindByConfigFile[file]);
+  return restrictedOptionNames(kind?.service.restrictedOptions ?? [], group);
+}
 
 /** The pseudo file name for options of shared libraries, which every service reads. */
 export const sharedOptionsFile = 'every file';
@@ -37,9 +50,7 @@ const valueRules = {
 
 /** Returns the verdict for the rule that reported `message`, or undefined if the rule is not about a specific option. */
 function verdictFor(kind: string, message: string): string | undefined {
-  const category = Object.entries(forbiddenConfigOptions).find(([, { messageSuffix }]) =>
-    message.includes(messageSuffix),
-  );
+  const category = Object.entries(forbiddenOptionMessages).find(([, messageSuffix]) => message.includes(messageSuffix));
   if (category !== undefined) return category[0];
   const failed = getCelRulesForField(kind, 'spec.extraConfig[0]').find((rule) => celMessagePattern(rule).test(message));
   return Object.entries(valueRules).find(([, part]) => failed?.expression.includes(part))?.[0];

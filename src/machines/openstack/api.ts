@@ -1,17 +1,12 @@
 import { z } from 'zod';
-import type { ManagedResource, FileTemplates } from '../engine/managed-resource.ts';
-import type { PrinterColumn } from '../engine/kind.ts';
-import { managedResourceName, type RenderContext, type ResolvedDependency } from '../engine/render-context.ts';
-import { configSourceDigest } from './config-secret.ts';
 import { tlsPort } from '../engine/ingress-rules.ts';
-import type { TlsSpec } from './spec-fields.ts';
-import { certificateStatusField, certificateStatus } from '../tls/api-certificate.ts';
-import { shouldClientsUseTls, apiPortsForTlsMode } from '../tls/api-tls.ts';
-import { podDisruptionBudget } from '../resources/pdb.ts';
-import { restrictedPodSpec, type ContainerMount, type PodScheduling } from '../resources/pod-spec.ts';
+import type { PrinterColumn } from '../engine/kind.ts';
+import type { ManagedResource } from '../engine/managed-resource.ts';
+import { managedResourceName, type RenderContext, type ResolvedDependency } from '../engine/render-context.ts';
 import { serviceResource } from '../resources/service.ts';
-import { uwsgiContainerOptions, type HealthCheckPaths } from './uwsgi.ts';
-import { deploymentResource } from '../resources/workload.ts';
+import { certificateStatus, certificateStatusField } from '../tls/api-certificate.ts';
+import { apiPortsForTlsMode, shouldClientsUseTls } from '../tls/api-tls.ts';
+import type { TlsSpec } from '../tls/tls-spec.ts';
 
 /** The status fields that every service with an API has. */
 export const apiStatusFields = {
@@ -75,60 +70,12 @@ export function dependencyApiRef<Spec>(scope: RenderContext<Spec>, dependencyNam
   return { name, namespace: scope.namespace, ...(tls === undefined ? {} : { tls }) };
 }
 
-export const neutronApiPort = 9696;
-
-/** Returns the cluster-internal URL of the given Neutron's API. */
-export function neutronApiUrl(api: ApiServiceRef): string {
-  return internalApiUrl(api, 'server', neutronApiPort);
-}
-
-interface WsgiApiOptions<Spec> {
-  /** The name of the container and of the configuration directory under `/etc`, such as `placement`. */
-  readonly name: string;
-  readonly image: (scope: RenderContext<Spec>) => string;
-  /** The UID of the service user in the Kolla image. */
-  readonly user: number;
-  readonly port: number;
-  /** Returns all configuration files of the resource. The API reads only `<name>.conf` and `uwsgi.ini`. */
-  readonly files: (scope: RenderContext<Spec>) => FileTemplates;
-  readonly mounts: (scope: RenderContext<Spec>) => readonly ContainerMount[];
-  /** Returns the mounts that the API needs in addition to its configuration. */
-  readonly extraMounts?: (scope: RenderContext<Spec>) => readonly ContainerMount[];
-  readonly healthPaths: HealthCheckPaths;
-}
-
-/**
- * Returns the Service, PodDisruptionBudget and Deployment (`-api`) for an API that is one WSGI module served by uWSGI.
- */
-export function wsgiApiResources<Spec extends PodScheduling & TlsSpec & { readonly replicas: number }>(
-  options: WsgiApiOptions<Spec>,
-): ManagedResource<Spec>[] {
-  const { name, image, user, port, files, mounts, extraMounts, healthPaths } = options;
-  return [
-    serviceResource<Spec>({
-      id: 'api-service',
-      suffix: 'api',
-      workloadId: 'api',
-      ports: ({ cr }) => apiPortsForTlsMode(cr.spec, port),
-    }),
-    podDisruptionBudget<Spec>({ workloadId: 'api', replicas: (cr) => cr.replicas }),
-    deploymentResource<Spec>({
-      id: 'api',
-      drainsConnections: true,
-      replicas: (cr) => cr.replicas,
-      image,
-      config: (scope) => configSourceDigest(scope, files, `${name}.conf`, 'uwsgi.ini'),
-      pod: (scope) => {
-        const server = uwsgiContainerOptions(scope, { directory: `/etc/${name}`, port, healthPaths });
-        return restrictedPodSpec(scope, {
-          name,
-          image: image(scope),
-          user,
-          ...server,
-          mounts: [...mounts(scope), ...server.mounts, ...(extraMounts?.(scope) ?? [])],
-          scheduling: scope.cr.spec,
-        });
-      },
-    }),
-  ];
+/** Declares the Service of an API workload. Its ports follow the TLS mode. */
+export function apiService<Spec extends TlsSpec>(workloadId: string, port: number): ManagedResource<Spec> {
+  return serviceResource<Spec>({
+    id: `${workloadId}-service`,
+    suffix: workloadId,
+    workloadId,
+    ports: ({ cr }) => apiPortsForTlsMode(cr.spec, port),
+  });
 }

@@ -1,15 +1,21 @@
-import type { RenderContext } from '../engine/render-context.ts';
-import type { FileTemplates } from '../engine/managed-resource.ts';
 import { asset } from '../engine/asset.ts';
+import type { FileTemplates } from '../engine/managed-resource.ts';
+import type { RenderContext } from '../engine/render-context.ts';
+import type { ContainerOptions } from '../resources/pod-spec.ts';
 import { usesClusteredDependency } from './availability.ts';
 import { databaseFailoverTimeoutSeconds } from './timeouts.ts';
-import type { ContainerOptions } from '../resources/pod-spec.ts';
 
-/** The configuration file and section that contain the database URL of a service. */
-export interface DatabaseConfigLocation {
+/** The settings of the readiness application. */
+export interface ReadinessOptions {
+  /** The configuration file that contains the database URL. */
   readonly conf: string;
   /** The section with the `connection` option. Defaults to `database`. */
   readonly section?: string;
+  /**
+   * Python source that runs before the process accepts requests. Use it if the service loads its policy during the
+   * first request without a lock, because a concurrent request can then see an incomplete policy and be denied.
+   */
+  readonly preload?: string | undefined;
 }
 
 export const readinessPath = '/readyz';
@@ -32,8 +38,11 @@ const readinessScript = asset(import.meta.url, 'scripts/ready.py');
 /** Returns the WSGI application that serves `readinessPath` and its settings, as files for the `-config` Secret. */
 export function databaseReadinessFiles<Spec>(
   scope: RenderContext<Spec>,
-  { conf, section = 'database' }: DatabaseConfigLocation,
+  { conf, section = 'database', preload }: ReadinessOptions,
 ): FileTemplates {
   const connectTimeoutSeconds = usesClusteredDependency(scope, 'database') ? databaseFailoverTimeoutSeconds : 3;
-  return { 'ready.py': [readinessScript], 'ready.json': [JSON.stringify({ conf, section, connectTimeoutSeconds })] };
+  return {
+    'ready.py': [readinessScript],
+    'ready.json': [JSON.stringify({ conf, section, connectTimeoutSeconds, preload })],
+  };
 }

@@ -9,6 +9,7 @@ it('clears a pending upgrade marker from an outdated status if the migration has
     image: () => image,
     container: () => ({ user: 1, command: [], mounts: [] }),
     statusCommand: () => [],
+    rollback: 'supported',
   });
   const scope = createRenderContext({
     kind: 'Glance',

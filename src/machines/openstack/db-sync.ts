@@ -1,40 +1,41 @@
 import { Builtin } from '../../kube/object.ts';
 import { Annotation } from '../engine/annotations.ts';
-import type { ManagedResource, Observation } from '../engine/managed-resource.ts';
 import {
-  stripInvalidationMarker,
-  isInvalidatedForNewData,
-  serializeJobInputs,
   invalidateJobRun,
+  isInvalidatedForNewData,
   parseJobInputs,
-  type JobInputs,
+  serializeJobInputs,
+  stripInvalidationMarker,
   type CheckpointPatch,
+  type JobInputs,
 } from '../engine/checkpoint.ts';
-import { isOwned, buildManagedObject } from '../engine/ownership.ts';
+import type { ManagedResource, Observation } from '../engine/managed-resource.ts';
+import { buildManagedObject, isOwned } from '../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
-import { optionalResource } from '../resources/optional-resource.ts';
+import { deleteJobForRerun } from '../resources/job-failure.ts';
 import {
-  jobPhase,
-  isBlocked,
-  jobResource,
   getLiveJob,
+  isBlocked,
+  jobPhase,
+  jobResource,
   waitingObservation,
   type BlockedResult,
 } from '../resources/job.ts';
-import { deleteJobForRerun } from '../resources/job-failure.ts';
+import { optionalResource } from '../resources/optional-resource.ts';
 import type { ContainerOptions } from '../resources/pod-spec.ts';
 import { isPodTerminating, listComponentPods } from '../resources/pods.ts';
-import { getServiceDatabase, databaseJobMutex, verifyDatabaseDataID, type DatabaseSpec } from './database.ts';
+import { databaseJobMutex, getServiceDatabase, verifyDatabaseDataID, type DatabaseSpec } from './database.ts';
 import { withInitialSyncRecovery } from './db-sync-script.ts';
 import { checkReleaseCompatibility } from './release-check.ts';
 import {
-  releaseBeforeRestoreKey,
+  desiredRelease,
+  hasContractMigration,
   isSchemaCompatible,
   releaseBeforeRestore,
-  desiredRelease,
+  releaseBeforeRestoreKey,
   schemaRelease,
-  hasContractMigration,
   type ImageSpec,
+  type RollbackSupport,
 } from './releases.ts';
 
 const id = 'db-sync';
@@ -52,6 +53,8 @@ export interface SchemaMigrationOptions<Spec> {
    * runs only that phase.
    */
   readonly container: (scope: RenderContext<Spec>, phase?: MigrationPhase) => Omit<ContainerOptions, 'name' | 'image'>;
+  readonly rollback: RollbackSupport;
+  /** The databases of the service. Defaults to one database that is named after it. */
   readonly baseNames?: readonly string[] | undefined;
   /** Returns the service's `*-status` command, whose `upgrade check` runs before an upgrade. */
   readonly statusCommand: (scope: RenderContext<Spec>) => readonly string[];
@@ -239,7 +242,8 @@ function observeSchemaRollback<Spec extends ImageSpec & DatabaseSpec>(
   const desired = desiredRelease(scope);
   const newest = jobOutputs[id] ?? current;
   // mutation-site: rollback-after-contract
-  if (!isSchemaCompatible(scope.kind, desired, newest) || jobs[contractJobId]?.['release'] === newest) return undefined;
+  if (!isSchemaCompatible(options.rollback, desired, newest) || jobs[contractJobId]?.['release'] === newest)
+    return undefined;
   if (verifyDatabaseDataID(scope) !== lastRun['database']) return undefined;
   if (options.hasRunLaterRelease?.(scope) === true) return undefined;
   if (

@@ -1,11 +1,6 @@
 import { z } from 'zod';
-import { patternStringField } from './spec-fields.ts';
-import {
-  multiValuedOptions,
-  pluginNameOptions,
-  optionNamesForFile,
-  forbiddenConfigOptions,
-} from './forbidden-options.ts';
+import { patternStringField } from '../resources/field-validation.ts';
+import { forbiddenOptionMessages, restrictedOptionNames, type RestrictedOptions } from './forbidden-options.ts';
 
 /**
  * Returns the schema of `spec.extraConfig`, whose entries override the generated options in the given configuration
@@ -16,7 +11,8 @@ import {
  */
 export function extraConfigField<const F extends string>(
   files: readonly [F, ...F[]],
-  ...extraRules: readonly ExtraConfigRule[]
+  restricted: readonly RestrictedOptions[],
+  extraRules: readonly ExtraConfigRule[] = [],
 ) {
   return (
     z
@@ -49,7 +45,7 @@ export function extraConfigField<const F extends string>(
                 'Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.',
               ),
           })
-          .meta({ 'x-kubernetes-validations': [...validationRulesFor(files[0]), ...extraRules] }),
+          .meta({ 'x-kubernetes-validations': [...validationRulesFor(restricted), ...extraRules] }),
       )
       .max(64)
       // Entries must be unique per option. Otherwise, one of two entries would be accepted and then ignored.
@@ -64,7 +60,7 @@ export function extraConfigField<const F extends string>(
 const singleLineValue = () =>
   patternStringField(1024, /^[^\r\n\x00]*$/, 'each value must be a single line without NUL characters');
 
-interface ExtraConfigRule {
+export interface ExtraConfigRule {
   readonly rule: string;
   readonly messageExpression: string;
 }
@@ -80,26 +76,21 @@ export function extraConfigRule(rule: string, messageSuffix: string): ExtraConfi
   };
 }
 
-/**
- * Returns the CEL rules for the service that reads `file`. One file is sufficient, because a service accepts the same
- * options in all of its files.
- */
-function validationRulesFor(file: string): readonly ExtraConfigRule[] {
-  const forbidOptions = (options: string, messageSuffix: string, exception = '') => {
-    const names = optionNamesForFile(file, options);
+/** Returns the CEL rules of a service. They apply to all of its files, because it reads the same options from each. */
+function validationRulesFor(restricted: readonly RestrictedOptions[]): readonly ExtraConfigRule[] {
+  const forbidOptions = (group: string, messageSuffix: string, exception = '') => {
+    const names = restrictedOptionNames(restricted, group);
     return names.length === 0 ? [] : [extraConfigRule(`!(${matchesAnyOption(names)})${exception}`, messageSuffix)];
   };
   return [
     extraConfigRule('has(self.value) != has(self.values)', 'must have exactly one of value and values'),
     extraConfigRule(
-      `!has(self.values) || ${matchesAnyOption(optionNamesForFile(file, multiValuedOptions))}`,
+      `!has(self.values) || ${matchesAnyOption(restrictedOptionNames(restricted, 'multiValued'))}`,
       'must use value instead of values, because the option accepts only one value',
     ),
-    ...Object.values(forbiddenConfigOptions).flatMap(({ messageSuffix, options }) =>
-      forbidOptions(options, messageSuffix),
-    ),
+    ...Object.entries(forbiddenOptionMessages).flatMap(([group, messageSuffix]) => forbidOptions(group, messageSuffix)),
     ...forbidOptions(
-      pluginNameOptions,
+      'pluginNames',
       'must use short plugin or driver names, such as trunk. Python module paths are not allowed, because they can load arbitrary code',
       " || !has(self.value) || self.value.matches('^[^.]*$')",
     ),

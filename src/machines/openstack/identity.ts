@@ -1,15 +1,17 @@
 import type { ManagedResource } from '../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext, type ResolvedDependency } from '../engine/render-context.ts';
 import type { IniSections, SecretValueRef } from '../engine/secret-template.ts';
-import { credentialTimestamp } from './credentials/credential.ts';
-import { isLeastPrivilegeEnabled } from './credentials/least-privilege.ts';
 import type { UndeterminedState } from '../resources/applied-resource.ts';
 import { generatedSecret, passwordGenerator } from '../resources/secret.ts';
-import { tokenValidationTimeouts } from './timeouts.ts';
-import { dependencyApiRef, internalApiUrl, type ApiServiceRef } from './api.ts';
 import { apiCAFileOption } from '../tls/api-tls.ts';
+import { dependencyApiRef, internalApiUrl, type ApiServiceRef } from './api.ts';
+import { credentialTimestamp } from './credentials/credential.ts';
+import { isLeastPrivilegeEnabled } from './credentials/least-privilege.ts';
 import { memcachedAddress } from './oslo-config.ts';
+import { tokenValidationTimeouts } from './timeouts.ts';
 
+/** The catalog type of Keystone, which all other services authenticate with. */
+export const identityCatalogType = 'identity';
 export const keystoneApiPort = 5000;
 /** The UID of the `keystone` user in the Kolla images. */
 export const keystoneUid = 42425;

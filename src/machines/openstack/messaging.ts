@@ -1,13 +1,14 @@
 import { z } from 'zod';
-import type { ManagedResource } from '../engine/managed-resource.ts';
 import type { Dependency } from '../engine/kind.ts';
+import type { ManagedResource } from '../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
 import type { IniSections, SecretTemplate } from '../engine/secret-template.ts';
+import { objectNameField } from '../resources/field-validation.ts';
+import { userSecret } from '../resources/secret.ts';
+import { caFilePath } from '../tls/server-tls.ts';
 import { credentialTimestamp } from './credentials/credential.ts';
 import { isLeastPrivilegeEnabled, type LeastPrivilegeSpec } from './credentials/least-privilege.ts';
-import { caFilePath } from '../tls/server-tls.ts';
-import { userSecret } from '../resources/secret.ts';
-import { objectNameField, dependencyRefField } from './spec-fields.ts';
+import { dependencyRefField } from './spec-fields.ts';
 import { clusterClientTimeouts } from './timeouts.ts';
 
 /** The spec fields of a service that uses RabbitMQ. */
@@ -53,8 +54,16 @@ export function externalMessageQueueSecret<Spec extends MessagingSpec>(): Manage
 /** The managed resource ID of the Secret that holds the passwords of a service's dedicated RabbitMQ users. */
 export const brokerUserSecretId = 'broker-user';
 
-/** The role of a RabbitMQ user. Compute nodes run untrusted workloads, so the `compute` user has fewer permissions. */
-export type BrokerUserRole = 'service' | 'compute';
+/** Describes the dedicated RabbitMQ users that a service gets with `leastPrivilege`. */
+export interface BrokerAccess {
+  /** The virtual host. Defaults to the name of the custom resource. */
+  readonly vhost?: string;
+  /**
+   * Further users, in addition to the user with the role `service`. Maps a role to its `permissions` and
+   * `topic-permissions`, in the format of the RabbitMQ management API.
+   */
+  readonly restrictedRoles?: Readonly<Record<string, object>>;
+}
 
 /**
  * Returns true if the service has its own RabbitMQ users, which requires `leastPrivilege` and an operator-managed
@@ -75,7 +84,7 @@ export function brokerUserNamePrefix<Spec>({ kind, name }: RenderContext<Spec>):
 /** Returns the current RabbitMQ user name for a role, and the Secret key of its password. */
 export function currentBrokerLogin<Spec>(
   scope: RenderContext<Spec>,
-  role: BrokerUserRole,
+  role: string,
 ): { readonly name: string; readonly key: string } {
   return {
     name: `${brokerUserNamePrefix(scope)}${role}_${credentialTimestamp(scope, brokerUserSecretId)}`,
@@ -83,18 +92,11 @@ export function currentBrokerLogin<Spec>(
   };
 }
 
-/**
- * Returns the RabbitMQ virtual host of a service. Nova keeps the default virtual host `/` for itself, because its old
- * and new Pods could not call each other during a move to another one.
- */
-export function brokerVhostName<Spec>({ kind, name }: RenderContext<Spec>): string {
-  return kind === 'Nova' ? '/' : name;
-}
-
 /** Returns the oslo.messaging `transport_url`, such as `rabbit://user:password@host:5671//`. */
 export function messagingTransportUrl<Spec extends MessagingSpec>(
   scope: RenderContext<Spec>,
-  role: BrokerUserRole = 'service',
+  { vhost = scope.name }: BrokerAccess,
+  role = 'service',
 ): SecretTemplate {
   const { secretName } = scope.cr.spec.messageQueue;
   if (secretName !== undefined)
@@ -106,7 +108,7 @@ export function messagingTransportUrl<Spec extends MessagingSpec>(
     return [
       `rabbit://${user}:`,
       { secret: managedResourceName(scope, brokerUserSecretId), key, encoding: 'url' },
-      `${hostPart}${brokerVhostName(scope)}`,
+      `${hostPart}${vhost}`,
     ];
   }
   const secret = rabbitmqCredentialsSecretName(name);

@@ -1,6 +1,6 @@
-import type { StoredResource } from '../engine/status/stored-status.ts';
 import type { Checkpoint } from '../engine/checkpoint.ts';
 import type { RenderContext } from '../engine/render-context.ts';
+import type { StoredResource } from '../engine/status/stored-status.ts';
 
 /**
  * Facts about an OpenStack release. `test/config-escaping/releases.test.ts` checks them against the upstream packages.
@@ -21,20 +21,16 @@ export interface OpenStackRelease {
    */
   readonly baseDistros?: readonly string[];
   /**
-   * Maps an older release to the services that can run that release on this release's schema. Those services can be
-   * rolled back without a restore. `npm run test:nightly -- e2e-schema-compatibility` tests each entry.
+   * The older releases that can run on this release's schema, for services that support a rollback. `npm run
+   * test:nightly -- e2e-schema-compatibility` tests each entry.
    */
-  readonly compatibleWith?: Readonly<Record<string, readonly string[]>>;
+  readonly compatibleWith?: readonly string[];
   /**
    * Services whose upgrade to this release drops tables or columns that older releases use. No release in the table
    * below has any.
    */
   readonly contractMigrations?: readonly string[];
-  /** Services whose WSGI module applies eventlet's patches by default. Source: `nova/api/openstack/__init__.py`. */
-  readonly eventletApis?: readonly string[];
 }
-
-const coreServices = ['Keystone', 'Glance', 'Placement', 'Neutron', 'Nova'];
 
 /** The OpenStack releases that this operator version supports, oldest first. */
 export const supportedReleases: Readonly<Record<string, OpenStackRelease>> = {
@@ -43,28 +39,26 @@ export const supportedReleases: Readonly<Record<string, OpenStackRelease>> = {
     oldestComputeRelease: '2024.1',
     minPythonVersion: '3.9',
     baseDistros: ['debian-bookworm', 'rocky-9', 'ubuntu-noble'],
-    eventletApis: ['Nova'],
   },
   '2025.2': {
     slurp: false,
     oldestComputeRelease: '2025.1',
     minPythonVersion: '3.10',
     baseDistros: ['debian-bookworm', 'rocky-10', 'ubuntu-noble'],
-    compatibleWith: { '2025.1': coreServices },
-    eventletApis: ['Nova'],
+    compatibleWith: ['2025.1'],
   },
   '2026.1': {
     slurp: true,
     oldestComputeRelease: '2025.1',
     minPythonVersion: '3.10',
     baseDistros: ['debian-trixie', 'rocky-10', 'ubuntu-noble'],
-    compatibleWith: { '2025.1': coreServices, '2025.2': coreServices },
+    compatibleWith: ['2025.1', '2025.2'],
   },
   '2026.2': {
     slurp: false,
     oldestComputeRelease: '2026.1',
     minPythonVersion: '3.11',
-    compatibleWith: { '2026.1': coreServices },
+    compatibleWith: ['2026.1'],
   },
 };
 
@@ -88,19 +82,21 @@ export function allowedUpgradeTargets(current: string): readonly string[] {
   return later.filter((name, index) => index === 0 || name === nextSlurp);
 }
 
+/**
+ * Whether the previous release of a service can run on the upgraded schema. `npm run test:nightly --
+ * e2e-schema-compatibility` tests this claim. With `until-first-pod`, the older processes refuse to start after any Pod
+ * has run the newer release.
+ */
+export type RollbackSupport = 'supported' | 'until-first-pod' | 'unsupported';
+
 /** Returns true if a service at `release` can run on the database schema of `newerRelease`. */
-export function isSchemaCompatible(kind: string, release: string, newerRelease: string): boolean {
-  return supportedReleases[newerRelease]?.compatibleWith?.[release]?.includes(kind) === true;
+export function isSchemaCompatible(rollback: RollbackSupport, release: string, newerRelease: string): boolean {
+  return rollback !== 'unsupported' && supportedReleases[newerRelease]?.compatibleWith?.includes(release) === true;
 }
 
 /** Returns true if the service must drop tables or columns after all of its Pods run this release. */
 export function hasContractMigration(kind: string, release: string): boolean {
   return supportedReleases[release]?.contractMigrations?.includes(kind) === true;
-}
-
-/** Returns true if the API of this service runs under eventlet in this release, and so cannot use native threads. */
-export function apiUsesEventlet(kind: string, release: string): boolean {
-  return supportedReleases[release]?.eventletApis?.includes(kind) === true;
 }
 
 /** The spec fields that select the container images of a custom resource. */

@@ -1,22 +1,21 @@
+import { tlsPort } from '../engine/ingress-rules.ts';
 import type { FileTemplates } from '../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
 import { iniTemplate, type IniSections, type SecretTemplate } from '../engine/secret-template.ts';
-import { tlsPort } from '../engine/ingress-rules.ts';
-import { apiCpuRequest } from './availability.ts';
-import { apiUsesEventlet, desiredRelease, type ImageSpec } from './releases.ts';
-import { apiCertificateSecretName } from '../tls/served-certificate.ts';
-import { isPlainHttpServed, apiPortsForTlsMode, apiCertificateDirectory } from '../tls/api-tls.ts';
-import type { TlsSpec } from './spec-fields.ts';
 import { httpProbes, type ContainerMount, type ContainerOptions } from '../resources/pod-spec.ts';
-import { kollaVenvBinary } from './service-container.ts';
+import { apiCertificateDirectory, apiPortsForTlsMode, isPlainHttpServed } from '../tls/api-tls.ts';
+import { apiCertificateSecretName } from '../tls/served-certificate.ts';
+import type { TlsSpec } from '../tls/tls-spec.ts';
+import { apiCpuRequest } from './availability.ts';
 import {
+  databaseReadinessFiles,
   databaseReadinessProbe,
   readinessPath,
-  databaseReadinessFiles,
-  type DatabaseConfigLocation,
+  type ReadinessOptions,
 } from './database-readiness.ts';
+import { kollaVenvBinary } from './service-container.ts';
 
-interface UwsgiServerOptions extends DatabaseConfigLocation {
+interface UwsgiServerOptions extends ReadinessOptions {
   readonly module: string;
   readonly port: number;
   /** Passes the server's start time to the application, with the same value in every process. */
@@ -54,11 +53,14 @@ export function uwsgiContainerOptions<Spec>(
     readonly port: number;
     readonly healthPaths: HealthCheckPaths;
     readonly ini?: string;
+    readonly haCpuRequest?: string | undefined;
+    /** Set if the WSGI module applies eventlet's patches. */
+    readonly isEventlet?: boolean;
   },
 ): Pick<ContainerOptions, 'command' | 'ports' | 'startup' | 'readiness' | 'liveness' | 'requests'> & {
   readonly mounts: readonly ContainerMount[];
 } {
-  const { directory, port, healthPaths, ini: name = 'uwsgi.ini' } = options;
+  const { directory, port, healthPaths, isEventlet, ini: name = 'uwsgi.ini' } = options;
   const secret = managedResourceName(scope, 'config');
   const file = (fileName: string): ContainerMount => ({ path: `${directory}/${fileName}`, secret, file: fileName });
   const tlsSpec = scope.cr.spec as TlsSpec;
@@ -71,7 +73,6 @@ export function uwsgiContainerOptions<Spec>(
   );
   // The readiness application shares the service's interpreter, so that common modules are loaded only once.
   const readinessAppArguments = ['--single-interpreter', '--mount', `${readinessPath}=${directory}/ready.py`];
-  const isEventlet = apiUsesEventlet(scope.kind, desiredRelease(scope as RenderContext<ImageSpec>));
   return {
     command: [
       kollaVenvBinary('uwsgi'),
@@ -83,7 +84,7 @@ export function uwsgiContainerOptions<Spec>(
       `^${readinessPath}$ setapp:${readinessPath}`,
     ],
     ports: apiPortsForTlsMode(tlsSpec, port),
-    requests: { ...apiCpuRequest(scope), ...(isEventlet ? { memory: '320Mi' } : {}) },
+    requests: { ...apiCpuRequest(scope, options.haCpuRequest), ...(isEventlet ? { memory: '320Mi' } : {}) },
     // mutation-site: api-without-probes
     ...probes,
     ...databaseReadinessProbe(probes),
@@ -146,7 +147,7 @@ function tlsListenerOptions({
 
 /** Returns the `uwsgi.ini` for one WSGI module. */
 export function renderUwsgiConfig(
-  options: Omit<UwsgiServerOptions, keyof DatabaseConfigLocation>,
+  options: Omit<UwsgiServerOptions, keyof ReadinessOptions>,
   tlsSpec: TlsSpec = {},
 ): SecretTemplate {
   return iniTemplate({

@@ -31,7 +31,7 @@ export interface StorageSpec {
   readonly storageClassName?: string | undefined;
 }
 
-interface VolumeOptions<Spec> {
+export interface VolumeOptions<Spec> {
   readonly id: string;
   /** The ID of the workload that mounts the volume. */
   readonly component: string;

@@ -1,4 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { sortByUpgradeOrder } from '../../../src/machines/kinds/control-plane/service-order.ts';
+import * as services from '../../../src/machines/kinds/services.ts';
 import { supportedReleases } from '../../../src/machines/openstack/releases.ts';
 import { novaUpgradeCheckScript } from '../../../src/machines/kinds/nova/upgrade.ts';
 import { ImageChroot, buildImageLayers, type ChrootProcess } from './chroot.ts';
@@ -7,12 +9,14 @@ import { schemaTestServices, type SendApiRequest, type SchemaTestService } from 
 const [databasePort, apiPort] = [23306, 28080];
 const venv = '/var/lib/kolla/venv';
 
+const kinds = sortByUpgradeOrder(Object.values(services)).flatMap(({ type, service }) =>
+  service.rollback === 'unsupported' ? [] : [type.kind],
+);
+
 /** Tests every supported rollback. To restrict the releases, set a list such as `RELEASES=2026.1,2026.2`. */
 const selectedReleases = process.env['RELEASES']?.split(',') ?? Object.keys(supportedReleases);
 const pairs = Object.entries(supportedReleases)
-  .flatMap(([newer, { compatibleWith = {} }]) =>
-    Object.entries(compatibleWith).map(([older, kinds]) => ({ older, newer, kinds })),
-  )
+  .flatMap(([newer, { compatibleWith = [] }]) => compatibleWith.map((older) => ({ older, newer, kinds })))
   .filter(({ older, newer }) => selectedReleases.includes(older) && selectedReleases.includes(newer));
 
 const chroots = new Map<string, ImageChroot>();

@@ -9,6 +9,7 @@ import { Builtin, type KubeObject, type Wire } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { sleep } from '../../../kube/clock.ts';
 import { keystoneAdminPasswordRef, type KeystoneSpec } from '../../../machines/openstack/identity.ts';
+import { isOpenStackService } from '../../../machines/openstack/service-descriptor.ts';
 import { findPodFailure } from '../../../machines/resources/pods.ts';
 import { kollaVenvBinary } from '../../../machines/openstack/service-container.ts';
 import { listEventsForObject } from '../../../runtime/controller/list-events.ts';
@@ -66,21 +67,12 @@ interface StepResult {
   readonly message: string;
 }
 
-/** Maps each step to the service whose log explains a failure of that step. */
-const serviceByStep: Readonly<Record<string, string>> = {
-  token: 'keystone',
-  image: 'glance',
-  network: 'neutron',
-  server: 'nova',
-};
-
-/** Maps each kind to its service type in the Keystone catalog. */
-const catalogTypeByKind: Readonly<Record<string, string>> = {
-  Keystone: 'identity',
-  Glance: 'image',
-  Placement: 'placement',
-  Neutron: 'network',
-  Nova: 'compute',
+/** Maps each step to the catalog type of the service whose log explains a failure of that step. */
+const catalogTypeByStep: Readonly<Record<string, string>> = {
+  token: 'identity',
+  image: 'image',
+  network: 'network',
+  server: 'compute',
 };
 
 async function verify(context: CommandContext, { output: format, timeout: timeoutMs }: Flags): Promise<number> {
@@ -139,12 +131,17 @@ async function verify(context: CommandContext, { output: format, timeout: timeou
       `Error: The Job reported no results. Last log line: ${sanitizeForTerminal(lastLine) || '<none>'}\nTo read the full log, run: kubectl logs -n ${namespace} job/${name}\n`,
     );
   }
-  const service = serviceByStep[steps.find(({ ok }) => !ok)?.step ?? ''];
+  const failedType = catalogTypeByStep[steps.find(({ ok }) => !ok)?.step ?? ''];
+  const service = listServices(all).find(({ catalogType }) => catalogType === failedType)?.name;
   if (service !== undefined)
     cli.printError(
       `To read the log of the failed service, run: kubectl logs -n ${namespace} -l app.kubernetes.io/name=${service} --prefix --tail=50\n`,
     );
   return hasPassed ? ExitCode.success : ExitCode.incomplete;
+}
+
+function listServices(entries: readonly ResourceEntry[]) {
+  return entries.flatMap(({ kind }) => (isOpenStackService(kind) ? [kind.service] : []));
 }
 
 /** How long to wait for the first result before checking why the Pod has not started. */
@@ -194,7 +191,7 @@ function buildVerifyJob(
     // The script also deletes the leftovers of runs that started before this time, in Unix seconds.
     cleanupBefore: cleanupCutoffMs / 1000,
     password: `Secret/${password.secret}`,
-    services: all.flatMap(({ kind }) => catalogTypeByKind[kind.declaration.kind] ?? []),
+    services: listServices(all).map(({ catalogType }) => catalogType),
   };
   const labels = { 'app.kubernetes.io/name': appName };
   return {

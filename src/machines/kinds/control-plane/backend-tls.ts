@@ -1,21 +1,21 @@
-import { BackendTLSPolicy, Builtin, type KubeObject, type Condition, ofType, HTTPRoute } from '../../../kube/object.ts';
-import type { ManagedResource } from '../../engine/managed-resource.ts';
-import { ownedObjectExists, buildManagedObject } from '../../engine/ownership.ts';
+import { BackendTLSPolicy, Builtin, HTTPRoute, ofType, type Condition, type KubeObject } from '../../../kube/object.ts';
 import { tlsPort } from '../../engine/ingress-rules.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { buildManagedObject, ownedObjectExists } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
+import { currentConditionsOfType } from '../../resources/conditions.ts';
+import { resourcePerName } from '../../resources/for-each.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
+import { shouldClientsUseTls } from '../../tls/api-tls.ts';
+import { mergePemBundles } from '../../tls/ca-bundle.ts';
 import { listAllExposureSlots, type ExposureSlot } from './exposure-slots.ts';
 import { gatewayExposureMethod } from './exposure.ts';
 import { filterExposedApis, type PublicApi } from './public-endpoints-spec.ts';
-import { optionalResource } from '../../resources/optional-resource.ts';
-import { currentConditionsOfType } from '../../resources/conditions.ts';
-import { resourcePerName } from '../../resources/for-each.ts';
-import { shouldClientsUseTls } from '../../tls/api-tls.ts';
-import { mergePemBundles } from '../../tls/ca-bundle.ts';
 import {
   getCertificateStatus,
-  isReadyAtCurrentGeneration,
   getTlsSpec,
+  isReadyAtCurrentGeneration,
   type ControlPlaneTlsSpec,
 } from './tls-migration.ts';
 
@@ -51,7 +51,7 @@ export function needsPlainHttpPorts(scope: RenderContext<ControlPlaneTlsSpec>, a
     method !== gatewayExposureMethod || (!isDesired && !usesTlsPort(live, api));
   if (apis.some((api) => listAllExposureSlots(scope, api).some(usesPlainPort))) return true;
   if (apis.some((api) => getTlsSpec(getApiResource(scope, api)).tls?.mode === 'Required')) return false;
-  return filterExposedApis(apis, scope.cr.spec.endpoints?.public).some((api) => {
+  return filterExposedApis(apis, scope.cr.spec).some((api) => {
     const route = findTlsRoute(scope, api);
     return route === undefined || !acceptedConditions(route).some(({ status }) => status === 'True');
   });
@@ -63,7 +63,7 @@ export function backendTlsResources(apis: readonly PublicApi[]): readonly Manage
     const isUsed = (api: PublicApi): boolean =>
       listRouteSlots(scope, api).some(({ live }) => usesTlsPort(live, api)) ||
       (isBackendTlsEnabled(scope) &&
-        filterExposedApis([api], scope.cr.spec.endpoints?.public).length > 0 &&
+        filterExposedApis([api], scope.cr.spec).length > 0 &&
         shouldClientsUseTls(getTlsSpec(getApiResource(scope, api))));
     return candidates.some(isUsed)
       ? undefined

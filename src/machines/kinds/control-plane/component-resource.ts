@@ -1,13 +1,13 @@
 import { z } from 'zod';
 import type { KubeObject } from '../../../kube/object.ts';
-import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { parseSpec, type KindDefinition } from '../../engine/kind.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { buildManagedObject } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { dependencyUnavailable, dependencyNotReady } from '../../engine/status/dependencies.ts';
+import { dependencyNotReady, dependencyUnavailable } from '../../engine/status/dependencies.ts';
 import { readStoredStatus } from '../../engine/status/stored-status.ts';
-import { serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
 import { specRelease } from '../../openstack/releases.ts';
+import { serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 
 /** A custom resource that the control plane creates and owns, such as its Keystone or MariaDB. */
@@ -17,6 +17,8 @@ export interface ControlPlaneComponent<Spec> {
   readonly kind: KindDefinition;
   /** Returns the desired spec, or undefined if the component is disabled. A disabled component is deleted. */
   readonly spec: (scope: RenderContext<Spec>) => object | undefined;
+  /** Returns the `deletionPolicy` that applies to the component when the control plane itself is deleted. */
+  readonly deletionPolicy: (scope: RenderContext<Spec>) => string | undefined;
   /** Returns a message if the component is temporarily held back from its final spec. */
   readonly holdReason?: (scope: RenderContext<Spec>) => string | undefined;
 }
@@ -43,7 +45,7 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
   return {
     ...conditional,
     isDesired: (scope) => component.spec(scope) !== undefined,
-    deletionPolicy: (scope) => (component.spec(scope) as { deletionPolicy?: string } | undefined)?.deletionPolicy,
+    deletionPolicy: component.deletionPolicy,
     // The checkpoint entries of a disabled component are cleared, so that it starts as a new component if it is enabled
     // again.
     observe: (scope) => {
@@ -137,65 +139,6 @@ function assessComponentHealth<Spec>(
     // rolling out.
     ...(available && !hasOpenOutage ? { rollingOut: true } : {}),
   };
-}
-
-/**
- * Returns the spec schema of a kind for embedding in the control plane spec. `omittedFields` lists the fields that the
- * control plane sets itself.
- */
-export function embeddedSpecSchema(kind: KindDefinition, omittedFields: readonly string[]): z.ZodObject {
-  const { shape } = kind.declaration.spec;
-  const fields = Object.fromEntries(
-    Object.entries(shape)
-      .filter(([name]) => !omittedFields.includes(name))
-      .map(([name, field]) => [
-        name,
-        name in fieldsWithoutDefault ? withoutDefault(field as z.ZodType, fieldsWithoutDefault[name]) : field,
-      ]),
-  );
-  return z.strictObject(fields as z.ZodRawShape);
-}
-
-const ovnReplicasDescription =
-  'Number of members of this OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.';
-
-/** Descriptions of the fields that lose their default when embedded, because the control plane decides their value. */
-const fieldsWithoutDefault: Readonly<Record<string, string>> = {
-  deletionPolicy:
-    'Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.',
-  release:
-    'OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.',
-  replicas:
-    'Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron and Nova. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.',
-  northboundDBReplicas: ovnReplicasDescription,
-  southboundDBReplicas: ovnReplicasDescription,
-  northdReplicas:
-    'Number of ovn-northd Pods. One Pod is active, and the others are on standby. Defaults to 2 if spec.availability is HA, and to 1 otherwise.',
-};
-
-function withoutDefault(field: z.ZodType, description = ''): z.ZodType {
-  const inner = field instanceof z.ZodDefault ? (field.unwrap() as z.ZodType) : field;
-  return inner.optional().describe(description);
-}
-
-/**
- * Adds the kind's description and CEL rules to an embedded spec schema. Rules that refer to an omitted field are
- * dropped.
- */
-export function withEmbeddedSpecRules<T extends z.ZodType>(
-  schema: T,
-  kind: KindDefinition,
-  omittedFields: readonly string[],
-): T {
-  const rules = (kind.declaration.rules ?? []).filter(
-    ({ rule }) => !omittedFields.some((name) => new RegExp(`[sS]elf\\.${name}\\b`).test(rule)),
-  );
-  const validations = rules.length === 0 ? {} : { 'x-kubernetes-validations': rules };
-  const { kind: name, description } = kind.declaration;
-  return schema.meta({
-    ...validations,
-    description: `Settings for the ${name} resource of the control plane. ${description}`,
-  }) as T;
 }
 
 /** Returns the summary of one component for the status of the control plane. */

@@ -2,9 +2,9 @@ import type { KubeObject } from '../../../kube/object.ts';
 import { Annotation, Label } from '../../engine/annotations.ts';
 import { ownedObjectExists } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import type { ControlPlaneTlsSpec } from './tls-migration.ts';
 import { exposureMethods, type ExposureMethod } from './exposure.ts';
 import { filterExposedApis, type PublicApi, type PublicEndpointsSpec } from './public-endpoints-spec.ts';
+import type { ControlPlaneTlsSpec } from './tls-migration.ts';
 
 /**
  * Identifies one desired or existing object that exposes an API. While one object replaces another, an API has several
@@ -44,7 +44,7 @@ export function listExposureSlots(
   };
   const used = usedNumbers(scope, `${method.id}-${api.id}`, method);
   const desired = scope.cr.spec.endpoints?.public;
-  if (desired?.[method.field] === undefined || filterExposedApis([api], desired).length === 0)
+  if (desired?.[method.field] === undefined || filterExposedApis([api], scope.cr.spec).length === 0)
     return used.map((number) => slot(number, false));
 
   const identity = exposureIdentity(method, desired);

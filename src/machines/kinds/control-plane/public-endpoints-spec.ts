@@ -1,7 +1,10 @@
 import { z } from 'zod';
-import type { KindDefinition } from '../../engine/kind.ts';
-import { annotationsField, objectNameField, celValidations, patternStringField } from '../../openstack/spec-fields.ts';
+import type { CelValidationRule, KindDefinition } from '../../engine/kind.ts';
+import type { OpenStackService } from '../../openstack/service-descriptor.ts';
+import { annotationsField } from '../../openstack/spec-fields.ts';
+import { celValidations, objectNameField, patternStringField } from '../../resources/field-validation.ts';
 import { noVncProxyPort } from '../nova/consoles.ts';
+import { nova } from '../nova/index.ts';
 
 /** The schema of `spec.endpoints.public`, which configures how clients outside the cluster reach the APIs. */
 
@@ -92,11 +95,12 @@ export const exposureMethodFields = ['gateway', 'ingress', 'service'] as const;
 const routesByHost = '(has(self.gateway) || has(self.ingress))';
 const hasLoadBalancer = "(has(self.service) && self.service.type == 'LoadBalancer')";
 
-/**
- * Returns the schema of `spec.endpoints.public`. Each of the `apiNames` is both a section of the control plane spec and
- * the subdomain of that API.
- */
-export function publicEndpointsSchema(apiNames: readonly string[]) {
+/** Returns the schema of `spec.endpoints.public`. The name of each service is also the subdomain of its API. */
+export function publicEndpointsSchema(services: readonly OpenStackService[]) {
+  const apiNames = services.map(({ service }) => service.name);
+  const requiredNames = services.flatMap(({ service }) =>
+    service.controlPlane.isRequired ? [`'${service.name}'`] : [],
+  );
   const apiNameList = `[${apiNames.map((name) => `'${name}'`).join(', ')}]`;
   const apiAndConsoleNameList = `[${[...apiNames, consoleId].map((name) => `'${name}'`).join(', ')}]`;
   const isUnique = `self.hosts.all(a, self.hosts[a].all(h, self.hosts.all(b, a == b || !(h in self.hosts[b])) && (!has(self.domains) || self.domains.all(d, ${apiAndConsoleNameList}.all(b, a == b || h != b + '.' + d)))))`;
@@ -164,7 +168,7 @@ export function publicEndpointsSchema(apiNames: readonly string[]) {
           message: `the keys of hosts must be among ${[...apiNames, consoleId].join(', ')}`,
         },
         {
-          rule: `has(self.domains) || (${hasLoadBalancer} && !${routesByHost}) || (has(self.hosts) && ${apiNameList}.all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || '${consoleId}' in self.hosts))`,
+          rule: `has(self.domains) || (${hasLoadBalancer} && !${routesByHost}) || (has(self.hosts) && [${requiredNames.join(', ')}].all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || '${consoleId}' in self.hosts))`,
           message: 'each API must have a hostname. Set domains, or list every API in hosts',
         },
         {
@@ -182,6 +186,15 @@ export function publicEndpointsSchema(apiNames: readonly string[]) {
     .describe(
       'External access to the OpenStack APIs through a Gateway, Ingresses or Services. If omitted, the APIs are reachable only inside the cluster.',
     );
+}
+
+/** Returns the CEL rule on the control plane spec that requires a hostname for an enabled optional service. */
+export function optionalApiHostnameRule(name: string): CelValidationRule {
+  const hasHostname = `has(self.domains) || (${hasLoadBalancer} && !${routesByHost}) || (has(self.hosts) && '${name}' in self.hosts)`;
+  return {
+    rule: `!has(self.${name}) || !has(self.endpoints) || !has(self.endpoints.public) || ${hasHostname.replaceAll('self.', 'self.endpoints.public.')}`,
+    message: `${name} must have a hostname when the APIs are exposed. Set endpoints.public.domains, or add ${name} to endpoints.public.hosts`,
+  };
 }
 
 export type PublicEndpointsSpec = z.output<ReturnType<typeof publicEndpointsSchema>>;
@@ -204,14 +217,10 @@ export interface PublicApi {
 
 const consoleId = 'novnc';
 
-/**
- * Returns the API of each service, followed by Nova's console proxy. `services` is keyed by the section in the control
- * plane spec.
- */
-export function listPublicApis(
-  services: Readonly<Record<string, KindDefinition>> & { readonly nova: KindDefinition },
-): readonly PublicApi[] {
-  const apis = Object.entries(services).map(([id, kind]): PublicApi => {
+/** Returns the API of each service, followed by Nova's console proxy. */
+export function listPublicApis(services: readonly OpenStackService[]): readonly PublicApi[] {
+  const apis = services.map((kind): PublicApi => {
+    const id = kind.service.name;
     const { scaleTarget: workload = '', api } = kind.plan;
     return {
       id,
@@ -223,14 +232,16 @@ export function listPublicApis(
       field: 'publicEndpoint',
     };
   });
-  const proxy = { kind: services.nova, componentId: 'nova', workload: 'novncproxy', port: noVncProxyPort };
+  const proxy = { kind: nova, componentId: 'nova', workload: 'novncproxy', port: noVncProxyPort };
   return [...apis, { id: consoleId, ...proxy, hasLongRequests: true, field: 'consoleEndpoint' }];
 }
 
-/** Returns the APIs that the spec exposes. The console proxy is included only if `consoles` is true. */
+/** Returns the exposed APIs of the enabled services. The console proxy is included only if `consoles` is true. */
 export function filterExposedApis(
   apis: readonly PublicApi[],
-  desired: PublicEndpointsSpec | undefined,
+  spec: { readonly endpoints?: { readonly public?: PublicEndpointsSpec | undefined } | undefined },
 ): readonly PublicApi[] {
-  return desired === undefined ? [] : apis.filter(({ id }) => id !== consoleId || desired.consoles === true);
+  const desired = spec.endpoints?.public;
+  if (desired === undefined) return [];
+  return apis.filter(({ id, componentId }) => componentId in spec && (id !== consoleId || desired.consoles === true));
 }

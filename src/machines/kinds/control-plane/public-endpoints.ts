@@ -1,32 +1,32 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
-import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { isJobRunInvalidated } from '../../engine/checkpoint.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { readStatusCheckpoint } from '../../engine/status/stored-status.ts';
 import { serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { routeBackendWeights } from './backend-tls.ts';
-import { isReadyAtCurrentGeneration, getTlsSpec, type ControlPlaneTlsSpec } from './tls-migration.ts';
 import {
-  listAllExposureSlots,
   exposureIdentity,
   isExposureSlotOwned,
+  listAllExposureSlots,
   listExposureSlots,
   type ExposureSlot,
 } from './exposure-slots.ts';
 import {
-  exposureMethods,
-  getServiceExternalAddress,
-  gatewayExposureMethod,
-  ingressExposureMethod,
-  getIngressTlsSecretName,
   endpointUpdatePending,
-  type ExposureBackend,
+  exposureMethods,
+  gatewayExposureMethod,
+  getIngressTlsSecretName,
+  getServiceExternalAddress,
+  ingressExposureMethod,
   type EndpointNotReady,
+  type ExposureBackend,
 } from './exposure.ts';
 import { filterExposedApis, type PublicApi, type PublicEndpointsSpec } from './public-endpoints-spec.ts';
+import { getTlsSpec, isReadyAtCurrentGeneration, type ControlPlaneTlsSpec } from './tls-migration.ts';
 
 /**
  * Exposes the APIs of a control plane outside the cluster. Every change follows the same order: the new object becomes
@@ -238,9 +238,7 @@ export function publicEndpointSpecFields(
   apis: readonly PublicApi[],
   section: string,
 ): object {
-  const sectionApis = filterExposedApis(apis, scope.cr.spec.endpoints?.public).filter(
-    ({ componentId }) => componentId === section,
-  );
+  const sectionApis = filterExposedApis(apis, scope.cr.spec).filter(({ componentId }) => componentId === section);
   const fields = sectionApis.map((api) => [api.field, selectPublicUrl(scope, api)]);
   return Object.fromEntries(fields.filter(([, url]) => url !== undefined));
 }

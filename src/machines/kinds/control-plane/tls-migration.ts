@@ -4,12 +4,12 @@ import { CertificateSecretID } from '../../engine/certificates.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { CustomResourceStatus } from '../../engine/status/stored-status.ts';
-import type { PublicEndpointsSpec } from './public-endpoints-spec.ts';
-import { caSecretNameField, issuerRefField, tlsModes, type TlsSpec } from '../../openstack/spec-fields.ts';
 import type { CertificateStatus } from '../../tls/api-certificate.ts';
 import { mergePemBundles, subtractPemBundle } from '../../tls/ca-bundle.ts';
 import { selfSignedCASecret } from '../../tls/ca.ts';
 import { certificateOptionsField } from '../../tls/certificate-options.ts';
+import { caSecretNameField, issuerRefField, tlsModes, type TlsSpec } from '../../tls/tls-spec.ts';
+import type { PublicEndpointsSpec } from './public-endpoints-spec.ts';
 
 /** Schema of the control plane's `spec.tls`, which applies to all APIs. */
 export const controlPlaneTlsField = z
@@ -44,24 +44,17 @@ export const controlPlaneCASecret: ManagedResource<ControlPlaneTlsSpec> = selfSi
 export function buildServiceTlsSpec(
   scope: RenderContext<ControlPlaneTlsSpec>,
   id: string,
-  getLiveApi: (api: ApiId) => KubeObject | undefined,
+  apis: LiveApis,
   needsPlainHttp: () => boolean,
 ): TlsSpec {
   const { tls } = scope.cr.spec;
-  const apis = apisInCallerOrder.flatMap((api) => {
-    const live = getLiveApi(api);
-    return live === undefined ? [] : [[api, live] as const];
-  });
   const targetMode = tls.enabled ? (needsPlainHttp() ? 'Preferred' : 'Required') : undefined;
-  const mode = nextTlsMode(Object.fromEntries(apis), id, targetMode);
+  const mode = nextTlsMode(apis, id, targetMode);
   if (mode === undefined) return {};
-  const currentTls = getTlsSpec(getLiveApi(id as ApiId)).tls;
+  const currentTls = getTlsSpec(apis[id]).tls;
   // While TLS is being disabled, keep the current issuer, even if the control plane spec no longer names it.
   const issuerSpec = issuerSpecOf(tls) ?? (tls.enabled ? undefined : issuerSpecOf(currentTls ?? {}));
-  const trust = planTrustBundles(
-    apis.map(([, live]) => live),
-    currentTls?.caBundle,
-  );
+  const trust = planTrustBundles(Object.values(apis), currentTls?.caBundle);
   const certificate = tls.enabled ? tls.certificate : currentTls?.certificate;
   const options = certificate === undefined ? {} : { certificate };
   return {
@@ -103,16 +96,10 @@ function planTrustBundles(apis: readonly KubeObject[], currentBundle: string | u
   return { ...(caBundle === '' ? {} : { caBundle }), ...(nextCABundle === '' ? {} : { nextCABundle }) };
 }
 
+/** The existing custom resources of the services, keyed by component ID in the order of `sortCallersFirst`. */
 type LiveApis = Readonly<Record<string, KubeObject>>;
 type TlsMode = (typeof tlsModes)[number] | undefined;
 const modeSequence: readonly TlsMode[] = [undefined, ...tlsModes];
-
-/**
- * The services in caller-first order. Clients cache the catalog that they receive at authentication, so each service
- * must restart before a port that it calls is closed.
- */
-const apisInCallerOrder = ['neutron', 'nova', 'placement', 'glance', 'keystone'] as const;
-type ApiId = (typeof apisInCallerOrder)[number];
 
 /**
  * Returns the next TLS mode of one API on the way to `targetMode`. All APIs first serve both HTTP and HTTPS
@@ -148,11 +135,9 @@ export function nextTlsMode(apis: LiveApis, id: string, targetMode: TlsMode): Tl
   // If some APIs have already changed mode, complete that transition first.
   const next = isTransitioning ? (target > lowest ? highest : lowest) : lowest + Math.sign(target - lowest);
   const closesPort = modeSequence[next] === undefined || modeSequence[next] === 'Required';
-  const isDone = (api: KubeObject | undefined): boolean =>
-    api === undefined || (modeIndexOf(api) === next && isReadyAtCurrentGeneration(api));
-  const isNext = apisInCallerOrder
-    .slice(0, apisInCallerOrder.indexOf(id as ApiId))
-    .every((caller) => isDone(apis[caller]));
+  const isNext = Object.values(apis)
+    .slice(0, Object.keys(apis).indexOf(id))
+    .every((caller) => modeIndexOf(caller) === next && isReadyAtCurrentGeneration(caller));
   return modeSequence[!closesPort || isNext ? next : modeIndexOf(liveApi)];
 }
 

@@ -1,6 +1,7 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
-import { isSchemaCompatible, specRelease } from '../../openstack/releases.ts';
+import { isSchemaCompatible, specRelease, type RollbackSupport } from '../../openstack/releases.ts';
+import { targetRelease } from './components.ts';
 
 /** Describes a service that must stay at its current release while the control plane moves to another release. */
 export interface UpgradeHold {
@@ -37,17 +38,15 @@ export function upgradeGate(
   };
 }
 
-/** Nova is upgraded last, because its older processes refuse to start after any of them has run a newer release. */
-const lastUpgradedKind = 'Nova';
-
 interface ServiceRelease {
   readonly kind: string;
+  readonly rollback: RollbackSupport;
   readonly release?: string | undefined;
 }
 
 /**
  * Returns the `release` and `rollback` status fields of a control plane. During an upgrade, `rollback` explains whether
- * a rollback is still possible.
+ * a rollback is still possible. `services` must be in upgrade order.
  */
 export function upgradeStatus(
   target: string,
@@ -61,13 +60,23 @@ export function upgradeStatus(
   const release = [...otherReleases, target].join(' → ').slice(0, 40);
   const [from] = otherReleases;
   if (from === undefined || target < from) return { release };
-  const incompatibleKinds = known.filter(({ kind }) => !isSchemaCompatible(kind, from, target)).map(({ kind }) => kind);
-  const isLastServiceUpgrading = known.some(
-    ({ kind, release: serviceRelease }) => kind === lastUpgradedKind && serviceRelease === target,
-  );
-  const rollbackMessage = isLastServiceUpgrading
-    ? `Rollback is impossible after the first ${lastUpgradedKind} Pod is upgraded. Until then, you can roll back by setting spec.release to "${from}"`
-    : `To roll back without data loss, set spec.release to "${from}". This is possible until the first Pod of ${lastUpgradedKind}, the last service, is upgraded`;
-  const incompatibleMessage = `${incompatibleKinds.join(', ')} cannot be rolled back to release ${from} after being upgraded to release ${target}. Before that upgrade, you can roll back by setting spec.release to "${from}"`;
-  return { release, rollback: incompatibleKinds.length === 0 ? rollbackMessage : incompatibleMessage };
+  return { release, rollback: describeRollback(known, from, target) };
+}
+
+function describeRollback(services: readonly ServiceRelease[], from: string, target: string): string {
+  const action = `spec.release to "${from}"`;
+  const pointOfNoReturn = services.find(({ rollback }) => rollback === 'until-first-pod');
+  // The services after that point cannot prevent a rollback, because it is already impossible when they are upgraded.
+  const incompatibleKinds = services
+    .slice(0, pointOfNoReturn && services.indexOf(pointOfNoReturn) + 1)
+    .filter(({ rollback }) => !isSchemaCompatible(rollback, from, target))
+    .map(({ kind }) => kind);
+  if (incompatibleKinds.length > 0)
+    return `${incompatibleKinds.join(', ')} cannot be rolled back to release ${from} after being upgraded to release ${target}. Before that upgrade, you can roll back by setting ${action}`;
+  if (pointOfNoReturn === undefined) return `To roll back without data loss, set ${action}`;
+  const { kind, release } = pointOfNoReturn;
+  if (release === target)
+    return `Rollback is impossible after the first ${kind} Pod is upgraded. Until then, you can roll back by setting ${action}`;
+  const position = pointOfNoReturn === services.at(-1) ? ', the last service,' : '';
+  return `To roll back without data loss, set ${action}. This is possible until the first Pod of ${kind}${position} is upgraded`;
 }

@@ -1,58 +1,16 @@
-import { asset } from '../../engine/asset.ts';
 import { z } from 'zod';
-import type { FileTemplates } from '../../engine/managed-resource.ts';
-import { defineKind } from '../../engine/kind.ts';
-import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { applicationCredential } from '../../openstack/credentials/application-credential.ts';
-import { withCredentialRotation, credentialSecret } from '../../openstack/credentials/credential.ts';
-import {
-  checkpointPatchForAcceptedData,
-  databaseSqlFiles,
-  getServiceDatabase,
-  databasePasswordSecrets,
-} from '../../openstack/database.ts';
-import { configSecret, configSourceDigest } from '../../openstack/config-secret.ts';
+import { asset } from '../../engine/asset.ts';
+import { getServiceDatabase } from '../../openstack/database.ts';
+import { defineOpenStackService } from '../../openstack/define-service.ts';
+import { castellanOptions } from '../../openstack/forbidden-options.ts';
+import { cacheConfigSection, databaseConfigSection } from '../../openstack/oslo-config.ts';
 import { desiredRelease } from '../../openstack/releases.ts';
-import type { SchemaMigrationOptions } from '../../openstack/db-sync.ts';
-import { deploymentVolume } from '../../resources/volume.ts';
-import { apiEndpointColumn, apiStatusFields, buildApiStatus, ownServiceUrl } from '../../openstack/api.ts';
-import { catalogJobFiles, onKeystoneDataReplaced, type CatalogEntry } from '../../openstack/catalog.ts';
-import { apiCertificateResources, certificateExpiryConditions } from '../../tls/api-certificate.ts';
-import { apiPortsForTlsMode } from '../../tls/api-tls.ts';
-import { extraConfigField } from '../../openstack/extra-config.ts';
-import { keystoneAuthtokenSection, checkKeystoneExists, servicePasswordSecret } from '../../openstack/identity.ts';
-import {
-  cacheConfigSection,
-  commonOsloSections,
-  databaseConfigSection,
-  renderOsloConfig,
-} from '../../openstack/oslo-config.ts';
-import {
-  catalogRegistrationStep,
-  serviceCleanUpJobs,
-  databaseCreationStep,
-  withContractMigration,
-  schemaMigrationStep,
-} from '../../openstack/steps.ts';
-import { ingressNetworkPolicy } from '../../resources/network-policy.ts';
-import { restrictedPodSpec, type ContainerMount } from '../../resources/pod-spec.ts';
-import { kollaVenvBinary, configFileMounts } from '../../openstack/service-container.ts';
-import { serviceResource } from '../../resources/service.ts';
-import { uwsgiConfigFiles, uwsgiContainerOptions } from '../../openstack/uwsgi.ts';
-import { deploymentResource } from '../../resources/workload.ts';
-import {
-  databaseServiceRules,
-  commonServiceFields,
-  commonServiceDependencies,
-  storageField,
-  storageRules,
-  patternStringField,
-} from '../../openstack/spec-fields.ts';
-import { imageFor } from '../../openstack/images.ts';
-import { servicePodDefaults } from '../../openstack/timeouts.ts';
+import { kollaVenvBinary } from '../../openstack/service-container.ts';
+import { storageField, storageRules } from '../../openstack/spec-fields.ts';
+import { patternStringField } from '../../resources/field-validation.ts';
+import { glanceOptions } from './restricted-options.ts';
 
-const spec = z.strictObject({
-  ...commonServiceFields,
+const fields = {
   storageType: z
     .enum(['pvc', 'ceph', 'swift'])
     .default('pvc')
@@ -67,17 +25,7 @@ const spec = z.strictObject({
   )
     .optional()
     .describe('Name of the Ceph pool for images. Not supported yet, and must not be set.'),
-  extraConfig: extraConfigField(['glance-api.conf']),
-});
-
-type Spec = z.output<typeof spec>;
-
-const serviceUid = 42415;
-const port = 9292;
-
-const image = (scope: RenderContext<Spec>): string => imageFor(scope, 'glance-api');
-
-const catalogEntry: CatalogEntry<Spec> = { type: 'image', name: 'glance', roles: ['service'], url: internalEndpoint };
+};
 
 const glanceStatusScript = asset(import.meta.url, 'scripts/glance_status.py');
 
@@ -92,32 +40,16 @@ function glanceStatusCommand(release: string): readonly string[] {
   return [kollaVenvBinary('python3'), '-c', glanceStatusScript];
 }
 
-const schemaMigration: SchemaMigrationOptions<Spec> = {
-  image,
-  statusCommand: (scope) => [...glanceStatusCommand(desiredRelease(scope)), '--config-file', configPath],
-  container: (scope, phase) => ({
-    user: serviceUid,
-    command: [
-      kollaVenvBinary('glance-manage'),
-      '--config-file',
-      configPath,
-      ...(phase === undefined ? ['db_sync'] : ['db', phase]),
-    ],
-    mounts: serviceMounts(scope),
-  }),
-};
-
 /** The Glance kind. Glance is the OpenStack Image service, which stores the disk images that instances boot from. */
-export const glance = defineKind(
-  {
-    kind: 'Glance',
-    plural: 'glances',
-    description: 'Glance deploys the OpenStack Image service, which stores the disk images that instances boot from.',
-    spec,
-    status: z.object(apiStatusFields),
-    columns: [apiEndpointColumn],
+export const glance = defineOpenStackService({
+  kind: 'Glance',
+  description: 'Glance deploys the OpenStack Image service, which stores the disk images that instances boot from.',
+  image: 'glance-api',
+  uid: 42415,
+  catalog: { type: 'image' },
+  fields,
+  crd: {
     rules: [
-      ...databaseServiceRules,
       {
         rule: "self.storageType == 'pvc'",
         message: 'storageType must be pvc, because ceph and swift are not supported yet',
@@ -136,100 +68,22 @@ export const glance = defineKind(
       ...storageRules,
     ],
   },
-  {
-    version: 1,
-    podDefaults: servicePodDefaults,
-    scaleTarget: 'api',
-    api: { port, hasLongTransfers: true },
-    checkpointSecret: 'db-password',
-    dependencies: commonServiceDependencies,
-    steps: {
-      SecretsReady: {
-        description: 'The Secrets that contain the passwords and configuration files of the service exist.',
-        resources: [
-          ingressNetworkPolicy<Spec>(),
-          ...databasePasswordSecrets<Spec>(),
-          servicePasswordSecret<Spec>(),
-          credentialSecret(applicationCredential),
-          ...apiCertificateResources('api'),
-          configSecret<Spec>({ id: 'config', files: renderConfigFiles, blocker: checkKeystoneExists }),
-        ],
-      },
-      DBCreated: databaseCreationStep<Spec>(),
-      DBSynced: schemaMigrationStep<Spec>(schemaMigration),
-      Deployed: {
-        description: 'The Glance API is running and ready, and its image volume is bound.',
-        dependsOn: ['database', 'cache', 'identity'],
-        resources: withCredentialRotation<Spec>(
-          [applicationCredential],
-          withContractMigration(schemaMigration, [
-            deploymentVolume<Spec>({
-              id: 'images',
-              component: 'api',
-              storage: (cr) => cr.storage,
-              contentDescription: 'images',
-            }),
-            serviceResource<Spec>({
-              id: 'api-service',
-              suffix: 'api',
-              workloadId: 'api',
-              ports: ({ cr }) => apiPortsForTlsMode(cr.spec, port),
-            }),
-            deploymentResource<Spec>({
-              id: 'api',
-              replicas: (cr) => cr.replicas,
-              image,
-              // Two Pods cannot mount the image volume at the same time.
-              strategy: 'Recreate',
-              config: (scope) => configSourceDigest(scope, renderConfigFiles, 'glance-api.conf', 'uwsgi.ini'),
-              pod: (scope) => {
-                const server = uwsgiContainerOptions(scope, {
-                  directory: '/etc/glance',
-                  port,
-                  healthPaths: { startupPath: '/healthcheck' },
-                });
-                return restrictedPodSpec(scope, {
-                  name: 'glance',
-                  image: image(scope),
-                  user: serviceUid,
-                  ...server,
-                  mounts: [
-                    ...serviceMounts(scope),
-                    ...server.mounts,
-                    { path: '/var/lib/glance', claim: managedResourceName(scope, 'images') },
-                  ],
-                  scheduling: scope.cr.spec,
-                });
-              },
-            }),
-          ]),
-        ),
-      },
-      Bootstrapped: catalogRegistrationStep<Spec>(catalogEntry),
-    },
-    cleanUp: serviceCleanUpJobs<Spec>(),
-    onDataReplaced: [checkpointPatchForAcceptedData, onKeystoneDataReplaced],
-    conditions: certificateExpiryConditions,
-    status: (scope) => buildApiStatus(scope, internalEndpoint(scope)),
+  api: {
+    port: 9292,
+    wsgi: 'glance.wsgi.api:application',
+    healthPath: '/healthcheck',
+    hasLongTransfers: true,
+    volume: { id: 'images', path: '/var/lib/glance', storage: (cr) => cr.storage, contentDescription: 'images' },
   },
-);
-
-const configPath = '/etc/glance/glance-api.conf';
-
-function internalEndpoint(scope: RenderContext<Spec>): string {
-  return ownServiceUrl(scope, 'api', port);
-}
-
-function serviceMounts(scope: RenderContext<Spec>): ContainerMount[] {
-  return configFileMounts(scope, { [configPath]: 'glance-api.conf' });
-}
-
-function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
-  const database = getServiceDatabase(scope);
-  return {
-    'glance-api.conf': renderOsloConfig('glance-api.conf', scope.cr.spec.extraConfig, {
+  database: {
+    sync: ['glance-manage', 'db_sync'],
+    phases: { expand: ['glance-manage', 'db', 'expand'], contract: ['glance-manage', 'db', 'contract'] },
+    statusCommand: (scope) => glanceStatusCommand(desiredRelease(scope)),
+    rollback: 'supported',
+  },
+  config: {
+    '/etc/glance/glance-api.conf': (scope) => ({
       DEFAULT: {
-        use_stderr: true,
         enabled_backends: 'file:file',
         // The default import methods let users make Glance fetch any URL from inside the cluster (server-side request
         // forgery).
@@ -242,18 +96,16 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
       paste_deploy: { flavor: 'keystone' },
       // Glance tasks start Python subprocesses, and Glance cannot detect the interpreter path when it runs under uWSGI.
       wsgi: { python_interpreter: kollaVenvBinary('python3') },
-      database: databaseConfigSection(database),
+      database: databaseConfigSection(getServiceDatabase(scope)),
       cache: cacheConfigSection(scope),
-      keystone_authtoken: keystoneAuthtokenSection(scope, catalogEntry.name, catalogEntry.type),
-      ...commonOsloSections,
     }),
-    ...uwsgiConfigFiles(scope, {
-      module: 'glance.wsgi.api:application',
-      port,
-      conf: configPath,
-      handlesLargeTransfers: true,
-    }),
-    ...catalogJobFiles(scope, catalogEntry),
-    ...databaseSqlFiles(database),
-  };
-}
+  },
+  restrictedOptions: [glanceOptions, castellanOptions],
+  stepDescriptions: { Deployed: 'The Glance API is running and ready, and its image volume is bound.' },
+  controlPlane: {
+    isRequired: true,
+    haReplicas: 1,
+    calls: ['key-manager'],
+    managedFields: { storageType: () => 'pvc', cephPoolName: () => undefined },
+  },
+});

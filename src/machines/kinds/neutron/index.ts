@@ -1,97 +1,39 @@
 import { z } from 'zod';
-import type { FileTemplates } from '../../engine/managed-resource.ts';
-import { defineKind } from '../../engine/kind.ts';
-import { type RenderContext } from '../../engine/render-context.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import type { IniSections } from '../../engine/secret-template.ts';
 import { nodesStatusSchema } from '../../engine/status/nodes.ts';
-import { applicationCredential } from '../../openstack/credentials/application-credential.ts';
-import { rabbitmqUserCredential, rabbitmqUserRemovalJob } from '../../openstack/credentials/rabbitmq-user.ts';
-import {
-  withCredentialRotation,
-  credentialSecret,
-  type RotatableCredential,
-} from '../../openstack/credentials/credential.ts';
-import type { UndeterminedState } from '../../resources/applied-resource.ts';
-import { databaseSqlFiles, getServiceDatabase, databasePasswordSecrets } from '../../openstack/database.ts';
-import { generatedSecret, passwordGenerator } from '../../resources/secret.ts';
-import { configSecret, configSourceDigest } from '../../openstack/config-secret.ts';
-import type { SchemaMigrationOptions } from '../../openstack/db-sync.ts';
-import { countReadyNodes, toNodesStatus } from '../../openstack/node-availability.ts';
-import { metadataAgentDaemonSet, metadataAgentConfigFiles } from './metadata-agent.ts';
-import { nodeAgentsStep } from '../../openstack/node-agent.ts';
-import { nodeRolloutField } from '../../openstack/node-rollout.ts';
-import {
-  apiEndpointColumn,
-  apiStatusFields,
-  buildApiStatus,
-  neutronApiPort as port,
-  ownServiceUrl,
-} from '../../openstack/api.ts';
-import { catalogJobFiles, onKeystoneDataReplaced, type CatalogEntry } from '../../openstack/catalog.ts';
-import { apiCertificateResources, certificateExpiryConditions } from '../../tls/api-certificate.ts';
-import { apiPortsForTlsMode } from '../../tls/api-tls.ts';
-import { extraConfigField } from '../../openstack/extra-config.ts';
-import {
-  keystoneAuthtokenSection,
-  keystoneAuthOptions,
-  checkKeystoneExists,
-  servicePasswordSecret,
-} from '../../openstack/identity.ts';
-import {
-  messagingSpecFields,
-  externalMessageQueueSecret,
-  messagingConfigSections,
-  messagingDependency,
-  messagingTransportUrl,
-} from '../../openstack/messaging.ts';
+import type { ServiceSpec } from '../../openstack/define-service-kind.ts';
+import { defineOpenStackService } from '../../openstack/define-service.ts';
+import { keystoneAuthOptions } from '../../openstack/identity.ts';
+import { imageTagRequiredRules } from '../../openstack/images.ts';
 import { metadataProxySecret } from '../../openstack/metadata-secret.ts';
-import {
-  cacheConfigSection,
-  commonOsloSections,
-  databaseConfigSection,
-  renderOsloConfig,
-} from '../../openstack/oslo-config.ts';
+import { nodeAgentsStep } from '../../openstack/node-agent.ts';
+import { countReadyNodes, toNodesStatus } from '../../openstack/node-availability.ts';
+import { nodeRolloutField } from '../../openstack/node-rollout.ts';
+import { cacheConfigSection } from '../../openstack/oslo-config.ts';
 import {
   getOvnConnectionInfo,
   ovnClientCertificateFiles,
-  ovnClientLivenessProbe,
   ovnClientCertificatePaths,
+  ovnClientLivenessProbe,
   ovnConfigSection,
 } from '../../openstack/ovn-client.ts';
-import { resyncOvnOnDataAccepted, ovnDatabaseSyncJob } from './ovn-sync.ts';
-import {
-  catalogRegistrationStep,
-  serviceCleanUpJobs,
-  databaseCreationStep,
-  withContractMigration,
-  schemaMigrationStep,
-} from '../../openstack/steps.ts';
-import { ingressNetworkPolicy } from '../../resources/network-policy.ts';
-import { podDisruptionBudget } from '../../resources/pdb.ts';
-import { restrictedPodSpec, type ContainerMount, type ContainerOptions } from '../../resources/pod-spec.ts';
-import { kollaVenvBinary, configFileMounts, tcpConnectedProbes } from '../../openstack/service-container.ts';
-import { serviceResource } from '../../resources/service.ts';
+import { dependencyRefField, hostNameField } from '../../openstack/spec-fields.ts';
+import { apiCallTimeoutOptions, clusterClientTimeouts } from '../../openstack/timeouts.ts';
 import { orderWorkloadUpgrades } from '../../openstack/workload-upgrade-order.ts';
-import { uwsgiConfigFiles, uwsgiContainerOptions } from '../../openstack/uwsgi.ts';
-import { deploymentResource } from '../../resources/workload.ts';
-import {
-  databaseServiceRules,
-  hostNameField,
-  dependencyRefField,
-  celValidations,
-  commonServiceFields,
-  commonServiceDependencies,
-  patternStringField,
-} from '../../openstack/spec-fields.ts';
-import { apiCallTimeoutOptions, clusterClientTimeouts, servicePodDefaults } from '../../openstack/timeouts.ts';
-import { relatedServiceImage, imageTagRequiredRules } from '../../openstack/images.ts';
+import type { UndeterminedState } from '../../resources/applied-resource.ts';
+import { celValidations, patternStringField } from '../../resources/field-validation.ts';
+import { generatedSecret, passwordGenerator } from '../../resources/secret.ts';
+import { neutronApiPort } from './api-url.ts';
+import { metadataAgentConfigFiles, metadataAgentDaemonSet } from './metadata-agent.ts';
+import { ovnDatabaseSyncJob, resyncOvnOnDataAccepted } from './ovn-sync.ts';
+import { neutronOptions } from './restricted-options.ts';
 
 const bridgeNamePattern = /^[a-z]([-a-z0-9]*[a-z0-9])?$/;
 const bridgeNameMessage =
   'externalBridge must start with a lowercase letter, contain only a-z, 0-9 and hyphens, and have at most 15 characters, such as br-ex';
 
-const spec = z.strictObject({
-  ...commonServiceFields,
-  ...messagingSpecFields,
+const fields = {
   ovnRef: dependencyRefField('OVNNetwork', 'ovn'),
   mechanism: z
     .enum(['ovn', 'ovs'])
@@ -127,38 +69,9 @@ const spec = z.strictObject({
       'Hostname of the Nova metadata API. The Neutron metadata agent forwards requests from instances to this host. Defaults to nova-metadata.',
     ),
   nodeRollout: nodeRolloutField,
-  extraConfig: extraConfigField(['neutron.conf', 'ml2_conf.ini']),
-});
-
-type Spec = z.output<typeof spec>;
-
-const serviceUid = 42435;
-
-const image = (scope: RenderContext<Spec>): string => relatedServiceImage(scope, 'neutron-server', 'neutron-server');
-
-const catalogEntry: CatalogEntry<Spec> = {
-  type: 'network',
-  name: 'neutron',
-  roles: ['admin', 'service'],
-  url: internalEndpoint,
 };
 
-const credentials: readonly RotatableCredential<Spec>[] = [applicationCredential, rabbitmqUserCredential('service')];
-
-const schemaMigration: SchemaMigrationOptions<Spec> = {
-  image,
-  statusCommand: () => [kollaVenvBinary('neutron-status'), ...configArguments],
-  container: (scope, phase) => ({
-    user: serviceUid,
-    command: [
-      kollaVenvBinary('neutron-db-manage'),
-      ...configArguments,
-      'upgrade',
-      phase === undefined ? 'heads' : `--${phase}`,
-    ],
-    mounts: serviceMounts(scope),
-  }),
-};
+type Spec = ServiceSpec<typeof fields>;
 
 /**
  * The metadata agent is updated after the server, so it never runs a release that the schema migration has rejected or
@@ -166,23 +79,26 @@ const schemaMigration: SchemaMigrationOptions<Spec> = {
  */
 const inUpgradeOrder = orderWorkloadUpgrades<Spec>([{ ids: ['server'] }, { ids: ['metadata-agent'] }], 'same');
 
-const metadataAgentResource = metadataAgentDaemonSet<Spec>({ files: renderConfigFiles, blockedBy: checkOvnAddresses });
+const metadataAgentResource = metadataAgentDaemonSet<Spec>({
+  files: metadataAgentConfigFiles,
+  blockedBy: checkOvnAddresses,
+});
 
 /**
  * The Neutron kind. Neutron is the OpenStack Networking service, which implements networks, subnets, ports and routers
  * with OVN.
  */
-export const neutron = defineKind(
-  {
-    kind: 'Neutron',
-    plural: 'neutrons',
-    description:
-      'Neutron deploys the OpenStack Networking service, which manages networks, subnets, ports and routers with OVN.',
-    spec,
-    status: z.object({ ...apiStatusFields, nodes: nodesStatusSchema.optional() }),
-    columns: [apiEndpointColumn],
+export const neutron = defineOpenStackService({
+  kind: 'Neutron',
+  description:
+    'Neutron deploys the OpenStack Networking service, which manages networks, subnets, ports and routers with OVN.',
+  image: 'neutron-server',
+  uid: 42435,
+  catalog: { type: 'network', roles: ['admin', 'service'] },
+  fields,
+  crd: {
+    status: { nodes: nodesStatusSchema.optional() },
     rules: [
-      ...databaseServiceRules,
       {
         rule: "self.mechanism == 'ovn'",
         message: 'mechanism must be ovn, because ovs is not supported yet',
@@ -194,160 +110,87 @@ export const neutron = defineKind(
       ...imageTagRequiredRules('neutron-server'),
     ],
   },
-  {
-    version: 1,
-    podDefaults: servicePodDefaults,
-    scaleTarget: 'server',
-    api: { port },
-    checkpointSecret: 'db-password',
-    dependencies: {
-      ...commonServiceDependencies,
-      messaging: messagingDependency,
-      network: { kind: 'OVNNetwork', ref: (cr: Spec) => cr.ovnRef, critical: true },
-    },
-    steps: {
-      SecretsReady: {
-        description: 'The Secrets that contain the passwords, the metadata proxy secret and the configuration exist.',
-        resources: [
-          ingressNetworkPolicy<Spec>(),
-          ...databasePasswordSecrets<Spec>(),
-          externalMessageQueueSecret<Spec>(),
-          servicePasswordSecret<Spec>(),
-          ...credentials.map(credentialSecret),
-          generatedSecret<Spec>({
-            id: metadataProxySecret.id,
-            keys: { [metadataProxySecret.key]: passwordGenerator(32) },
-            rotate: { target: 'metadata-secret', restarts: 'dependents' },
-          }),
-          ...apiCertificateResources('server'),
-          configSecret<Spec>({
-            id: 'config',
-            files: renderConfigFiles,
-            blocker: (scope) => checkKeystoneExists(scope) ?? checkOvnAddresses(scope),
-          }),
-        ],
-      },
-      DBCreated: databaseCreationStep<Spec>(),
-      DBSynced: schemaMigrationStep<Spec>(schemaMigration),
-      OVNSynced: {
-        description: 'The OVN northbound database is synchronized with the Neutron database.',
-        dependsOn: ['database', 'network'],
-        resources: [
-          ovnDatabaseSyncJob<Spec>((scope) => ({
-            name: 'ovn-sync',
-            image: image(scope),
-            user: serviceUid,
-            command: [
-              kollaVenvBinary('neutron-ovn-db-sync-util'),
-              ...configArguments,
-              '--ovn-neutron_sync_mode=repair',
-            ],
-            mounts: serviceMounts(scope),
-          })),
-        ],
-      },
-      Deployed: {
-        description: 'The Neutron API and its background workers are running and ready.',
-        dependsOn: ['database', 'cache', 'identity', 'messaging', 'network'],
-        resources: withCredentialRotation(
-          credentials,
-          withContractMigration(schemaMigration, [
-            serviceResource<Spec>({
-              id: 'server-service',
-              suffix: 'server',
-              workloadId: 'server',
-              ports: ({ cr }) => apiPortsForTlsMode(cr.spec, port),
-            }),
-            podDisruptionBudget<Spec>({ workloadId: 'server', replicas: (cr) => cr.replicas }),
-            deploymentResource<Spec>({
-              id: 'server',
-              drainsConnections: true,
-              replicas: (cr) => cr.replicas,
-              image,
-              config: (scope) => configSourceDigest(scope, renderConfigFiles, ...configFileNames, 'uwsgi.ini'),
-              pod: (scope) => {
-                const server = uwsgiContainerOptions(scope, {
-                  directory: '/etc/neutron',
-                  port,
-                  healthPaths: { startupPath: '/healthcheck' },
-                });
-                return restrictedPodSpec(scope, {
-                  name: 'neutron',
-                  image: image(scope),
-                  user: serviceUid,
-                  ...server,
-                  ...ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['nb', 'sb'], server.liveness),
-                  env: { OS_NEUTRON_CONFIG_DIR: '/etc/neutron' },
-                  mounts: [...serviceMounts(scope), ...server.mounts],
-                  requests: { ...server.requests, memory: '256Mi' },
-                  scheduling: scope.cr.spec,
-                });
-              },
-            }),
-            // Each worker runs at most one replica, because a second replica would duplicate its work.
-            workerDeployment('periodic-workers', 'neutron-periodic-workers', [3306]),
-            workerDeployment('ovn-maintenance-worker', 'neutron-ovn-maintenance-worker', [6641, 6642], (scope) =>
-              ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['nb', 'sb']),
-            ),
-          ]),
-        ).map(inUpgradeOrder),
-      },
-      Bootstrapped: catalogRegistrationStep<Spec>(catalogEntry),
-      NodesReady: nodeAgentsStep([inUpgradeOrder(metadataAgentResource)], 'network'),
-    },
-    cleanUp: [...serviceCleanUpJobs<Spec>(), rabbitmqUserRemovalJob()],
-    onDataReplaced: [resyncOvnOnDataAccepted, onKeystoneDataReplaced],
-    conditions: certificateExpiryConditions,
-    status: (scope) => ({
-      ...buildApiStatus(scope, internalEndpoint(scope)),
-      nodes: toNodesStatus(countReadyNodes(scope, metadataAgentResource)),
+  dependencies: { network: { kind: 'OVNNetwork', ref: (cr) => cr.ovnRef, critical: true } },
+  messaging: {},
+  api: {
+    port: neutronApiPort,
+    workload: 'server',
+    wsgi: 'neutron.wsgi.api:application',
+    healthPath: '/healthcheck',
+    needsStartTime: true,
+    container: (scope, { liveness, requests }) => ({
+      ...ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['nb', 'sb'], liveness),
+      env: { OS_NEUTRON_CONFIG_DIR: '/etc/neutron' },
+      requests: { ...requests, memory: '256Mi' },
     }),
   },
-);
-
-function internalEndpoint(scope: RenderContext<Spec>): string {
-  return ownServiceUrl(scope, 'server', port);
-}
-
-const configPath = '/etc/neutron/neutron.conf';
-const ml2ConfigPath = '/etc/neutron/plugins/ml2/ml2_conf.ini';
-const configArguments = ['--config-file', configPath, '--config-file', ml2ConfigPath];
-const configFileNames = ['neutron.conf', 'ml2_conf.ini'];
-
-function serviceMounts(scope: RenderContext<Spec>): ContainerMount[] {
-  return configFileMounts(scope, {
-    [configPath]: 'neutron.conf',
-    [ml2ConfigPath]: 'ml2_conf.ini',
-    ...ovnClientCertificatePaths(getOvnConnectionInfo(scope)),
-  });
-}
-
-function workerDeployment(
-  id: string,
-  executable: string,
-  ports: readonly number[],
-  probes?: (scope: RenderContext<Spec>) => Pick<ContainerOptions, 'liveness'>,
-) {
-  return deploymentResource<Spec>({
-    id,
-    replicas: (cr) => Math.min(cr.replicas, 1),
-    image,
-    isAuxiliary: true,
-    config: (scope) => configSourceDigest(scope, renderConfigFiles, ...configFileNames),
-    pod: (scope) =>
-      restrictedPodSpec(scope, {
-        name: 'worker',
-        image: image(scope),
-        user: serviceUid,
-        command: [kollaVenvBinary(executable), ...configArguments],
-        mounts: serviceMounts(scope),
-        requests: { memory: '256Mi' },
-        ...tcpConnectedProbes(...ports),
-        ...probes?.(scope),
-        scheduling: scope.cr.spec,
-      }),
-  });
-}
+  workers: {
+    'periodic-workers': { command: ['neutron-periodic-workers'], connectsTo: [3306] },
+    'ovn-maintenance-worker': {
+      command: ['neutron-ovn-maintenance-worker'],
+      connectsTo: [6641, 6642],
+      container: (scope) => ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['nb', 'sb']),
+    },
+  },
+  database: {
+    sync: ['neutron-db-manage', 'upgrade', 'heads'],
+    phases: {
+      expand: ['neutron-db-manage', 'upgrade', '--expand'],
+      contract: ['neutron-db-manage', 'upgrade', '--contract'],
+    },
+    rollback: 'supported',
+  },
+  secrets: [
+    generatedSecret<Spec>({
+      id: metadataProxySecret.id,
+      keys: { [metadataProxySecret.key]: passwordGenerator(32) },
+      rotate: { target: 'metadata-secret', restarts: 'dependents' },
+    }),
+  ],
+  config: { '/etc/neutron/neutron.conf': neutronSections, '/etc/neutron/plugins/ml2/ml2_conf.ini': ml2Sections },
+  configBlocker: checkOvnAddresses,
+  files: (scope) => ({ ...ovnClientCertificateFiles(getOvnConnectionInfo(scope)), ...metadataAgentConfigFiles(scope) }),
+  mountedFiles: (scope) => ovnClientCertificatePaths(getOvnConnectionInfo(scope)),
+  restrictedOptions: [neutronOptions],
+  stepDescriptions: {
+    SecretsReady: 'The Secrets that contain the passwords, the metadata proxy secret and the configuration exist.',
+    Deployed: 'The Neutron API and its background workers are running and ready.',
+  },
+  steps: ({ Deployed, Bootstrapped, ...earlierSteps }, { container }) => ({
+    ...earlierSteps,
+    OVNSynced: {
+      description: 'The OVN northbound database is synchronized with the Neutron database.',
+      dependsOn: ['database', 'network'],
+      resources: [
+        ovnDatabaseSyncJob<Spec>((scope) =>
+          container(scope, 'ovn-sync', ['neutron-ovn-db-sync-util', '--ovn-neutron_sync_mode=repair']),
+        ),
+      ],
+    },
+    Deployed: { ...Deployed, resources: Deployed.resources.map(inUpgradeOrder) },
+    Bootstrapped,
+    NodesReady: nodeAgentsStep([inUpgradeOrder(metadataAgentResource)], 'network'),
+  }),
+  onDataAccepted: resyncOvnOnDataAccepted,
+  status: (scope) => ({ nodes: toNodesStatus(countReadyNodes(scope, metadataAgentResource)) }),
+  controlPlane: {
+    isRequired: true,
+    upgradeAfter: ['Placement'],
+    calls: ['compute', 'placement'],
+    managedFields: {
+      mechanism: ({ cr }) => cr.spec.networkBackend,
+      novaMetadataHost: (scope) => `${managedResourceName(scope, 'nova-metadata')}.${scope.namespace}.svc`,
+    },
+    sectionFields: {
+      ovnRef: fields.ovnRef
+        .unwrap()
+        .optional()
+        .describe(
+          'Name of an OVNNetwork resource that you created separately in the same namespace. Neutron uses that OVN deployment. Set either this field or spec.ovnNetwork, but not both.',
+        ),
+    },
+  },
+});
 
 function checkOvnAddresses(scope: RenderContext<Spec>): UndeterminedState | undefined {
   const { northboundDBAddresses, southboundDBAddresses } = getOvnConnectionInfo(scope);
@@ -357,59 +200,48 @@ function checkOvnAddresses(scope: RenderContext<Spec>): UndeterminedState | unde
   return { unknown: { reason: 'DependencyNotReady', message, involvedObject: { kind, name } } };
 }
 
-function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
-  const database = getServiceDatabase(scope);
-  const { extraConfig: extra, tunnelType } = scope.cr.spec;
+function neutronSections(scope: RenderContext<Spec>): IniSections {
   const clientOptions = {
-    ...keystoneAuthOptions(scope, catalogEntry.name),
+    ...keystoneAuthOptions(scope, 'neutron'),
     ...apiCallTimeoutOptions(scope, 15),
     endpoint_type: 'internal',
   };
   return {
-    'neutron.conf': renderOsloConfig('neutron.conf', extra, {
-      DEFAULT: {
-        use_stderr: true,
-        core_plugin: 'ml2',
-        service_plugins: 'ovn-router',
-        state_path: '/tmp',
-        // With the OVN driver, no Neutron agent uses RPC.
-        rpc_workers: 0,
-        rpc_state_report_workers: 0,
-        notify_nova_on_port_status_changes: true,
-        notify_nova_on_port_data_changes: true,
-        transport_url: messagingTransportUrl(scope),
-      },
-      database: databaseConfigSection(database),
-      // Neutron calls Nova and Placement with its own service user, so it does not have to wait until their users
-      // exist.
-      nova: clientOptions,
-      placement: clientOptions,
-      cache: cacheConfigSection(scope),
-      keystone_authtoken: keystoneAuthtokenSection(scope, catalogEntry.name, catalogEntry.type),
-      ...messagingConfigSections(scope),
-      ...commonOsloSections,
-    }),
-    'ml2_conf.ini': renderOsloConfig('ml2_conf.ini', extra, {
-      ml2: {
-        type_drivers: `flat,vlan,${tunnelType}`,
-        tenant_network_types: tunnelType,
-        mechanism_drivers: 'ovn',
-        extension_drivers: 'port_security',
-      },
-      ml2_type_flat: { flat_networks: 'physnet1' },
-      ml2_type_vlan: { network_vlan_ranges: 'physnet1' },
-      // OVN's Geneve header is larger than Neutron's default `max_header_size`.
-      ml2_type_geneve: { vni_ranges: '1:65536', max_header_size: 38 },
-      ovn: {
-        ...ovnConfigSection(getOvnConnectionInfo(scope), 'nb', 'sb'),
-        ovn_metadata_enabled: true,
-        ...clusterClientTimeouts(scope, 'network'),
-      },
-    }),
-    ...ovnClientCertificateFiles(getOvnConnectionInfo(scope)),
-    ...metadataAgentConfigFiles(scope),
-    ...uwsgiConfigFiles(scope, { module: 'neutron.wsgi.api:application', port, conf: configPath, startTime: true }),
-    ...catalogJobFiles(scope, catalogEntry),
-    ...databaseSqlFiles(database),
+    DEFAULT: {
+      core_plugin: 'ml2',
+      service_plugins: 'ovn-router',
+      state_path: '/tmp',
+      // With the OVN driver, no Neutron agent uses RPC.
+      rpc_workers: 0,
+      rpc_state_report_workers: 0,
+      notify_nova_on_port_status_changes: true,
+      notify_nova_on_port_data_changes: true,
+    },
+    // Neutron calls Nova and Placement with its own service user, so it does not have to wait until their users
+    // exist.
+    nova: clientOptions,
+    placement: clientOptions,
+    cache: cacheConfigSection(scope),
+  };
+}
+
+function ml2Sections(scope: RenderContext<Spec>): IniSections {
+  const { tunnelType } = scope.cr.spec;
+  return {
+    ml2: {
+      type_drivers: `flat,vlan,${tunnelType}`,
+      tenant_network_types: tunnelType,
+      mechanism_drivers: 'ovn',
+      extension_drivers: 'port_security',
+    },
+    ml2_type_flat: { flat_networks: 'physnet1' },
+    ml2_type_vlan: { network_vlan_ranges: 'physnet1' },
+    // OVN's Geneve header is larger than Neutron's default `max_header_size`.
+    ml2_type_geneve: { vni_ranges: '1:65536', max_header_size: 38 },
+    ovn: {
+      ...ovnConfigSection(getOvnConnectionInfo(scope), 'nb', 'sb'),
+      ovn_metadata_enabled: true,
+      ...clusterClientTimeouts(scope, 'network'),
+    },
   };
 }

@@ -1,28 +1,29 @@
-import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { asset } from '../../engine/asset.ts';
+import type { FileTemplates } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { IniSections, SecretTemplate } from '../../engine/secret-template.ts';
-import { databaseSqlFiles, getServiceDatabase } from '../../openstack/database.ts';
-import { deregisterComputeHostsScript } from './host-jobs.ts';
-import { computeNodeConfigFiles, libvirtConfigSections, type ComputeNodeSpec } from './compute-node.ts';
-import { uwsgiConfigFiles } from '../../openstack/uwsgi.ts';
-import { apiCallTimeoutOptions } from '../../openstack/timeouts.ts';
-import { dependencyApiRef, neutronApiUrl, type ApiEndpointSpec } from '../../openstack/api.ts';
-import { apiCAFileOption } from '../../tls/api-tls.ts';
-import { opensslErrorWorkaroundFiles } from './openssl-workaround.ts';
-import { type CatalogEntry, catalogJobFiles } from '../../openstack/catalog.ts';
-import { proxyVncConfigSection, computeVncConfigSection } from './consoles.ts';
-import { keystoneAuthtokenSection, keystoneAuthOptions, getKeystoneRegion } from '../../openstack/identity.ts';
-import { fakeChassisCertificateFiles } from './fake-chassis.ts';
-import { messagingConfigSections, type MessagingSpec, messagingTransportUrl } from '../../openstack/messaging.ts';
+import { dependencyApiRef, type ApiEndpointSpec } from '../../openstack/api.ts';
+import { getServiceDatabase } from '../../openstack/database.ts';
+import { getKeystoneRegion, keystoneAuthOptions, keystoneAuthtokenSection } from '../../openstack/identity.ts';
+import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } from '../../openstack/messaging.ts';
 import { metadataProxySecret } from '../../openstack/metadata-secret.ts';
 import {
   cacheConfigSection,
   commonOsloSections,
   databaseConfigSection,
-  type ExtraConfigEntry,
   renderOsloConfig,
+  type ExtraConfigEntry,
 } from '../../openstack/oslo-config.ts';
+import { apiCallTimeoutOptions } from '../../openstack/timeouts.ts';
+import { uwsgiConfigFiles } from '../../openstack/uwsgi.ts';
+import { apiCAFileOption } from '../../tls/api-tls.ts';
+import { neutronApiUrl } from '../neutron/api-url.ts';
+import { novaBrokerAccess } from './broker-access.ts';
+import { computeNodeConfigFiles, libvirtConfigSections, type ComputeNodeSpec } from './compute-node.ts';
+import { computeVncConfigSection, proxyVncConfigSection } from './consoles.ts';
+import { fakeChassisCertificateFiles } from './fake-chassis.ts';
+import { deregisterComputeHostsScript } from './host-jobs.ts';
+import { opensslErrorWorkaroundFiles } from './openssl-workaround.ts';
 
 /** The fields of the Nova spec that the configuration files depend on. */
 interface NovaConfigSpec extends MessagingSpec, ComputeNodeSpec, ApiEndpointSpec {
@@ -35,6 +36,8 @@ export const novaConfigPath = '/etc/nova/nova.conf';
 export const novaApiPorts = { api: 8774, metadata: 8775 };
 const databases = { api: 'nova_api', cell0: 'nova_cell0', cell: 'nova' };
 export const novaDatabaseNames = [databases.api, databases.cell, databases.cell0];
+
+const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
 
 /** The programs of Nova's Jobs, by their key in the `-config` Secret. */
 const jobScripts: FileTemplates = {
@@ -80,11 +83,8 @@ function disabledServiceSections(): IniSections {
   };
 }
 
-/** Returns all files that Nova's services and Jobs read from the `-config` Secret. */
-export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(
-  scope: RenderContext<Spec>,
-  entry: CatalogEntry<Spec>,
-): FileTemplates {
+/** Returns the files that Nova's services and `nova-manage` Jobs read from the `-config` Secret. */
+export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: RenderContext<Spec>): FileTemplates {
   const database = getServiceDatabase(scope, novaDatabaseNames);
   const actualDatabaseName = (name: string): string => database.names[novaDatabaseNames.indexOf(name)] ?? name;
   const { extraConfig: extra, virtType } = scope.cr.spec;
@@ -97,7 +97,7 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(
       encoding: 'ini',
     },
   ];
-  const authOptions = { ...keystoneAuthOptions(scope, entry.name), ...apiCallTimeoutOptions(scope, 15) };
+  const authOptions = { ...keystoneAuthOptions(scope, 'nova'), ...apiCallTimeoutOptions(scope, 15) };
   const internalInterface = { valid_interfaces: 'internal' };
   const neutronOptions = { ...authOptions, ...internalInterface, ...pinnedNeutronEndpoint(scope) };
   const sharedSections: IniSections = {
@@ -115,14 +115,18 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(
     ...messagingConfigSections(scope),
     ...commonOsloSections,
   };
-  const defaultSection = { use_stderr: true, state_path: '/var/lib/nova', transport_url: messagingTransportUrl(scope) };
+  const defaultSection = {
+    use_stderr: true,
+    state_path: '/var/lib/nova',
+    transport_url: messagingTransportUrl(scope, novaBrokerAccess),
+  };
   return {
     'nova.conf': renderOsloConfig('nova.conf', extra, {
       DEFAULT: defaultSection,
       api_database: databaseConfigSection(database, actualDatabaseName(databases.api)),
       database: databaseConfigSection(database, actualDatabaseName(databases.cell)),
       cache: cacheConfigSection(scope),
-      keystone_authtoken: keystoneAuthtokenSection(scope, entry.name, entry.type),
+      keystone_authtoken: keystoneAuthtokenSection(scope, 'nova', 'compute'),
       neutron: { ...neutronOptions, service_metadata_proxy: true, metadata_proxy_shared_secret: metadataSecret },
       wsgi: { api_paste_config: '/etc/nova/api-paste.ini' },
       // Periodic discovery is disabled, because the `-discover-hosts` Job maps new compute hosts.
@@ -135,7 +139,7 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(
     'nova-compute.conf': renderOsloConfig('nova.conf', extra, {
       DEFAULT: {
         ...defaultSection,
-        transport_url: messagingTransportUrl(scope, 'compute'),
+        transport_url: messagingTransportUrl(scope, novaBrokerAccess, 'compute'),
         compute_driver: virtType === 'fake' ? 'fake.FakeDriverWithoutFakeNodes' : 'libvirt.LibvirtDriver',
       },
       ...(virtType === 'fake' ? {} : libvirtConfigSections(virtType)),
@@ -149,17 +153,25 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(
     ...(virtType === 'fake' ? fakeChassisCertificateFiles(scope) : computeNodeConfigFiles(scope)),
     ...uwsgiConfigFiles(
       scope,
-      { module: 'nova.wsgi.osapi_compute:application', port: novaApiPorts.api, conf: novaConfigPath },
+      {
+        module: 'nova.wsgi.osapi_compute:application',
+        port: novaApiPorts.api,
+        conf: novaConfigPath,
+        preload: loadPolicyScript,
+      },
       novaUwsgiFileName('api'),
     ),
     ...uwsgiConfigFiles(
       scope,
-      { module: 'nova.wsgi.metadata:application', port: novaApiPorts.metadata, conf: novaConfigPath },
+      {
+        module: 'nova.wsgi.metadata:application',
+        port: novaApiPorts.metadata,
+        conf: novaConfigPath,
+        preload: loadPolicyScript,
+      },
       novaUwsgiFileName('metadata'),
     ),
     ...jobScripts,
     ...opensslErrorWorkaroundFiles,
-    ...catalogJobFiles(scope, entry),
-    ...databaseSqlFiles(database),
   };
 }

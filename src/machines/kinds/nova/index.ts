@@ -1,84 +1,62 @@
-import type { z } from 'zod';
-import { jobOutputPatterns } from '../../engine/job-outputs.ts';
-import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
-import { defineKind } from '../../engine/kind.ts';
 import { tlsPort } from '../../engine/ingress-rules.ts';
+import { jobOutputPatterns } from '../../engine/job-outputs.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { applicationCredential } from '../../openstack/credentials/application-credential.ts';
-import { rabbitmqUserCredential, rabbitmqUserRemovalJob } from '../../openstack/credentials/rabbitmq-user.ts';
-import {
-  withGrantJobs,
-  revokeJobs,
-  credentialSecret,
-  type RotatableCredential,
-} from '../../openstack/credentials/credential.ts';
-import { consoleProxyContainer, consoleCertificateSecrets, consoleProxyService, noVncProxyPort } from './consoles.ts';
-import { novaValidationRules, novaSpecSchema as spec, novaStatusSchema } from './spec.ts';
-import {
-  checkpointPatchForAcceptedData,
-  databaseJobMutex,
-  verifyDatabaseDataID,
-  databasePasswordSecrets,
-} from '../../openstack/database.ts';
-import { configSecret, configSourceDigest } from '../../openstack/config-secret.ts';
-import { perReplicaVolumes } from '../../resources/volume.ts';
+import { apiService } from '../../openstack/api.ts';
+import { configSourceDigest } from '../../openstack/config-secret.ts';
+import { revokeJobs, withGrantJobs } from '../../openstack/credentials/credential.ts';
+import { databaseJobMutex, verifyDatabaseDataID } from '../../openstack/database.ts';
+import { defineServiceKind, type ServiceSpec } from '../../openstack/define-service-kind.ts';
+import { castellanOptions } from '../../openstack/forbidden-options.ts';
+import { relatedServiceImage } from '../../openstack/images.ts';
+import { messagingProbePorts } from '../../openstack/messaging.ts';
 import { countReadyNodes, nodeAvailabilityCondition, toNodesStatus } from '../../openstack/node-availability.ts';
-import { findComputesWithoutNetwork } from './network-label.ts';
-import { computeHostJobs } from './host-jobs.ts';
-import {
-  listReadyComputeHosts,
-  computeNodeDaemonSet,
-  listNodesWithComputePod,
-  hasComputePodOnEveryNode,
-} from './compute-node.ts';
-import { apiEndpointColumn, buildApiStatus, ownServiceUrl } from '../../openstack/api.ts';
-import { onKeystoneDataReplaced, type CatalogEntry } from '../../openstack/catalog.ts';
-import { apiCertificateResources, certificateExpiryConditions } from '../../tls/api-certificate.ts';
-import { apiPortsForTlsMode } from '../../tls/api-tls.ts';
-import { checkKeystoneExists, servicePasswordSecret } from '../../openstack/identity.ts';
-import { messagingProbePorts, externalMessageQueueSecret, messagingDependency } from '../../openstack/messaging.ts';
-import {
-  cell0DatabaseName,
-  novaConfigPath,
-  novaDatabaseNames,
-  renderNovaConfigFiles,
-  novaApiPorts,
-  novaUwsgiFileName,
-} from './config.ts';
-import {
-  computeVersionCheckJob,
-  hasRunLaterRelease,
-  onlineDataMigrationResources,
-  rpcPinEnv,
-  checkPreviousUpgradeFinished,
-  upgradedAfter,
-  withReleaseRecorded,
-  novaUpgradeCheckScript,
-} from './upgrade.ts';
-import { checkFakeChassisAddress, withFakeChassisSidecar } from './fake-chassis.ts';
-import {
-  catalogRegistrationStep,
-  serviceCleanUpJobs,
-  databaseCreationStep,
-  schemaMigrationStep,
-} from '../../openstack/steps.ts';
-import { optionalResource } from '../../resources/optional-resource.ts';
-import { ingressNetworkPolicy } from '../../resources/network-policy.ts';
-import { podDisruptionBudget } from '../../resources/pdb.ts';
+import { desiredRelease } from '../../openstack/releases.ts';
+import { configFileMounts, kollaVenvBinary, tcpConnectedProbes } from '../../openstack/service-container.ts';
+import { uwsgiContainerOptions } from '../../openstack/uwsgi.ts';
 import { jobResource } from '../../resources/job.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
+import { podDisruptionBudget } from '../../resources/pdb.ts';
 import { restrictedPodSpec, type ContainerMount, type ContainerOptions } from '../../resources/pod-spec.ts';
 import { listComponentPods } from '../../resources/pods.ts';
-import { kollaVenvBinary, configFileMounts, tcpConnectedProbes } from '../../openstack/service-container.ts';
 import { serviceResource } from '../../resources/service.ts';
-import { uwsgiContainerOptions } from '../../openstack/uwsgi.ts';
 import { statefulSetResource } from '../../resources/stateful-set.ts';
+import { perReplicaVolumes } from '../../resources/volume.ts';
 import { deploymentResource } from '../../resources/workload.ts';
+import { novaBrokerAccess } from './broker-access.ts';
+import {
+  computeNodeDaemonSet,
+  hasComputePodOnEveryNode,
+  listNodesWithComputePod,
+  listReadyComputeHosts,
+} from './compute-node.ts';
+import {
+  cell0DatabaseName,
+  novaApiPorts,
+  novaConfigPath,
+  novaDatabaseNames,
+  novaUwsgiFileName,
+  renderNovaConfigFiles,
+} from './config.ts';
+import { consoleCertificateSecrets, consoleProxyContainer, consoleProxyService, noVncProxyPort } from './consoles.ts';
+import { checkFakeChassisAddress, withFakeChassisSidecar } from './fake-chassis.ts';
+import { computeHostJobs } from './host-jobs.ts';
+import { findComputesWithoutNetwork } from './network-label.ts';
 import { opensslErrorWorkaround } from './openssl-workaround.ts';
-import { commonServiceDependencies } from '../../openstack/spec-fields.ts';
-import { relatedServiceImage } from '../../openstack/images.ts';
-import { servicePodDefaults } from '../../openstack/timeouts.ts';
+import { novaOptions } from './restricted-options.ts';
+import { novaFields, novaStatusFields, novaValidationRules } from './spec.ts';
+import {
+  checkPreviousUpgradeFinished,
+  computeVersionCheckJob,
+  hasRunLaterRelease,
+  novaUpgradeCheckScript,
+  onlineDataMigrationResources,
+  rpcPinEnv,
+  upgradedAfter,
+  withReleaseRecorded,
+} from './upgrade.ts';
 
-type Spec = z.output<typeof spec>;
+type Spec = ServiceSpec<typeof novaFields>;
 
 const serviceUid = 42436;
 
@@ -91,15 +69,11 @@ const controlServiceImages = {
   novncproxy: 'nova-novncproxy',
 } as const;
 
+/** The releases whose WSGI modules apply eventlet's patches by default. Source: `nova/api/openstack/__init__.py`. */
+const eventletReleases = ['2025.1', '2025.2'];
+
 const novaImage = (scope: RenderContext<Spec>, name: string): string => relatedServiceImage(scope, 'nova-api', name);
 const image = (scope: RenderContext<Spec>): string => novaImage(scope, 'nova-api');
-
-const catalogEntry: CatalogEntry<Spec> = {
-  type: 'compute',
-  name: 'nova',
-  roles: ['admin', 'service'],
-  url: internalEndpoint,
-};
 
 const cellSetupJob: ManagedResource<Spec> = jobResource<Spec>({
   id: 'cell-setup',
@@ -119,7 +93,7 @@ const fakeComputes: ManagedResource<Spec> = statefulSetResource<Spec>({
   image: (scope) => novaImage(scope, 'nova-compute'),
   storage: () => ({ size: '1Gi' }),
   isAuxiliary: true,
-  config: (scope) => configSourceDigest(scope, renderConfigFiles, 'nova-compute.conf'),
+  config: (scope) => configSourceDigest(scope, renderNovaConfigFiles, 'nova-compute.conf'),
   pod: (scope) => {
     const baseContainer = { image: novaImage(scope, 'nova-compute'), user: serviceUid };
     const pod = restrictedPodSpec(scope, {
@@ -137,7 +111,7 @@ const fakeComputes: ManagedResource<Spec> = statefulSetResource<Spec>({
 });
 
 const libvirtComputes: ManagedResource<Spec> = computeNodeDaemonSet<Spec>({
-  files: renderConfigFiles,
+  files: renderNovaConfigFiles,
   ports: messagingProbePorts,
 });
 
@@ -174,153 +148,121 @@ const upgradeOptions = {
   container: (scope: RenderContext<Spec>) => ({ image: image(scope), user: serviceUid, mounts: serviceMounts(scope) }),
 };
 
-const credentials: readonly RotatableCredential<Spec>[] = [
-  applicationCredential,
-  rabbitmqUserCredential('service', 'compute'),
-];
-
 /** The Nova kind. Nova is the OpenStack Compute service, which schedules instances and runs them on compute nodes. */
-export const nova = defineKind(
-  {
-    kind: 'Nova',
-    plural: 'novas',
-    description: 'Nova deploys the OpenStack Compute service, which schedules and runs instances on compute nodes.',
-    spec,
-    status: novaStatusSchema,
-    columns: [{ name: 'Compute-Nodes', jsonPath: '.status.computes' }, apiEndpointColumn],
+export const nova = defineServiceKind({
+  kind: 'Nova',
+  description: 'Nova deploys the OpenStack Compute service, which schedules and runs instances on compute nodes.',
+  image: 'nova-api',
+  uid: serviceUid,
+  catalog: { type: 'compute', roles: ['admin', 'service'], path: '/v2.1' },
+  fields: novaFields,
+  crd: {
+    status: novaStatusFields,
+    columns: [{ name: 'Compute-Nodes', jsonPath: '.status.computes' }],
     rules: novaValidationRules,
   },
-  {
-    version: 1,
-    podDefaults: servicePodDefaults,
-    scaleTarget: 'api',
-    api: { port: novaApiPorts.api },
-    checkpointSecret: 'db-password',
-    dependencies: {
-      ...commonServiceDependencies,
-      messaging: messagingDependency,
-      placement: { kind: 'Placement', ref: (cr: Spec) => cr.placementRef },
-      images: { kind: 'Glance', ref: (cr: Spec) => cr.glanceRef },
-      network: { kind: 'Neutron', ref: (cr: Spec) => cr.neutronRef },
-    },
-    allowFrom: {
-      publicPorts: [novaApiPorts.api, tlsPort(novaApiPorts.api), noVncProxyPort],
-      nodes: [novaApiPorts.metadata, tlsPort(novaApiPorts.metadata)],
-    },
-    steps: {
-      SecretsReady: {
-        description: 'The Secrets that contain the passwords and configuration files of the service exist.',
-        resources: [
-          ingressNetworkPolicy<Spec>(),
-          ...databasePasswordSecrets<Spec>(),
-          externalMessageQueueSecret<Spec>(),
-          servicePasswordSecret<Spec>(),
-          ...credentials.map(credentialSecret),
-          ...consoleCertificateSecrets,
-          ...apiCertificateResources('api', 'metadata', 'novncproxy'),
-          configSecret<Spec>({
-            id: 'config',
-            files: renderConfigFiles,
-            blocker: (scope) =>
-              checkKeystoneExists(scope) ??
-              (scope.cr.spec.virtType === 'fake' ? checkFakeChassisAddress(scope) : undefined),
-          }),
-        ],
-      },
-      DBCreated: databaseCreationStep<Spec>(novaDatabaseNames),
-      DBSynced: schemaMigrationStep<Spec>({
-        image,
-        baseNames: novaDatabaseNames,
-        statusCommand: () => [
-          kollaVenvBinary('python3'),
-          '-c',
-          novaUpgradeCheckScript,
-          kollaVenvBinary('nova-status'),
-          '--config-file',
-          novaConfigPath,
-        ],
-        upgradeBlocker: checkPreviousUpgradeFinished,
-        hasRunLaterRelease,
-        container: (scope) =>
-          novaManageContainer(scope, 'db-sync', 'migrate_schemas.sh', { CELL0_DATABASE: cell0DatabaseName(scope) }),
-        rollbackGuardImages: (scope) =>
-          Object.fromEntries(Object.entries(controlServiceImages).map(([id, name]) => [id, novaImage(scope, name)])),
-      }),
-      CellReady: {
-        description:
-          'The Nova cell (a group of compute hosts that share a database and a message queue) is registered in the Nova API database.',
-        dependsOn: ['database'],
-        resources: [cellSetupJob],
-      },
-      Deployed: {
-        description: 'The Nova APIs, the scheduler and the conductor are running and ready.',
-        dependsOn: ['database', 'cache', 'identity', 'messaging'],
-        resources: [
-          serviceResource<Spec>({
-            id: 'api-service',
-            suffix: 'api',
-            workloadId: 'api',
-            ports: ({ cr }) => apiPortsForTlsMode(cr.spec, novaApiPorts.api),
-          }),
-          serviceResource<Spec>({
-            id: 'metadata-service',
-            suffix: 'metadata',
-            workloadId: 'metadata',
-            ports: ({ cr }) => apiPortsForTlsMode(cr.spec, novaApiPorts.metadata),
-          }),
-          consoleProxyService,
-          ...Object.keys(controlServiceImages).map((of) =>
-            podDisruptionBudget<Spec>({ workloadId: of, replicas: (cr) => cr.replicas }),
-          ),
-          ...withGrantJobs(credentials, controlServiceWorkloads),
-        ],
-      },
-      Bootstrapped: catalogRegistrationStep<Spec>(catalogEntry),
-      ComputesReady: {
-        description: 'All compute hosts are mapped to the Nova cell, and the online data migrations have completed.',
-        dependsOn: ['database', 'identity', 'messaging', 'placement'],
-        resources: [
-          ...onlineDataMigrationResources<Spec>(upgradeOptions),
-          serviceResource<Spec>({
-            id: 'compute-service',
-            suffix: 'compute',
-            workloadId: 'compute',
-            ports: { none: 8888 },
-            headless: true,
-          }),
-          ...computeWorkloads,
-          perReplicaVolumes<Spec>({
-            id: 'compute-data',
-            component: 'compute',
-            statefulSetName: (scope) => managedResourceName(scope, 'compute'),
-            replicas: fakeComputeReplicas,
-            storage: () => ({ size: '1Gi' }),
-          }),
-          ...computeHostJobs<Spec>({
-            computes: activeComputes,
-            desiredHosts: desiredComputeHosts,
-            presentHosts: presentComputeHosts,
-            isComplete: areAllComputesReady,
-            buildContainer: novaManageContainer,
-            apiUrl: internalEndpoint,
-          }),
-          computeVersionCheckJob<Spec>(upgradeOptions),
-          ...revokeJobs(credentials, [...controlServiceWorkloads, ...computeWorkloads]),
-        ],
-      },
-    },
-    cleanUp: [...serviceCleanUpJobs<Spec>(), rabbitmqUserRemovalJob()],
-    onDataReplaced: [checkpointPatchForAcceptedData, onKeystoneDataReplaced],
-    conditions: (scope) => [computesAvailableCondition(scope), ...certificateExpiryConditions(scope)],
-    status: (scope) => ({
-      ...computeStatus(scope),
-      ...buildApiStatus(scope, internalEndpoint(scope)),
-      ...(scope.checkpoint.jobOutputs['cell-setup'] === undefined
-        ? {}
-        : { cellUUID: scope.checkpoint.jobOutputs['cell-setup'] }),
-    }),
+  dependencies: {
+    placement: { kind: 'Placement', ref: (cr) => cr.placementRef },
+    images: { kind: 'Glance', ref: (cr) => cr.glanceRef },
+    network: { kind: 'Neutron', ref: (cr) => cr.neutronRef },
   },
-);
+  allowFrom: {
+    publicPorts: [novaApiPorts.api, tlsPort(novaApiPorts.api), noVncProxyPort],
+    nodes: [novaApiPorts.metadata, tlsPort(novaApiPorts.metadata)],
+  },
+  messaging: novaBrokerAccess,
+  api: { port: novaApiPorts.api, otherServices: ['metadata', 'novncproxy'] },
+  secrets: consoleCertificateSecrets,
+  files: renderNovaConfigFiles,
+  configFileNames: ['nova.conf'],
+  configBlocker: (scope) => (usesFakeDriver(scope) ? checkFakeChassisAddress(scope) : undefined),
+  restrictedOptions: [novaOptions, castellanOptions],
+  migration: {
+    rollback: 'until-first-pod',
+    image,
+    baseNames: novaDatabaseNames,
+    statusCommand: () => [
+      kollaVenvBinary('python3'),
+      '-c',
+      novaUpgradeCheckScript,
+      kollaVenvBinary('nova-status'),
+      '--config-file',
+      novaConfigPath,
+    ],
+    upgradeBlocker: checkPreviousUpgradeFinished,
+    hasRunLaterRelease,
+    container: (scope) =>
+      novaManageContainer(scope, 'db-sync', 'migrate_schemas.sh', { CELL0_DATABASE: cell0DatabaseName(scope) }),
+    rollbackGuardImages: (scope) =>
+      Object.fromEntries(Object.entries(controlServiceImages).map(([id, name]) => [id, novaImage(scope, name)])),
+  },
+  workloads: ({ credentials }) => [
+    apiService<Spec>('api', novaApiPorts.api),
+    apiService<Spec>('metadata', novaApiPorts.metadata),
+    consoleProxyService,
+    ...Object.keys(controlServiceImages).map((of) =>
+      podDisruptionBudget<Spec>({ workloadId: of, replicas: (cr) => cr.replicas }),
+    ),
+    ...withGrantJobs(credentials, controlServiceWorkloads),
+  ],
+  stepDescriptions: { Deployed: 'The Nova APIs, the scheduler and the conductor are running and ready.' },
+  steps: ({ Deployed, Bootstrapped, ...earlierSteps }, { url, credentials }) => ({
+    ...earlierSteps,
+    CellReady: {
+      description:
+        'The Nova cell (a group of compute hosts that share a database and a message queue) is registered in the Nova API database.',
+      dependsOn: ['database'],
+      resources: [cellSetupJob],
+    },
+    Deployed,
+    Bootstrapped,
+    ComputesReady: {
+      description: 'All compute hosts are mapped to the Nova cell, and the online data migrations have completed.',
+      dependsOn: ['database', 'identity', 'messaging', 'placement'],
+      resources: [
+        ...onlineDataMigrationResources<Spec>(upgradeOptions),
+        serviceResource<Spec>({
+          id: 'compute-service',
+          suffix: 'compute',
+          workloadId: 'compute',
+          ports: { none: 8888 },
+          headless: true,
+        }),
+        ...computeWorkloads,
+        perReplicaVolumes<Spec>({
+          id: 'compute-data',
+          component: 'compute',
+          statefulSetName: (scope) => managedResourceName(scope, 'compute'),
+          replicas: fakeComputeReplicas,
+          storage: () => ({ size: '1Gi' }),
+        }),
+        ...computeHostJobs<Spec>({
+          computes: activeComputes,
+          desiredHosts: desiredComputeHosts,
+          presentHosts: presentComputeHosts,
+          isComplete: areAllComputesReady,
+          buildContainer: novaManageContainer,
+          apiUrl: url,
+        }),
+        computeVersionCheckJob<Spec>(upgradeOptions),
+        ...revokeJobs(credentials, [...controlServiceWorkloads, ...computeWorkloads]),
+      ],
+    },
+  }),
+  conditions: (scope) => [computesAvailableCondition(scope)],
+  status: (scope) => ({
+    ...computeStatus(scope),
+    ...(scope.checkpoint.jobOutputs['cell-setup'] === undefined
+      ? {}
+      : { cellUUID: scope.checkpoint.jobOutputs['cell-setup'] }),
+  }),
+  controlPlane: {
+    isRequired: true,
+    // Nova does not find Neutron in the catalog. See `pinnedNeutronEndpoint`.
+    calls: ['placement', 'image', 'key-manager'],
+    managedFields: { ephemeralStorage: () => undefined },
+  },
+});
 
 const computesAvailableCondition = nodeAvailabilityCondition<Spec>({
   type: 'ComputesAvailable',
@@ -340,10 +282,6 @@ function computeStatus(scope: RenderContext<Spec>) {
     computes: `${count.ready}/${count.total}`,
     ...(usesFakeDriver(scope) ? {} : { nodes: toNodesStatus(count) }),
   };
-}
-
-function internalEndpoint(scope: RenderContext<Spec>): string {
-  return `${ownServiceUrl(scope, 'api', novaApiPorts.api)}/v2.1`;
 }
 
 function fakeComputeReplicas(cr: Spec): number {
@@ -421,7 +359,7 @@ function controlServiceDeployment(
     replicas: (cr) => cr.replicas,
     image: (scope) => novaImage(scope, controlServiceImages[id]),
     ...(id === 'novncproxy' ? { isAuxiliary: true } : {}),
-    config: (scope) => configSourceDigest(scope, renderConfigFiles, 'nova.conf', ...extraConfigFiles),
+    config: (scope) => configSourceDigest(scope, renderNovaConfigFiles, 'nova.conf', ...extraConfigFiles),
     pod: (scope) => {
       const container = buildContainer(scope);
       return restrictedPodSpec(scope, {
@@ -471,6 +409,7 @@ function apiDeployment(id: 'api' | 'metadata', port: number): ManagedResource<Sp
       port,
       healthPaths: { startupPath: '/' },
       ini: novaUwsgiFileName(id),
+      isEventlet: eventletReleases.includes(desiredRelease(scope)),
     });
     // Only the compute API gets the larger CPU request of a highly available control plane.
     const { cpu: _, ...withoutCpu } = server.requests ?? {};
@@ -481,8 +420,4 @@ function apiDeployment(id: 'api' | 'metadata', port: number): ManagedResource<Sp
     };
   };
   return controlServiceDeployment(id, buildContainer, novaUwsgiFileName(id));
-}
-
-function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
-  return renderNovaConfigFiles(scope, catalogEntry);
 }

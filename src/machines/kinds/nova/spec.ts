@@ -1,22 +1,15 @@
 import { z } from 'zod';
 import type { CelValidationRule } from '../../engine/kind.ts';
 import { nodesStatusSchema } from '../../engine/status/nodes.ts';
-import { nodeRolloutField } from '../../openstack/node-rollout.ts';
-import {
-  databaseServiceRules,
-  dependencyRefField,
-  commonServiceFields,
-  patternStringField,
-} from '../../openstack/spec-fields.ts';
-import { apiStatusFields } from '../../openstack/api.ts';
-import { consoleEndpointField } from './consoles.ts';
-import { extraConfigField } from '../../openstack/extra-config.ts';
-import { messagingSpecFields } from '../../openstack/messaging.ts';
 import { imageTagRequiredRules } from '../../openstack/images.ts';
+import { messagingSpecFields } from '../../openstack/messaging.ts';
+import { nodeRolloutField } from '../../openstack/node-rollout.ts';
+import { dependencyRefField } from '../../openstack/spec-fields.ts';
+import { patternStringField } from '../../resources/field-validation.ts';
+import { consoleEndpointField } from './consoles.ts';
 
-/** The schema of a Nova resource's spec. */
-export const novaSpecSchema = z.strictObject({
-  ...commonServiceFields,
+/** The spec fields of Nova, apart from those that all services have. */
+export const novaFields = {
   ...messagingSpecFields,
   placementRef: dependencyRefField('Placement', 'placement'),
   glanceRef: dependencyRefField('Glance', 'glance'),
@@ -50,12 +43,10 @@ export const novaSpecSchema = z.strictObject({
     ),
   nodeRollout: nodeRolloutField,
   consoleEndpoint: consoleEndpointField,
-  extraConfig: extraConfigField(['nova.conf']),
-});
+};
 
-/** The schema of the status fields that are specific to Nova. */
-export const novaStatusSchema = z.object({
-  ...apiStatusFields,
+/** The status fields that are specific to Nova. */
+export const novaStatusFields = {
   cellUUID: z.string().max(36).optional().describe('UUID of the cell in the Nova API database.'),
   computes: z
     .string()
@@ -63,10 +54,9 @@ export const novaStatusSchema = z.object({
     .optional()
     .describe('Number of ready compute nodes and total number of compute nodes, such as 2/3.'),
   nodes: nodesStatusSchema.optional(),
-});
+};
 
 export const novaValidationRules: readonly CelValidationRule[] = [
-  ...databaseServiceRules,
   {
     rule: 'self.cellName == oldSelf.cellName',
     message:

@@ -1,55 +1,33 @@
-import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { asset } from '../../engine/asset.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { observeSkippedCleanup } from '../cleanup.ts';
-import {
-  brokerUserSecretId as id,
-  rabbitmqCredentialsSecretName,
-  hasDedicatedBrokerUser,
-  currentBrokerLogin,
-  rabbitmqManagementTlsPort,
-  brokerUserNamePrefix,
-  brokerVhostName,
-  type MessagingSpec,
-  type BrokerUserRole,
-} from '../messaging.ts';
-import { optionalResource } from '../../resources/optional-resource.ts';
 import { jobResource } from '../../resources/job.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
 import type { ContainerOptions } from '../../resources/pod-spec.ts';
+import { observeSkippedCleanup } from '../cleanup.ts';
+import { dependencyImage } from '../images.ts';
+import {
+  brokerUserNamePrefix,
+  brokerUserSecretId,
+  currentBrokerLogin,
+  hasDedicatedBrokerUser,
+  rabbitmqCredentialsSecretName,
+  rabbitmqManagementTlsPort,
+  type BrokerAccess,
+  type MessagingSpec,
+} from '../messaging.ts';
 import type { RotatableCredential } from './credential.ts';
 import { isLeastPrivilegeEnabled } from './least-privilege.ts';
-import { dependencyImage } from '../images.ts';
 
-const computeQueuePattern = 'nova|reply_.*|compute.*';
-/** Matches the notification queues. The sender of a notification also declares its queue. */
-const notificationQueuePattern = '(versioned_)?notifications\\..*';
-
-/**
- * RabbitMQ permissions of each role in the virtual host of its service. A compute node can consume and reply to
- * messages for compute nodes. It cannot read the conductor and scheduler queues, or bind a queue to their topics. This
- * does not fully isolate a compromised node, because nova-conductor trusts all compute nodes.
- */
-const permissionsByRole: Readonly<Record<BrokerUserRole, object>> = {
-  service: { permissions: { configure: '.*', write: '.*', read: '.*' } },
-  compute: {
-    permissions: {
-      configure: `^(${computeQueuePattern}|${notificationQueuePattern}|scheduler_fanout)$`,
-      write: `^(${computeQueuePattern}|${notificationQueuePattern}|scheduler_fanout|amq\\.default)$`,
-      read: `^(${computeQueuePattern})$`,
-    },
-    'topic-permissions': {
-      exchange: 'nova',
-      write: `^(compute|conductor|${notificationQueuePattern})`,
-      read: `^(compute|${notificationQueuePattern})`,
-    },
-  },
-};
+const id = brokerUserSecretId;
+const serviceRolePermissions = { permissions: { configure: '.*', write: '.*', read: '.*' } };
 
 /** Declares one non-administrative user per role in an operator-managed RabbitMQ. */
-export function rabbitmqUserCredential(...roles: readonly BrokerUserRole[]): RotatableCredential<MessagingSpec> {
+export function rabbitmqUserCredential(access: BrokerAccess): RotatableCredential<MessagingSpec> {
+  const roles = { service: serviceRolePermissions, ...access.restrictedRoles };
   return {
     id,
-    keys: roles.map((role) => `${role}-password`),
+    keys: Object.keys(roles).map((role) => `${role}-password`),
     isEnabled: hasDedicatedBrokerUser,
     issuer: 'messaging',
     blocker: (scope) => {
@@ -64,19 +42,19 @@ export function rabbitmqUserCredential(...roles: readonly BrokerUserRole[]): Rot
       const recordedDataID = scope.checkpoint.jobs[`${id}-grant`]?.['data'] ?? '';
       return { broker: name, data: object?.status?.dataID ?? recordedDataID };
     },
-    container: (scope, verb) => userJobContainer(scope, verb, verb === 'remove' ? [] : roles),
+    container: (scope, verb) => userJobContainer(scope, access, verb, verb === 'remove' ? {} : roles),
   };
 }
 
 /**
  * Declares the `-broker-user-remove` Job, which deletes the service's RabbitMQ users under `deletionPolicy: Delete`.
  */
-export function rabbitmqUserRemovalJob(): ManagedResource<MessagingSpec> {
+export function rabbitmqUserRemovalJob(access: BrokerAccess): ManagedResource<MessagingSpec> {
   const grantJobId = `${id}-grant`;
   const removalJob = jobResource<MessagingSpec>({
     id: `${id}-remove`,
     inputs: ({ cr }) => ({ uid: cr.metadata.uid ?? '' }),
-    container: (scope) => ({ name: 'remove', ...userJobContainer(scope, 'remove', []) }),
+    container: (scope) => ({ name: 'remove', ...userJobContainer(scope, access, 'remove', {}) }),
   });
   const observe = (scope: RenderContext<MessagingSpec>) =>
     observeSkippedCleanup(scope, {
@@ -97,11 +75,15 @@ export function rabbitmqUserRemovalJob(): ManagedResource<MessagingSpec> {
  */
 function userJobContainer(
   scope: RenderContext<MessagingSpec>,
+  { vhost = scope.name }: BrokerAccess,
   verb: string,
-  roles: readonly BrokerUserRole[],
+  roles: Readonly<Record<string, object>>,
 ): Omit<ContainerOptions, 'name'> {
   const broker = scope.dependency('messaging');
-  const logins = roles.map((role) => ({ ...currentBrokerLogin(scope, role), permissions: permissionsByRole[role] }));
+  const logins = Object.entries(roles).map(([role, permissions]) => ({
+    ...currentBrokerLogin(scope, role),
+    permissions,
+  }));
   const mountSecretKey = (secret: string, key: string) => ({ path: `/etc/broker/${key}`, secret, file: key });
   return {
     image: dependencyImage(scope, 'messaging', 'rabbitmq'),
@@ -109,7 +91,7 @@ function userJobContainer(
     command: ['python3', '-c', rabbitmqUserScript, verb],
     env: {
       URL: `https://${broker.name}.${scope.namespace}.svc:${rabbitmqManagementTlsPort}/api`,
-      VHOST: brokerVhostName(scope),
+      VHOST: vhost,
       PREFIX: brokerUserNamePrefix(scope),
       USERS: JSON.stringify(logins),
     },

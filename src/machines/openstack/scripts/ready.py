@@ -1,10 +1,9 @@
 """WSGI application that responds with 204 while the database is reachable, and with 503 otherwise.
 
-uWSGI loads it after the service's application, in the same interpreter. It reads {conf, section, connectTimeoutSeconds}
-from ready.json in the same directory.
+uWSGI loads it after the service's application, in the same interpreter. It reads {conf, section,
+connectTimeoutSeconds, preload} from ready.json in the same directory. `preload` is optional Python source.
 """
 
-import importlib
 import json
 import sys
 from pathlib import Path
@@ -23,19 +22,10 @@ else:
     if service_module not in sys.modules:
         raise ImportError("The WSGI application failed to load. See the previous error.")
 
-# These services load their policy during the first request, without a lock, so a concurrent request can see an
-# incomplete policy and be denied. Neutron and Placement load theirs at startup.
-service = service_module.split(".")[0]
-if service == "keystone":
-    from keystone.common.rbac_enforcer.enforcer import RBACEnforcer
-
-    enforcer = RBACEnforcer()._enforcer
-    enforcer.suppress_deprecation_warnings = True
-    enforcer.load_rules()
-elif service in ("nova", "barbican"):
-    importlib.import_module("nova.policy" if service == "nova" else "barbican.common.policy").init()
-
 settings = json.loads(Path(__file__).with_suffix(".json").read_text(encoding="utf-8"))
+if service_module:
+    exec(settings.get("preload", ""), {})
+
 conf = cfg.ConfigOpts()
 conf.register_opt(cfg.StrOpt("connection", secret=True), settings["section"])
 conf([], default_config_files=[settings["conf"]], default_config_dirs=[])

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { conditionOf, isReady, keystoneStack, createReadyCluster } from '../../../test/support/test-cluster.ts';
-import { Builtin } from '../../kube/object.ts';
-import { recordAt } from '../../sandbox/json.ts';
+import { conditionOf, isReady, keystoneStack, createReadyCluster } from '../../../../test/support/test-cluster.ts';
+import { Builtin } from '../../../kube/object.ts';
+import { recordAt } from '../../../sandbox/json.ts';
 
 async function startBarbican() {
   const cloud = await createReadyCluster([...keystoneStack, ['Barbican', 'barbican']]);

@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
-import { conditionOf } from '../../../test/support/test-cluster.ts';
-import { startClusteredResourceFixture } from '../../../test/support/clustered-resource.ts';
-import { Builtin } from '../../kube/object.ts';
-import { haSpecOverrides } from './availability.ts';
+import { conditionOf } from '../../../../test/support/test-cluster.ts';
+import { startClusteredResourceFixture } from '../../../../test/support/clustered-resource.ts';
+import { Builtin } from '../../../kube/object.ts';
+import { nova } from '../nova/index.ts';
+import { haRolloutOrder, haSpecOverrides } from './ha-rollout.ts';
 
 const kind = 'OpenStackControlPlane';
 
@@ -33,23 +34,24 @@ it('switches the components of a running control plane to HA in order, and stops
   expect(JSON.stringify(cluster.get(Builtin.Deployment, 'c-keystone-api'))).toContain('"cpu":"300m"');
 });
 
+const rollout = haRolloutOrder([nova]);
 const liveComponents = (specs: Record<string, object>) => (name: string) =>
   specs[name] && { apiVersion: '', kind: name, metadata: { name }, spec: specs[name] };
 
 it('does not cluster the database before the services are pinned to Single', () => {
-  expect(haSpecOverrides('MariaDB', {}, liveComponents({ MariaDB: {}, Nova: {} }))).toEqual({});
+  expect(haSpecOverrides(rollout, 'MariaDB', {}, liveComponents({ MariaDB: {}, Nova: {} }))).toEqual({});
   const pinned = liveComponents({ MariaDB: {}, Nova: { availability: 'Single' } });
-  expect(haSpecOverrides('MariaDB', {}, pinned)).toMatchObject({ replicas: 3 });
+  expect(haSpecOverrides(rollout, 'MariaDB', {}, pinned)).toMatchObject({ replicas: 3 });
 });
 
 it('keeps a service in HA mode that has already switched with its database, even if the database is not Ready', () => {
   const components = liveComponents({ MariaDB: { galeraEnabled: true }, Nova: { replicas: 2 } });
-  expect(haSpecOverrides('Nova', {}, components)).toEqual({ availability: 'HA', replicas: 2 });
+  expect(haSpecOverrides(rollout, 'Nova', {}, components)).toEqual({ availability: 'HA', replicas: 2 });
 });
 
 it('keeps the tolerations that the user configured for Memcached', () => {
   const tolerations = [{ key: 'control' }, { key: 'node.kubernetes.io/not-ready' }];
-  expect(haSpecOverrides('Memcached', { tolerations }, liveComponents({}))).toMatchObject({
+  expect(haSpecOverrides(rollout, 'Memcached', { tolerations }, liveComponents({}))).toMatchObject({
     tolerations: [...tolerations, { key: 'node.kubernetes.io/unreachable' }],
   });
 });
@@ -59,10 +61,14 @@ it.each([
   [{ northboundDBReplicas: 1 }, 1],
   [{ northboundDBReplicas: 5 }, 5],
 ])('runs OVN configured as %o with %i northbound members', (componentSpec, northboundDBReplicas) => {
-  expect(haSpecOverrides('OVNNetwork', componentSpec, () => undefined)).toMatchObject({ northboundDBReplicas });
+  expect(haSpecOverrides(rollout, 'OVNNetwork', componentSpec, () => undefined)).toMatchObject({
+    northboundDBReplicas,
+  });
 });
 
 it('a highly available control plane keeps the northdReplicas of its spec', () => {
-  expect(haSpecOverrides('OVNNetwork', { northdReplicas: 3 }, () => undefined)).toMatchObject({ northdReplicas: 3 });
-  expect(haSpecOverrides('OVNNetwork', {}, () => undefined)).toMatchObject({ northdReplicas: 2 });
+  expect(haSpecOverrides(rollout, 'OVNNetwork', { northdReplicas: 3 }, () => undefined)).toMatchObject({
+    northdReplicas: 3,
+  });
+  expect(haSpecOverrides(rollout, 'OVNNetwork', {}, () => undefined)).toMatchObject({ northdReplicas: 2 });
 });

@@ -1,0 +1,5 @@
+"""Loads Barbican's policy before the process accepts requests."""
+
+from barbican.common import policy
+
+policy.init()

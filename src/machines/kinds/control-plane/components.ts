@@ -1,0 +1,158 @@
+import type { KubeObject } from '../../../kube/object.ts';
+import type { KindDefinition } from '../../engine/kind.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { releaseForNewResources, type ImageSpec } from '../../openstack/releases.ts';
+import { isOpenStackService, type OpenStackService } from '../../openstack/service-descriptor.ts';
+import { keystone } from '../keystone/index.ts';
+import { mariadb } from '../mariadb/index.ts';
+import { memcached } from '../memcached.ts';
+import { ovnNetwork } from '../ovn/index.ts';
+import { rabbitmq } from '../rabbitmq/index.ts';
+import { needsPlainHttpPorts } from './backend-tls.ts';
+import { currentComponentRelease, type ControlPlaneComponent } from './component-resource.ts';
+import { haRolloutOrder, haSpecOverrides } from './ha-rollout.ts';
+import type { PublicApi } from './public-endpoints-spec.ts';
+import { publicEndpointSpecFields } from './public-endpoints.ts';
+import { sortCallersFirst } from './service-order.ts';
+import { sectionOf, type ComponentSection, type ControlPlaneSpec } from './spec.ts';
+import { buildServiceTlsSpec } from './tls-migration.ts';
+import { upgradeGate, type UpgradeHold } from './upgrade-gate.ts';
+
+type Scope = RenderContext<ControlPlaneSpec>;
+
+/** The components that are not OpenStack services. They keep the release that they were created with. */
+export const infrastructureComponents: readonly ComponentSection[] = [
+  { kind: mariadb, section: 'mariadb', id: 'mariadb' },
+  { kind: rabbitmq, section: 'rabbitmq', id: 'rabbitmq' },
+  { kind: memcached, section: 'memcached', id: 'memcached' },
+  { kind: ovnNetwork, section: 'ovnNetwork', id: 'ovn', isOptional: true },
+];
+
+/** Returns the infrastructure components, followed by the services. */
+export function listComponentSections(services: readonly OpenStackService[]): readonly ComponentSection[] {
+  const serviceSections = services.map((kind) => {
+    const { name, controlPlane } = kind.service;
+    return { kind, section: name, id: name, isOptional: controlPlane.isRequired !== true };
+  });
+  return [...infrastructureComponents, ...serviceSections];
+}
+
+export function getComponent(scope: Scope, { type }: KindDefinition, id: string): KubeObject | undefined {
+  return scope.lookup.get(type, { namespace: scope.namespace, name: managedResourceName(scope, id) });
+}
+
+/** Returns the OpenStack release that all services must eventually run. */
+export function targetRelease(scope: Scope): string {
+  return (
+    scope.cr.spec.release ??
+    sectionOf(scope.cr.spec, 'keystone')?.release ??
+    currentComponentRelease(scope, { kind: keystone, id: 'keystone' }) ??
+    currentComponentRelease(scope, { kind: mariadb, id: 'mariadb' }) ??
+    releaseForNewResources(scope)
+  );
+}
+
+/**
+ * Defines the components of a control plane. The spec of each combines its section with the fields that the control
+ * plane sets. `services` must be in upgrade order.
+ */
+export function defineComponents(
+  services: readonly OpenStackService[],
+  apis: readonly PublicApi[],
+): readonly ControlPlaneComponent<ControlPlaneSpec>[] {
+  const sections = listComponentSections(services);
+  const haOrder = haRolloutOrder(services);
+  const callersFirst = sortCallersFirst(services);
+
+  const availabilityFields = (scope: Scope, kind: KindDefinition, configured: object): object => {
+    if (scope.cr.spec.availability !== 'HA') return {};
+    return haSpecOverrides(haOrder, kind.type.kind, configured, (name) => {
+      const other = sections.find((component) => component.kind.type.kind === name);
+      return other && getComponent(scope, other.kind, other.id);
+    });
+  };
+  const serviceFields = (scope: Scope, { service }: OpenStackService): object => {
+    const managed = Object.entries(service.controlPlane.managedFields ?? {}).map(([name, get]) => [name, get(scope)]);
+    return {
+      ...buildServiceTlsSpec(scope, service.name, getLiveServices(scope, callersFirst), () =>
+        needsPlainHttpPorts(scope, apis),
+      ),
+      ...publicEndpointSpecFields(scope, apis, service.name),
+      ...Object.fromEntries(managed.filter(([, value]) => value !== undefined)),
+    };
+  };
+
+  return sections.map((component) => {
+    const { kind, id, section, isOptional } = component;
+    const { shape } = kind.declaration.spec;
+    const referencedIds = sections.map((other) => other.id).filter((other) => `${other}Ref` in shape);
+    const getSection = ({ cr }: Scope) =>
+      kind === rabbitmq && !needsRabbitMQ(cr.spec, services) ? undefined : sectionOf(cr.spec, section);
+    return {
+      id,
+      kind,
+      holdReason: (scope) => findUpgradeHold(scope, services, id)?.message,
+      deletionPolicy: (scope) =>
+        getSection(scope) && (getSection(scope)?.deletionPolicy ?? scope.cr.spec.deletionPolicy),
+      spec: (scope) => {
+        const configured = getSection(scope);
+        if (configured === undefined) return undefined;
+        const { deletionPolicy, networkPolicy, leastPrivilege } = scope.cr.spec;
+        return {
+          // Removing the section of an optional service deletes the service. Its data is lost only if the section
+          // itself set `Delete`.
+          deletionPolicy: isOptional && isOpenStackService(kind) ? 'Retain' : deletionPolicy,
+          ...(networkPolicy && { networkPolicy }),
+          ...(leastPrivilege === true && 'leastPrivilege' in shape && { leastPrivilege }),
+          ...Object.fromEntries(referencedIds.map((other) => [`${other}Ref`, managedResourceName(scope, other)])),
+          ...releaseFields(scope, services, component),
+          ...configured,
+          ...availabilityFields(scope, kind, configured),
+          ...(isOpenStackService(kind) && serviceFields(scope, kind)),
+        };
+      },
+    };
+  });
+}
+
+/** Returns the existing custom resources of the services, keyed by component ID in the given order. */
+function getLiveServices(scope: Scope, services: readonly OpenStackService[]): Record<string, KubeObject> {
+  const entries = services.map((kind) => [kind.service.name, getComponent(scope, kind, kind.service.name)]);
+  return Object.fromEntries(entries.filter(([, live]) => live !== undefined));
+}
+
+/** Returns true if an enabled service uses messaging and has no external message queue. */
+function needsRabbitMQ(spec: ControlPlaneSpec, services: readonly OpenStackService[]): boolean {
+  return services.some(({ service }) => {
+    const section = sectionOf(spec, service.name);
+    return service.usesMessaging && section !== undefined && section.messageQueue?.secretName === undefined;
+  });
+}
+
+/**
+ * Returns the reason why a service must not move to the target release yet, or undefined if nothing blocks it. A
+ * service whose section sets its own `release` or `image` is not part of the upgrade order.
+ */
+function findUpgradeHold(scope: Scope, services: readonly OpenStackService[], id: string): UpgradeHold | undefined {
+  const following = services.filter(({ service }) => {
+    const section = sectionOf(scope.cr.spec, service.name);
+    return section !== undefined && section.release === undefined && section.image === undefined;
+  });
+  const position = following.findIndex(({ service }) => service.name === id);
+  const component = following[position] && getComponent(scope, following[position], id);
+  if (component === undefined) return undefined;
+  return upgradeGate(targetRelease(scope), component, () => ({
+    before: Object.values(getLiveServices(scope, following.slice(0, position))),
+    after: Object.values(getLiveServices(scope, following.slice(position + 1))),
+  }));
+}
+
+/** Returns the `release` field for a component's spec. */
+function releaseFields(scope: Scope, services: readonly OpenStackService[], { kind, id }: ComponentSection): ImageSpec {
+  const release = currentComponentRelease(scope, { kind, id });
+  // A recreated component starts at the release that its existing data belongs to.
+  if (getComponent(scope, kind, id) === undefined) return { release: release ?? targetRelease(scope) };
+  if (isOpenStackService(kind))
+    return { release: findUpgradeHold(scope, services, id)?.currentRelease ?? targetRelease(scope) };
+  return release === undefined ? {} : { release };
+}

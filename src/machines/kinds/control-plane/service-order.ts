@@ -1,0 +1,43 @@
+import { identityCatalogType } from '../../openstack/identity.ts';
+import type { OpenStackService } from '../../openstack/service-descriptor.ts';
+
+/**
+ * Returns the services in upgrade order: each after its dependencies and its `upgradeAfter` kinds. Services without
+ * rollback support come as late as possible, so that they do not prevent the rollback of others.
+ *
+ * @throws Error if the constraints form a cycle.
+ */
+export function sortByUpgradeOrder(services: readonly OpenStackService[]): readonly OpenStackService[] {
+  const rank = ({ service }: OpenStackService) =>
+    `${['supported', 'until-first-pod', 'unsupported'].indexOf(service.rollback)} ${service.name}`;
+  return sortTopologically(
+    services.toSorted((a, b) => (rank(a) < rank(b) ? -1 : 1)),
+    ({ type }, { plan, service }) =>
+      Object.values(plan.dependencies ?? {}).some(({ kind }) => kind === type.kind) ||
+      service.controlPlane.upgradeAfter?.includes(type.kind) === true,
+  );
+}
+
+/**
+ * Returns the services in caller-first order. Clients cache the catalog that they receive at authentication, so each
+ * service must restart before a port that it calls is closed.
+ *
+ * @throws Error if services call each other in a cycle.
+ */
+export function sortCallersFirst(inUpgradeOrder: readonly OpenStackService[]): readonly OpenStackService[] {
+  return sortTopologically(inUpgradeOrder.toReversed(), ({ service: caller }, { service: callee }) =>
+    [identityCatalogType, ...(caller.controlPlane.calls ?? [])].includes(callee.catalogType),
+  );
+}
+
+/** Sorts the services by `mustPrecede`, and keeps the given order where it has a choice. */
+function sortTopologically(
+  services: readonly OpenStackService[],
+  mustPrecede: (first: OpenStackService, second: OpenStackService) => boolean,
+): readonly OpenStackService[] {
+  if (services.length === 0) return [];
+  const next = services.find((service) => !services.some((other) => other !== service && mustPrecede(other, service)));
+  if (next === undefined)
+    throw new Error(`the order of ${services.map(({ type }) => type.kind).join(', ')} contains a cycle`);
+  return [next, ...sortTopologically(services.toSpliced(services.indexOf(next), 1), mustPrecede)];
+}

@@ -1,0 +1,155 @@
+import { z } from 'zod';
+import type { KindDefinition } from '../../engine/kind.ts';
+import { clusterEnabledFields } from '../../openstack/availability.ts';
+import { leastPrivilegeField } from '../../openstack/credentials/least-privilege.ts';
+import type { MessagingSpec } from '../../openstack/messaging.ts';
+import { defaultRelease, type ImageSpec } from '../../openstack/releases.ts';
+import { isOpenStackService, type OpenStackService } from '../../openstack/service-descriptor.ts';
+import { deletionPolicyField, releaseField } from '../../openstack/spec-fields.ts';
+import { celValidations } from '../../resources/field-validation.ts';
+import { networkPolicyField } from '../../resources/network-policy.ts';
+import { keystone } from '../keystone/index.ts';
+import { haReplicasOf } from './ha-rollout.ts';
+import { publicEndpointsSchema } from './public-endpoints-spec.ts';
+import { controlPlaneTlsField } from './tls-migration.ts';
+
+/** A kind that the control plane deploys, and the section of the control plane spec that configures it. */
+export interface ComponentSection {
+  readonly kind: KindDefinition;
+  readonly section: string;
+  /** The suffix of the component's name. Other kinds refer to the component in the field `<id>Ref`. */
+  readonly id: string;
+  /** Set if the component is deployed only while the spec has its section. */
+  readonly isOptional?: boolean;
+}
+
+/** The parsed spec of a control plane. Use `sectionOf` to read the section of a component. */
+export type ControlPlaneSpec = z.output<z.ZodObject<ReturnType<typeof cloudFields>>> & {
+  readonly deletionPolicy: string;
+};
+
+/** The fields of a section that the control plane reads. */
+type SectionSpec = ImageSpec & Partial<Pick<MessagingSpec, 'messageQueue'>> & { readonly deletionPolicy?: string };
+
+/** Returns a component's section of the spec, or undefined if an optional section is omitted. */
+export function sectionOf(spec: ControlPlaneSpec, section: string): SectionSpec | undefined {
+  return (spec as Record<string, unknown>)[section] as SectionSpec | undefined;
+}
+
+/** Returns the schema of the control plane spec: the settings of the whole cloud and one section per component. */
+export function controlPlaneSpecSchema(components: readonly ComponentSection[]) {
+  const services = components.map(({ kind }) => kind).filter(isOpenStackService);
+  const omittedFields = [...components.map(({ id }) => `${id}Ref`), ...inheritedFields];
+  const descriptions = describeFieldsWithoutDefault(services);
+  const sections = components.map((component) => [
+    component.section,
+    sectionSchema(component, omittedFields, descriptions),
+  ]);
+  return z.strictObject({
+    ...cloudFields(services),
+    ...(Object.fromEntries(sections) as {}),
+    deletionPolicy: deletionPolicyField,
+  });
+}
+
+const cloudFields = (services: readonly OpenStackService[]) => ({
+  region: keystone.declaration.spec.shape['region'] as z.ZodDefault<z.ZodString>,
+  release: releaseField.describe(
+    `OpenStack release of all services. To upgrade OpenStack, set this field to a newer release. If omitted, an existing control plane keeps its current release, and a new one uses the operator's default release (${defaultRelease} unless the operator runs with the --release flag).`,
+  ),
+  availability: z
+    .enum(['Single', 'HA'])
+    .optional()
+    .describe(
+      `Whether the control plane is highly available. By default, Single runs 1 replica of each component. HA runs ${describeHaReplicas(services)}. You cannot change HA back to Single. Defaults to Single.`,
+    ),
+  storageBackend: z
+    .enum(['pvc', 'ceph', 'lvm'])
+    .default('pvc')
+    .describe('Storage backend for images and disks. Only pvc (PersistentVolumeClaims) is supported. Defaults to pvc.'),
+  networkBackend: z
+    .enum(['ovn', 'ovs'])
+    .default('ovn')
+    .describe('Network backend of Neutron. Only ovn is supported. Defaults to ovn.'),
+  endpoints: z
+    .strictObject({ public: publicEndpointsSchema(services).optional() })
+    .optional()
+    .describe('Settings that expose the OpenStack APIs outside the cluster.'),
+  tls: controlPlaneTlsField,
+  networkPolicy: networkPolicyField.describe(
+    'If set, the operator creates NetworkPolicies, so that each component accepts connections only from the clients that need that component. If omitted, any Pod in the cluster can connect.',
+  ),
+  leastPrivilege: leastPrivilegeField,
+});
+
+/** Spec fields that the control plane sets on every component that has them. The sections omit them. */
+const inheritedFields = ['publicEndpoint', 'consoleEndpoint', 'networkPolicy', 'leastPrivilege', 'availability', 'tls'];
+
+/** Returns the spec schema of a kind without the fields that the control plane sets, and without the rules on them. */
+function sectionSchema(
+  { kind, isOptional }: ComponentSection,
+  commonOmittedFields: readonly string[],
+  descriptions: Readonly<Record<string, string>>,
+): z.ZodType {
+  const { managedFields = {}, sectionFields = {} } = isOpenStackService(kind) ? kind.service.controlPlane : {};
+  const { kind: name, description, spec, rules = [] } = kind.declaration;
+  const omittedFields = [...commonOmittedFields, ...Object.keys(managedFields)];
+  const replacedDescriptions: typeof descriptions =
+    isOptional && isOpenStackService(kind)
+      ? { ...descriptions, deletionPolicy: optionalServiceDeletionPolicy }
+      : descriptions;
+  const fields = Object.entries(spec.shape as Record<string, z.ZodType>)
+    .filter(([field]) => !omittedFields.includes(field))
+    .map(([field, schema]) => [field, withoutDefault(schema, replacedDescriptions[field])]);
+  const section = z.strictObject({ ...Object.fromEntries(fields), ...sectionFields });
+  // `availability` overrides the clustering flags, so the rules on them do not apply either.
+  const overriddenFields = [...omittedFields, ...Object.values(clusterEnabledFields)];
+  const applicableRules = rules.filter(
+    ({ rule }) => !overriddenFields.some((field) => new RegExp(`[sS]elf\\.${field}\\b`).test(rule)),
+  );
+  return (isOptional ? section.optional() : section.default(section.parse({}))).meta({
+    ...(applicableRules.length > 0 && celValidations(...applicableRules)),
+    description: `Settings for the ${name} resource of the control plane. ${description}`,
+  });
+}
+
+/** Removes the default of a field if it has a replacement description. */
+function withoutDefault(field: z.ZodType, description: string | undefined): z.ZodType {
+  if (description === undefined) return field;
+  const inner = field instanceof z.ZodDefault ? (field.unwrap() as z.ZodType) : field;
+  return inner.optional().describe(description);
+}
+
+const optionalServiceDeletionPolicy =
+  'Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If omitted, they are kept when you remove this section, and spec.deletionPolicy applies when you delete the control plane.';
+
+const ovnReplicasDescription =
+  'Number of members of this OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.';
+
+/** Describes the fields that lose their default when embedded, because the control plane decides their value. */
+const describeFieldsWithoutDefault = (services: readonly OpenStackService[]) => ({
+  deletionPolicy:
+    'Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.',
+  release:
+    'OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.',
+  replicas: `Number of Pods for this component. If spec.availability is HA, the default is 3 for ${joinWithAnd(['MariaDB', 'RabbitMQ', ...kindsWithHaReplicas(services, 3)])}, and 2 for ${joinWithAnd(kindsWithHaReplicas(services, 2))}. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.`,
+  northboundDBReplicas: ovnReplicasDescription,
+  southboundDBReplicas: ovnReplicasDescription,
+  northdReplicas:
+    'Number of ovn-northd Pods. One Pod is active, and the others are on standby. Defaults to 2 if spec.availability is HA, and to 1 otherwise.',
+});
+
+function describeHaReplicas(services: readonly OpenStackService[]): string {
+  const three = joinWithAnd(['MariaDB', 'RabbitMQ', 'the OVN databases', ...kindsWithHaReplicas(services, 3)]);
+  const one = joinWithAnd([...kindsWithHaReplicas(services, 1), 'Memcached']);
+  return `3 replicas of ${three}, 2 replicas of ${joinWithAnd(kindsWithHaReplicas(services, 2))}, and 1 replica of ${one}`;
+}
+
+function kindsWithHaReplicas(services: readonly OpenStackService[], replicas: number): string[] {
+  return services.filter((service) => haReplicasOf(service) === replicas).map(({ type }) => type.kind);
+}
+
+/** Formats a list as `A, B and C`. */
+export function joinWithAnd(names: readonly string[]): string {
+  return names.join(', ').replace(/, (?!.*, )/, ' and ');
+}

@@ -1,0 +1,11 @@
+/**
+ * The registry of OpenStack services. Each export becomes a CRD and a section of the control plane. The order of the
+ * lines does not matter. See docs/contributing/add-a-service.md.
+ */
+
+export { barbican } from './barbican/index.ts';
+export { glance } from './glance/index.ts';
+export { keystone } from './keystone/index.ts';
+export { neutron } from './neutron/index.ts';
+export { nova } from './nova/index.ts';
+export { placement } from './placement.ts';

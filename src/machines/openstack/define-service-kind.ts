@@ -1,0 +1,258 @@
+import { z } from 'zod';
+import type { CheckpointPatch } from '../engine/checkpoint.ts';
+import {
+  defineKind,
+  type ApiEndpoint,
+  type CrdDefinition,
+  type Dependency,
+  type ReconcilePlan,
+  type ReconcileStep,
+} from '../engine/kind.ts';
+import type { FileTemplates, ManagedResource } from '../engine/managed-resource.ts';
+import type { RenderContext } from '../engine/render-context.ts';
+import type { UndeterminedState } from '../resources/applied-resource.ts';
+import { withMigrationBudget } from '../resources/migration-job.ts';
+import { ingressNetworkPolicy } from '../resources/network-policy.ts';
+import { apiCertificateResources, certificateExpiryConditions } from '../tls/api-certificate.ts';
+import { apiEndpointColumn, apiStatusFields, buildApiStatus, ownServiceUrl } from './api.ts';
+import { catalogJobFiles, catalogRegistrationJob, catalogRemovalJob, onKeystoneDataReplaced } from './catalog.ts';
+import { configSecret } from './config-secret.ts';
+import { applicationCredential } from './credentials/application-credential.ts';
+import { credentialSecret, type RotatableCredential } from './credentials/credential.ts';
+import { rabbitmqUserCredential, rabbitmqUserRemovalJob } from './credentials/rabbitmq-user.ts';
+import {
+  checkpointPatchForAcceptedData,
+  databaseCreateJob,
+  databaseDropJob,
+  databasePasswordSecrets,
+  databaseSqlFiles,
+  getServiceDatabase,
+} from './database.ts';
+import { dbSyncJob, type SchemaMigrationOptions } from './db-sync.ts';
+import { extraConfigField, type ExtraConfigRule } from './extra-config.ts';
+import type { RestrictedOptions } from './forbidden-options.ts';
+import { checkKeystoneExists, identityCatalogType, servicePasswordSecret } from './identity.ts';
+import {
+  externalMessageQueueSecret,
+  messagingDependency,
+  messagingSpecFields,
+  type BrokerAccess,
+} from './messaging.ts';
+import type { ExtraConfigEntry } from './oslo-config.ts';
+import type { ControlPlaneIntegration, OpenStackService, ServiceDescriptor } from './service-descriptor.ts';
+import { commonServiceDependencies, commonServiceFields, databaseServiceRules } from './spec-fields.ts';
+import { servicePodDefaults } from './timeouts.ts';
+
+/** The parsed spec of a service whose own fields are `Fields`. */
+export type ServiceSpec<Fields extends z.ZodRawShape> = BaseServiceSpec & {
+  readonly [Name in keyof Fields]: z.output<Fields[Name]>;
+};
+
+/** The fields that the spec of every service has. */
+export type BaseServiceSpec = Omit<z.output<z.ZodObject<typeof commonServiceFields>>, 'keystoneRef'> & {
+  readonly extraConfig: readonly ExtraConfigEntry[];
+};
+
+type StandardStepName = 'SecretsReady' | 'DBCreated' | 'DBSynced' | 'Deployed' | 'Bootstrapped';
+
+/** The values that `defineServiceKind` derives for the `steps` hook. */
+export interface ServiceKindContext<Spec> {
+  /** Returns the cluster-internal URL that the catalog lists. */
+  readonly url: (scope: RenderContext<Spec>) => string;
+  readonly credentials: readonly RotatableCredential<Spec>[];
+}
+
+/** The options that `defineOpenStackService` and `defineServiceKind` share. */
+export interface CommonServiceOptions<Spec, Context> extends Pick<
+  ReconcilePlan<Spec>,
+  'dependencies' | 'allowFrom' | 'conditions' | 'status'
+> {
+  /** The kind, such as `Placement`. At most 11 characters, because it is the name suffix in a control plane. */
+  readonly kind: string;
+  /** One sentence for `kubectl explain` and the docs. */
+  readonly description: string;
+  /** The name of the Kolla image, such as `placement-api`. */
+  readonly image: string;
+  /** The UID of the service user. Source: `kolla/common/users.py`. */
+  readonly uid: number;
+  /** The catalog entry. `roles` defaults to `['service']`. `path` is appended to the URL, such as `/v3`. */
+  readonly catalog: { readonly type: string; readonly roles?: readonly string[]; readonly path?: string };
+  /** The options that `extraConfig` must not set, in addition to those of the shared libraries. */
+  readonly restrictedOptions: readonly RestrictedOptions[];
+  readonly controlPlane?: ControlPlaneIntegration;
+  /** Set if the service uses RabbitMQ. It adds the spec fields, the dependency and the dedicated RabbitMQ users. */
+  readonly messaging?: BrokerAccess;
+  /** Additions to the CRD. `rules` validate the spec, and `extraConfigRules` validate each `extraConfig` entry. */
+  readonly crd?: Pick<CrdDefinition<z.ZodObject>, 'rules' | 'columns'> & {
+    readonly status?: z.ZodRawShape;
+    readonly extraConfigRules?: readonly ExtraConfigRule[];
+  };
+  /** Additional Secrets. They exist before the configuration is rendered. */
+  readonly secrets?: readonly ManagedResource<Spec>[];
+  /** Returns additional files for the `-config` Secret. */
+  readonly files?: (scope: RenderContext<Spec>) => FileTemplates;
+  /** Returns the reason why the configuration cannot be rendered yet, or undefined if it can. */
+  readonly configBlocker?: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
+  /** Replaces `checkpointPatchForAcceptedData`, which runs after a database restore is confirmed. */
+  readonly onDataAccepted?: (scope: RenderContext<Spec>) => CheckpointPatch | undefined;
+  readonly stepDescriptions?: Partial<Record<StandardStepName, string>>;
+  /** Returns all steps in order. Use it to insert steps between the standard ones, or to change them. */
+  readonly steps?: (
+    standard: Readonly<Record<StandardStepName, ReconcileStep<Spec>>>,
+    context: Context,
+  ) => ReconcilePlan<Spec>['steps'];
+}
+
+interface ServiceKindOptions<Spec> extends CommonServiceOptions<Spec, ServiceKindContext<Spec>> {
+  /** `workload` defaults to `api`. The API certificate also covers the Services with the suffixes `otherServices`. */
+  readonly api: ApiEndpoint & {
+    readonly workload?: string;
+    readonly otherServices?: readonly string[];
+    readonly wsgi?: string;
+  };
+  /** The files that `extraConfig` can change. */
+  readonly configFileNames: readonly [string, ...string[]];
+  readonly migration: SchemaMigrationOptions<Spec>;
+  /** Returns the resources of the `Deployed` step. */
+  readonly workloads: (context: ServiceKindContext<Spec>) => readonly ManagedResource<Spec>[];
+}
+
+/** A component name has at most 32 characters: 20 for the control plane, a hyphen and the service name. */
+const MAX_SERVICE_NAME_LENGTH = 11;
+
+/**
+ * Defines a service that builds its own configuration, migration and workloads. It adds the CRD, the passwords, the
+ * database, the catalog entry, certificates, the network policy, least privilege, cleanup and status. Prefer
+ * `defineOpenStackService`, which also builds the rest.
+ *
+ * @throws Error at import time if the name is too long or the steps are inconsistent.
+ */
+export function defineServiceKind<Fields extends z.ZodRawShape = {}>(
+  definition: { readonly fields?: Fields } & ServiceKindOptions<ServiceSpec<NoInfer<Fields>>>,
+): OpenStackService {
+  const options = definition as unknown as ServiceKindOptions<BaseServiceSpec>;
+  const { kind, catalog, crd = {}, migration, restrictedOptions, onDataAccepted } = options;
+  const { workload = 'api', port, hasLongTransfers, wsgi } = options.api;
+  const name = kind.toLowerCase();
+  if (name.length > MAX_SERVICE_NAME_LENGTH)
+    throw new Error(`${kind}: the kind of a service must have at most ${MAX_SERVICE_NAME_LENGTH} characters`);
+  const url = (scope: RenderContext<BaseServiceSpec>) => ownServiceUrl(scope, workload, port) + (catalog.path ?? '');
+  const entry = { name, type: catalog.type, roles: catalog.roles ?? ['service'], url };
+  const isKeystoneClient = catalog.type !== identityCatalogType;
+  const { keystoneRef: _, leastPrivilege: __, ...identityServiceFields } = commonServiceFields;
+  const { identity, ...dataStores } = commonServiceDependencies;
+  const messaging = options.messaging && messagingIntegration(options.messaging);
+  const credentials = [...(isKeystoneClient ? [applicationCredential] : []), ...(messaging?.credentials ?? [])];
+  const standardDependencies = {
+    ...dataStores,
+    ...(isKeystoneClient && { identity: identity as Dependency<unknown> }),
+    ...messaging?.dependencies,
+  };
+  const criticalDependencies = Object.entries(options.dependencies ?? {}).filter(([, { critical }]) => critical);
+  const context = { url, credentials };
+
+  const steps: Record<StandardStepName, ReconcileStep<BaseServiceSpec>> = {
+    SecretsReady: {
+      description:
+        options.stepDescriptions?.SecretsReady ??
+        'The Secrets that contain the passwords and configuration files of the service exist.',
+      resources: [
+        ingressNetworkPolicy(),
+        ...databasePasswordSecrets<BaseServiceSpec>(),
+        ...(messaging?.secrets ?? []),
+        ...(isKeystoneClient ? [servicePasswordSecret<BaseServiceSpec>()] : []),
+        ...credentials.map(credentialSecret),
+        ...(options.secrets ?? []),
+        ...apiCertificateResources(workload, ...(options.api.otherServices ?? [])),
+        configSecret({
+          id: 'config',
+          files: (scope) => ({
+            ...options.files?.(scope),
+            ...(isKeystoneClient && catalogJobFiles(scope, entry)),
+            ...databaseSqlFiles(getServiceDatabase(scope, migration.baseNames)),
+          }),
+          blocker: (scope) =>
+            (isKeystoneClient ? checkKeystoneExists(scope) : undefined) ?? options.configBlocker?.(scope),
+        }),
+      ],
+    },
+    DBCreated: {
+      description: `The ${migration.baseNames === undefined ? 'database' : 'databases'} and the database user exist in MariaDB, and the user's password matches the password in the Secret.`,
+      dependsOn: ['database'],
+      resources: [databaseCreateJob({ baseNames: migration.baseNames ?? [] })],
+    },
+    DBSynced: {
+      description: 'The database schema is migrated to the version that the image requires.',
+      dependsOn: ['database'],
+      resources: withMigrationBudget(dbSyncJob(migration)),
+    },
+    Deployed: {
+      description: options.stepDescriptions?.Deployed ?? `The ${kind} API is running and ready.`,
+      dependsOn: [...Object.keys(standardDependencies), ...criticalDependencies.map(([id]) => id)],
+      resources: options.workloads(context),
+    },
+    Bootstrapped: {
+      description: 'The user account and the catalog endpoints of this service exist in Keystone.',
+      dependsOn: ['identity'],
+      order: 'parallel',
+      resources: [catalogRegistrationJob(entry)],
+    },
+  };
+
+  const spec = z.strictObject({
+    ...(isKeystoneClient ? commonServiceFields : identityServiceFields),
+    ...(messaging && messagingSpecFields),
+    ...definition.fields,
+    extraConfig: extraConfigField(options.configFileNames, restrictedOptions, crd.extraConfigRules),
+  });
+  const serviceKind = defineKind(
+    {
+      kind,
+      plural: `${name}s`,
+      description: options.description,
+      spec,
+      status: z.object({ ...apiStatusFields, ...crd.status }),
+      columns: [...(crd.columns ?? []), apiEndpointColumn],
+      rules: [...databaseServiceRules, ...(crd.rules ?? [])],
+    },
+    {
+      version: 1,
+      podDefaults: servicePodDefaults,
+      scaleTarget: workload,
+      api: { port, ...(hasLongTransfers && { hasLongTransfers }) },
+      ...(options.allowFrom && { allowFrom: options.allowFrom }),
+      checkpointSecret: 'db-password',
+      dependencies: { ...standardDependencies, ...options.dependencies },
+      steps: options.steps?.(steps, context) ?? steps,
+      cleanUp: [...(isKeystoneClient ? [catalogRemovalJob()] : []), databaseDropJob(), ...(messaging?.cleanUp ?? [])],
+      onDataReplaced: [
+        onDataAccepted ?? checkpointPatchForAcceptedData,
+        ...(isKeystoneClient ? [onKeystoneDataReplaced] : []),
+      ],
+      conditions: (scope) => [...(options.conditions?.(scope) ?? []), ...certificateExpiryConditions(scope)],
+      status: (scope) => ({ ...buildApiStatus(scope, url(scope)), ...options.status?.(scope) }),
+    } satisfies ReconcilePlan<BaseServiceSpec> as ReconcilePlan<unknown>,
+  );
+  const service: ServiceDescriptor = {
+    name,
+    image: options.image,
+    uid: options.uid,
+    catalogType: catalog.type,
+    ...(wsgi === undefined ? {} : { wsgiModule: wsgi.replace(/:.*/, '') }),
+    usesMessaging: messaging !== undefined,
+    rollback: migration.rollback,
+    restrictedOptions,
+    controlPlane: options.controlPlane ?? {},
+  };
+  return { ...serviceKind, service };
+}
+
+/** Returns the parts that RabbitMQ adds to a service. They read the spec fields in `messagingSpecFields`. */
+function messagingIntegration(access: BrokerAccess) {
+  return {
+    dependencies: { messaging: messagingDependency as Dependency<unknown> },
+    secrets: [externalMessageQueueSecret() as ManagedResource<unknown>],
+    credentials: [rabbitmqUserCredential(access) as RotatableCredential<unknown>],
+    cleanUp: [rabbitmqUserRemovalJob(access) as ManagedResource<unknown>],
+  };
+}

@@ -1,0 +1,248 @@
+import type { z } from 'zod';
+import type { ApiEndpoint } from '../engine/kind.ts';
+import type { FileTemplates, ManagedResource } from '../engine/managed-resource.ts';
+import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
+import type { IniSections } from '../engine/secret-template.ts';
+import { withMigrationBudget } from '../resources/migration-job.ts';
+import { podDisruptionBudget } from '../resources/pdb.ts';
+import { restrictedPodSpec, type ContainerOptions } from '../resources/pod-spec.ts';
+import { deploymentVolume, type VolumeOptions } from '../resources/volume.ts';
+import { deploymentResource } from '../resources/workload.ts';
+import { apiService } from './api.ts';
+import { configSourceDigest } from './config-secret.ts';
+import { withCredentialRotation } from './credentials/credential.ts';
+import type { ReadinessOptions } from './database-readiness.ts';
+import { getServiceDatabase } from './database.ts';
+import { dbContractJob, type MigrationPhase, type SchemaMigrationOptions } from './db-sync.ts';
+import {
+  defineServiceKind,
+  type BaseServiceSpec,
+  type CommonServiceOptions,
+  type ServiceKindContext,
+  type ServiceSpec,
+} from './define-service-kind.ts';
+import { identityCatalogType, keystoneAuthtokenSection } from './identity.ts';
+import { imageFor } from './images.ts';
+import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } from './messaging.ts';
+import { commonOsloSections, databaseConfigSection, renderOsloConfig } from './oslo-config.ts';
+import type { RollbackSupport } from './releases.ts';
+import { configFileMounts, kollaVenvBinary, tcpConnectedProbes } from './service-container.ts';
+import type { OpenStackService } from './service-descriptor.ts';
+import { uwsgiConfigFiles, uwsgiContainerOptions } from './uwsgi.ts';
+
+/** Returns the container options that replace the generated `defaults`. */
+type ContainerOverrides<Spec> = (scope: RenderContext<Spec>, defaults: ContainerOptions) => Partial<ContainerOptions>;
+
+/** An executable of the Kolla virtual environment and its arguments. The `--config-file` arguments are added. */
+type ServiceCommand = readonly [executable: string, ...args: string[]];
+
+/** The values that `defineOpenStackService` derives for the `steps` hook. */
+interface ServiceContext<Spec> extends ServiceKindContext<Spec> {
+  /** Returns a container that runs a command with the image, the user and the configuration of the service. */
+  readonly container: (scope: RenderContext<Spec>, name: string, command: ServiceCommand) => ContainerOptions;
+}
+
+interface ApiOptions<Spec> extends ApiEndpoint, Pick<ReadinessOptions, 'preload'> {
+  /** The WSGI application, such as `placement.wsgi.api:application`. */
+  readonly wsgi: string;
+  /** A path that responds without authentication, for the startup and liveness probes. */
+  readonly healthPath: string;
+  /** A separate path for the liveness probe. */
+  readonly livenessPath?: string;
+  /** The name suffix of the Deployment and its Service. Defaults to `api`. */
+  readonly workload?: string;
+  /** Set if the application reads the uWSGI option `start-time`. */
+  readonly needsStartTime?: true;
+  /** The CPU request of each Pod with `availability: HA`. Defaults to `150m`. */
+  readonly haCpuRequest?: string;
+  /** A PVC that the API mounts at `path`. It limits the API to one Pod, which stops before its replacement starts. */
+  readonly volume?: Omit<VolumeOptions<Spec>, 'component'> & { readonly path: string };
+  readonly container?: ContainerOverrides<Spec>;
+}
+
+interface DatabaseOptions<Spec> {
+  /** The configuration section with the `connection` option. Defaults to `database`. */
+  readonly section?: string;
+  /** The command that creates or upgrades the schema. */
+  readonly sync: ServiceCommand;
+  /** The commands of a two-phase migration, for releases that drop tables or columns. */
+  readonly phases?: Readonly<Record<MigrationPhase, ServiceCommand>>;
+  /** Returns the program whose `upgrade check` runs before an upgrade. Defaults to `<name>-status`. */
+  readonly statusCommand?: (scope: RenderContext<Spec>) => readonly string[];
+  readonly rollback: RollbackSupport;
+  readonly container?: ContainerOverrides<Spec>;
+}
+
+/** A background process. It runs at most one replica, because a second replica would duplicate its work. */
+interface WorkerOptions<Spec> {
+  readonly command: ServiceCommand;
+  /** The worker is ready while it has a connection to one of these ports. */
+  readonly connectsTo: readonly number[];
+  readonly container?: ContainerOverrides<Spec>;
+}
+
+interface ServiceOptions<Spec> extends CommonServiceOptions<Spec, ServiceContext<Spec>> {
+  readonly api: ApiOptions<Spec>;
+  readonly database: DatabaseOptions<Spec>;
+  /**
+   * Maps the path of each oslo.config file to its sections. The first file also receives logging, the database,
+   * `[keystone_authtoken]`, messaging and `commonOsloSections`.
+   */
+  readonly config: Readonly<Record<string, (scope: RenderContext<Spec>) => IniSections>>;
+  /** Returns further files that all containers mount. Maps a path to a key of `files`. */
+  readonly mountedFiles?: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
+  /** The background processes, keyed by the name suffix of their Deployment. */
+  readonly workers?: Readonly<Record<string, WorkerOptions<Spec>>>;
+}
+
+type Scope = RenderContext<BaseServiceSpec>;
+type Options = ServiceOptions<BaseServiceSpec>;
+
+/**
+ * Defines an OpenStack service that has one database and one WSGI API. `fields` are its additional spec fields. The
+ * result has a catalog entry, TLS, a network policy, least privilege, a PodDisruptionBudget, cleanup and status. See
+ * docs/contributing/add-a-service.md.
+ *
+ * @throws Error at import time if the definition is inconsistent.
+ */
+export function defineOpenStackService<Fields extends z.ZodRawShape = {}>(
+  definition: { readonly fields?: Fields } & ServiceOptions<ServiceSpec<NoInfer<Fields>>>,
+): OpenStackService {
+  const options = definition as unknown as Options;
+  const [mainFile, ...otherFiles] = Object.keys(options.config).map(fileNameOf);
+  if (mainFile === undefined) throw new Error(`${options.kind}: config must contain at least one file`);
+  const migration = schemaMigration(options);
+  const files = (scope: Scope) => renderConfigFiles(scope, options);
+  const workloads = [...apiResources(options, files), ...workerDeployments(options, files)];
+  const contractMigration = options.database.phases ? withMigrationBudget(dbContractJob(migration, workloads)) : [];
+  return defineServiceKind({
+    ...options,
+    configFileNames: [mainFile, ...otherFiles],
+    files,
+    migration,
+    workloads: ({ credentials }) => withCredentialRotation(credentials, [...workloads, ...contractMigration]),
+    steps: (standard, context) =>
+      options.steps?.(standard, { ...context, container: (...args) => serviceContainer(options, ...args) }) ?? standard,
+  });
+}
+
+const fileNameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
+const mainConfigPath = ({ config }: Options): string => Object.keys(config)[0] ?? '';
+const configArguments = ({ config }: Options) => Object.keys(config).flatMap((path) => ['--config-file', path]);
+
+function renderConfigFiles(scope: Scope, options: Options): FileTemplates {
+  const { api, database, config } = options;
+  const conf = mainConfigPath(options);
+  const osloFiles = Object.entries(config).map(([path, render]) => {
+    const sections = path === conf ? withStandardSections(scope, options, render(scope)) : render(scope);
+    return [fileNameOf(path), renderOsloConfig(fileNameOf(path), scope.cr.spec.extraConfig, sections)];
+  });
+  return {
+    ...Object.fromEntries(osloFiles),
+    ...uwsgiConfigFiles(scope, {
+      module: api.wsgi,
+      port: api.port,
+      conf,
+      section: database.section ?? 'database',
+      preload: api.preload,
+      startTime: api.needsStartTime === true,
+      handlesLargeTransfers: api.hasLongTransfers === true,
+    }),
+    ...options.files?.(scope),
+  };
+}
+
+/** Adds the generated sections to those of the service. A database section in `own` keeps its position. */
+function withStandardSections(scope: Scope, options: Options, { DEFAULT, ...own }: IniSections): IniSections {
+  const { kind, catalog, messaging, database } = options;
+  const { section = 'database' } = database;
+  const transportUrl = messaging && messagingTransportUrl(scope as Scope & RenderContext<MessagingSpec>, messaging);
+  return {
+    DEFAULT: { use_stderr: true, ...DEFAULT, ...(transportUrl && { transport_url: transportUrl }) },
+    ...(section in own ? {} : { [section]: databaseConfigSection(getServiceDatabase(scope)) }),
+    ...own,
+    ...(catalog.type !== identityCatalogType && {
+      keystone_authtoken: keystoneAuthtokenSection(scope, kind.toLowerCase(), catalog.type),
+    }),
+    ...(messaging && messagingConfigSections(scope)),
+    ...commonOsloSections,
+  };
+}
+
+function serviceContainer(options: Options, scope: Scope, name: string, command: ServiceCommand): ContainerOptions {
+  const [executable, ...args] = command;
+  const configFiles = Object.fromEntries(Object.keys(options.config).map((path) => [path, fileNameOf(path)]));
+  return {
+    name,
+    image: imageFor(scope, options.image),
+    user: options.uid,
+    command: [kollaVenvBinary(executable), ...configArguments(options), ...args],
+    mounts: configFileMounts(scope, { ...configFiles, ...options.mountedFiles?.(scope) }),
+  };
+}
+
+function schemaMigration(options: Options): SchemaMigrationOptions<BaseServiceSpec> {
+  const { sync, phases, statusCommand, rollback, container } = options.database;
+  return {
+    image: (scope) => imageFor(scope, options.image),
+    rollback,
+    statusCommand: (scope) => [
+      ...(statusCommand?.(scope) ?? [kollaVenvBinary(`${options.kind.toLowerCase()}-status`)]),
+      ...configArguments(options),
+    ],
+    container: (scope, phase) => {
+      const command = (phase && phases?.[phase]) ?? sync;
+      const defaults = serviceContainer(options, scope, phase === 'contract' ? 'db-contract' : 'db-sync', command);
+      // mutation-site: db-sync-without-config
+      return { ...defaults, ...container?.(scope, defaults) };
+    },
+  };
+}
+
+function apiResources(options: Options, files: (scope: Scope) => FileTemplates): ManagedResource<BaseServiceSpec>[] {
+  const { workload: id = 'api', port, healthPath, livenessPath = healthPath, haCpuRequest, volume } = options.api;
+  const service = apiService<BaseServiceSpec>(id, port);
+  const deployment = deploymentResource<BaseServiceSpec>({
+    id,
+    ...(volume === undefined ? { drainsConnections: true } : { strategy: 'Recreate' }),
+    replicas: (cr) => cr.replicas,
+    image: (scope) => imageFor(scope, options.image),
+    config: (scope) => configSourceDigest(scope, files, ...Object.keys(options.config).map(fileNameOf), 'uwsgi.ini'),
+    pod: (scope) => {
+      const base = serviceContainer(options, scope, options.kind.toLowerCase(), ['uwsgi']);
+      const server = uwsgiContainerOptions(scope, {
+        directory: mainConfigPath(options).replace(/\/[^/]*$/, ''),
+        port,
+        healthPaths: { startupPath: healthPath, livenessPath },
+        haCpuRequest,
+      });
+      const claims = volume === undefined ? [] : [{ path: volume.path, claim: managedResourceName(scope, volume.id) }];
+      const defaults = { ...base, ...server, mounts: [...base.mounts, ...server.mounts, ...claims] };
+      return buildPodSpec(scope, defaults, options.api.container);
+    },
+  });
+  return volume === undefined
+    ? [service, podDisruptionBudget({ workloadId: id, replicas: (cr) => cr.replicas }), deployment]
+    : [deploymentVolume({ ...volume, component: id }), service, deployment];
+}
+
+function workerDeployments(options: Options, files: (scope: Scope) => FileTemplates) {
+  return Object.entries(options.workers ?? {}).map(([id, { command, connectsTo, container }]) =>
+    deploymentResource<BaseServiceSpec>({
+      id,
+      replicas: (cr) => Math.min(cr.replicas, 1),
+      image: (scope) => imageFor(scope, options.image),
+      isAuxiliary: true,
+      config: (scope) => configSourceDigest(scope, files, ...Object.keys(options.config).map(fileNameOf)),
+      pod: (scope) => {
+        const base = serviceContainer(options, scope, 'worker', command);
+        const defaults = { ...base, requests: { memory: '256Mi' }, ...tcpConnectedProbes(...connectsTo) };
+        return buildPodSpec(scope, defaults, container);
+      },
+    }),
+  );
+}
+
+function buildPodSpec(scope: Scope, defaults: ContainerOptions, overrides?: ContainerOverrides<BaseServiceSpec>) {
+  return restrictedPodSpec(scope, { ...defaults, ...overrides?.(scope, defaults), scheduling: scope.cr.spec });
+}

@@ -1,0 +1,56 @@
+import type { z } from 'zod';
+import type { KindDefinition } from '../engine/kind.ts';
+import type { RenderContext } from '../engine/render-context.ts';
+import type { RestrictedOptions } from './forbidden-options.ts';
+import type { RollbackSupport } from './releases.ts';
+
+/** The facts about an OpenStack service that the control plane, the CLI and the generated documentation depend on. */
+export interface ServiceDescriptor {
+  /** The kind in lowercase. It names the Keystone user, the database and the section of the control plane spec. */
+  readonly name: string;
+  /** The name of the Kolla image that runs the API. */
+  readonly image: string;
+  readonly uid: number;
+  /** The service type in the Keystone catalog, such as `image`. */
+  readonly catalogType: string;
+  /** The WSGI module of the API. Undefined if the kind builds its own workloads. */
+  readonly wsgiModule?: string;
+  readonly usesMessaging: boolean;
+  readonly rollback: RollbackSupport;
+  readonly restrictedOptions: readonly RestrictedOptions[];
+  readonly controlPlane: ControlPlaneIntegration;
+}
+
+/** Describes how a control plane deploys a service. The defaults suit most services. */
+export interface ControlPlaneIntegration {
+  /** Set if every control plane runs the service. By default, it runs only if the spec has its section. */
+  readonly isRequired?: true;
+  /** The default number of API Pods with `availability: HA`. Defaults to 2. */
+  readonly haReplicas?: 1 | 2 | 3;
+  /** The kinds that must be upgraded before this service, in addition to its dependencies. */
+  readonly upgradeAfter?: readonly string[];
+  /** The catalog types of the APIs that this service finds in the catalog and calls, apart from `identity`. */
+  readonly calls?: readonly string[];
+  /**
+   * The spec fields that the control plane decides and its section therefore omits. Each function returns the value, or
+   * undefined for the default. `…Ref` fields that name another component need no entry.
+   */
+  readonly managedFields?: Readonly<Record<string, (controlPlane: RenderContext<CloudSettings>) => unknown>>;
+  /** Fields that exist only in the section, or that have a different schema there. */
+  readonly sectionFields?: z.ZodRawShape;
+}
+
+/** The fields of the control plane spec that `managedFields` can read. */
+export interface CloudSettings {
+  readonly region: string;
+  readonly networkBackend: string;
+}
+
+/** A kind that deploys an OpenStack API service. */
+export interface OpenStackService extends KindDefinition {
+  readonly service: ServiceDescriptor;
+}
+
+export function isOpenStackService(kind: KindDefinition): kind is OpenStackService {
+  return 'service' in kind;
+}
