@@ -64,7 +64,6 @@ def drop_from_cluster(world, pod):
         world.cluster.schedule_view_change(3)
 
 
-# detects-mutation: bootstrap-tie-ignores-last-member
 def isolate_pod(world, pod):
     others = [other for other in world.pods if other is not pod]
     break_links(world, [pair for other in others for pair in ((pod.name, other.name), (other.name, pod.name))])
@@ -87,8 +86,8 @@ def break_one_link(world, pod):
     break_links(world, directions[: world.random.choice([1, 2])] if other is not pod else [])
 
 
-def break_links(world, pairs):
-    """Drops the traffic of each (source, destination) pair for up to a minute."""
+def break_links(world, pairs, seconds=None):
+    """Drops the traffic of each (source, destination) pair. The default duration is random and at most a minute."""
     world.broken_links += pairs
     world.cluster.schedule_view_change(3)
 
@@ -98,7 +97,7 @@ def break_links(world, pairs):
                 world.broken_links.remove(pair)
         world.cluster.schedule_view_change(0.5)
 
-    world.clock.after(world.random.choice([2, 20, 60]), restore)
+    world.clock.after(seconds or world.random.choice([2, 20, 60]), restore)
 
 
 def schedule_for_all(world, action):
@@ -116,9 +115,20 @@ def kill_all_servers(world, _):
     schedule_for_all(world, lambda pod: pod.kill_server())
 
 
-# detects-mutation: bootstrap-tie-ignores-last-member
 def delete_all_pods(world, _):
     schedule_for_all(world, lambda pod: pod.delete())
+
+
+def block_last_member(world):
+    """Restarts a stopped cluster while the member that shut down last can receive requests but cannot send any.
+
+    The fault outlasts the two minutes after which that member bootstraps without the others. The others know all
+    positions, and must not elect a different member in the meantime.
+    """
+    last = max(world.members(), key=lambda pod: pod.volume.is_safe_to_bootstrap())
+    world.log("--- block_last_member", last.name)
+    break_links(world, [(last.name, other.name) for other in world.pods if other is not last], seconds=180)
+    world.scale(world.size)
 
 
 MEMBER_FAULTS = [

@@ -50,6 +50,10 @@ def run_scenario(world, only_faults):
         resize_randomly(world)
     if only_faults is None and random.random() < 0.3:
         restore_snapshot(world)
+    if only_faults is None and random.random() < 0.25:
+        resize(world, 0)
+        faults.block_last_member(world)
+        expect_recovery(world)
 
 
 def inject(world, fault, pod):
