@@ -3,7 +3,7 @@ import type { AddressInfo } from 'node:net';
 import type { ApiError } from '../../src/kube/errors.ts';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { HttpKubeClient, type HttpKubeClientOptions, type ApiRequestInfo } from '../../src/runtime/client/client.ts';
-import { KubeCredentials, type KubeconfigUser } from '../../src/runtime/client/credentials.ts';
+import { KubeCredentials } from '../../src/runtime/client/credentials.ts';
 import { systemClock } from '../../src/runtime/system.ts';
 
 export const stubObjectRef = { namespace: 'openstack', name: 'keystone' };
@@ -52,13 +52,17 @@ export class StubApiServer {
     await new Promise((resolve) => this.server.close(resolve));
   }
 
-  clientFor(options: Partial<HttpKubeClientOptions> = {}, user: KubeconfigUser = {}, path = ''): HttpKubeClient {
+  clientFor(
+    options: Partial<HttpKubeClientOptions> = {},
+    headers: () => Record<string, string> = () => ({}),
+    path = '',
+  ): HttpKubeClient {
     const url = `http://127.0.0.1:${(this.server.address() as AddressInfo).port}${path}`;
     const access = {
       server: url,
       namespace: undefined,
       proxy: undefined,
-      credentials: new KubeCredentials({ server: url }, user, systemClock),
+      credentials: new KubeCredentials(() => Promise.resolve({ headers: headers(), tls: {} }), systemClock),
     };
     const client = new HttpKubeClient(access, {
       clock: systemClock,

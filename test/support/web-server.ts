@@ -1,6 +1,6 @@
 import { get } from 'node:http';
 import { join } from 'node:path';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { startHealthAndMetricsServer } from '../../src/runtime/server/http.ts';
 import type { OperatorView } from '../../src/runtime/server/operator-view.ts';
 import { systemClock } from '../../src/runtime/system.ts';

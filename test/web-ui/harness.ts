@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import axeCore from 'axe-core';
 import { chromium, type Browser, type BrowserContext, type Page } from 'playwright-core';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { buildCrd } from '../../src/codegen/crd.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';

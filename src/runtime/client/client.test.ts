@@ -1,6 +1,3 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   StubApiServer,
@@ -21,7 +18,9 @@ afterEach(() => api.stop());
 
 describe('HttpKubeClient, requests', () => {
   it('sends only the given token, and none of its own credentials, for another user', async () => {
-    const userClient = api.clientFor({}, { token: 'mine', as: 'admin' }).withToken('theirs');
+    const userClient = api
+      .clientFor({}, () => ({ Authorization: 'Bearer mine', 'Impersonate-User': 'admin' }))
+      .withToken('theirs');
     api.clients.push(userClient);
     await userClient.get(Builtin.Deployment, stubObjectRef);
     expect(api.received[0]?.headers).toMatchObject({ authorization: 'Bearer theirs' });
@@ -102,7 +101,7 @@ describe('HttpKubeClient, requests', () => {
 
   it('keeps the path of the server URL, and sends its user agent and token', async () => {
     await api
-      .clientFor({ userAgent: 'test/1' }, { token: 'abc' }, '/k8s/clusters/c1')
+      .clientFor({ userAgent: 'test/1' }, () => ({ Authorization: 'Bearer abc' }), '/k8s/clusters/c1')
       .get(Builtin.Deployment, stubObjectRef);
     expect(api.received[0]?.url).toBe(`/k8s/clusters/c1${base}/keystone`);
     expect(api.received[0]?.headers).toMatchObject({ 'user-agent': 'test/1', authorization: 'Bearer abc' });
@@ -150,17 +149,15 @@ describe('HttpKubeClient, failures', () => {
   });
 
   it('reloads its credentials after a 401 response', async () => {
-    const dir = await mkdtemp(join(tmpdir(), 'token-'));
-    await writeFile(join(dir, 'token'), 'old');
+    let token = 'old';
     api.handler = (request, response) =>
       sendJson(response, request.headers.authorization === 'Bearer new' ? 200 : 401, stubDeployment);
-    const client = api.clientFor({}, { tokenFile: join(dir, 'token') });
+    const client = api.clientFor({}, () => ({ Authorization: `Bearer ${token}` }));
     expect(await captureApiError(client.get(Builtin.Deployment, stubObjectRef))).toMatchObject({
       reason: 'Unauthorized',
     });
-    await writeFile(join(dir, 'token'), 'new');
+    token = 'new';
     expect(await client.get(Builtin.Deployment, stubObjectRef)).toEqual(stubDeployment);
-    await rm(dir, { recursive: true });
   });
 
   it('reports the invalid fields and their causes', async () => {

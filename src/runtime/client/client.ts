@@ -1,5 +1,4 @@
 import type { Dispatcher } from 'undici';
-import { request } from 'undici/lib/api/index.js';
 import {
   FIELD_MANAGER,
   type CallOptions,
@@ -129,7 +128,7 @@ export class HttpKubeClient implements KubeClient {
    */
   withToken(token: string): HttpKubeClient {
     return new HttpKubeClient(
-      { ...this.#access, credentials: this.#access.credentials.forUser({ token }) },
+      { ...this.#access, credentials: this.#access.credentials.withToken(token) },
       this.#options,
     );
   }
@@ -185,7 +184,7 @@ export class HttpKubeClient implements KubeClient {
     try {
       const { headers, tls } = await this.#access.credentials.get();
       const { forRequests, forWatches } = this.#getConnections(tls);
-      const response = await request.call(call.verb === 'watch' ? forWatches : forRequests, {
+      const response = await (call.verb === 'watch' ? forWatches : forRequests).request({
         origin: this.#server.origin,
         path: this.#server.pathname.replace(/\/$/, '') + pathOf(call),
         method,

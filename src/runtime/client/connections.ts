@@ -1,6 +1,4 @@
-import type { Dispatcher } from 'undici';
-import Agent from 'undici/lib/dispatcher/agent.js';
-import ProxyAgent from 'undici/lib/dispatcher/proxy-agent.js';
+import { Agent, ProxyAgent, type Dispatcher } from 'undici';
 import type { ClientTlsOptions } from './credentials.ts';
 
 /** Keep-alive connections to one server with one set of certificates. */

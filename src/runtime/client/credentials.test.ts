@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
-import { KubeCredentials, type KubeconfigUser } from './credentials.ts';
+import type { KubeCredentials } from './credentials.ts';
+import { loadKubeConfig } from './kubeconfig.ts';
 
 let dir: string;
 let clock: VirtualClock;
@@ -19,8 +20,27 @@ const file = (name: string) => join(dir, name);
 const authorization = async (credentials: KubeCredentials) => (await credentials.get()).headers['Authorization'];
 const base64 = (text: string) => Buffer.from(text).toString('base64');
 
+/** Returns the credentials of a kubeconfig with these entries. Without `user`, the context names no user. */
+async function fromKubeconfig(cluster: object, user?: object): Promise<KubeCredentials> {
+  const config = {
+    'current-context': 'test',
+    contexts: [{ name: 'test', context: { cluster: 'test', user: user && 'test' } }],
+    clusters: [{ name: 'test', cluster }],
+    users: [{ name: 'test', user }],
+  };
+  await writeFile(file('config'), JSON.stringify(config));
+  return (await loadKubeConfig({ clock, kubeconfig: file('config') })).credentials;
+}
+
+/** Returns the credentials of a Pod whose ServiceAccount files are in the test directory. */
+async function fromServiceAccount(): Promise<KubeCredentials> {
+  for (const name of ['namespace', 'ca.crt']) await writeFile(file(name), 'one');
+  return (await loadKubeConfig({ clock, env: { KUBERNETES_SERVICE_HOST: 'server' }, serviceAccountDir: dir }))
+    .credentials;
+}
+
 describe('KubeCredentials', () => {
-  it.each<{ description: string; user: KubeconfigUser; headers: Record<string, string> }>([
+  it.each<{ description: string; user: object; headers: Record<string, string> }>([
     { description: 'a token', user: { token: 't' }, headers: { Authorization: 'Bearer t' } },
     { description: 'a password', user: { username: 'a', password: 'b' }, headers: { Authorization: 'Basic YTpi' } },
     {
@@ -30,7 +50,7 @@ describe('KubeCredentials', () => {
     },
     { description: 'an anonymous user', user: {}, headers: {} },
   ])('returns the headers for $description', async ({ user, headers }) => {
-    expect(await new KubeCredentials({ server }, user, clock).get()).toEqual({ headers, tls: {} });
+    expect(await (await fromKubeconfig({ server }, user)).get()).toEqual({ headers, tls: {} });
   });
 
   it('reads certificates from data and from files', async () => {
@@ -42,13 +62,20 @@ describe('KubeCredentials', () => {
       'insecure-skip-tls-verify': true,
     };
     const user = { 'client-certificate-data': base64('CERT'), 'client-key': file('key.pem') };
-    const { tls } = await new KubeCredentials(cluster, user, clock).get();
-    expect(tls).toEqual({ ca: 'CA', cert: 'CERT', key: 'KEY', servername: 'kubernetes', rejectUnauthorized: false });
+    const credentials = await fromKubeconfig(cluster, user);
+    const serverTls = { ca: Buffer.from('CA'), servername: 'kubernetes', rejectUnauthorized: false };
+    expect((await credentials.get()).tls).toEqual({ ...serverTls, cert: Buffer.from('CERT'), key: Buffer.from('KEY') });
+    expect((await credentials.withToken('other').get()).tls).toEqual(serverTls);
+  });
+
+  it('reads the tokenFile of a kubeconfig user, relative to the kubeconfig', async () => {
+    await writeFile(file('token'), 'one\n');
+    expect(await authorization(await fromKubeconfig({ server }, { tokenFile: 'token' }))).toBe('Bearer one');
   });
 
   it('reads a token file again after a minute', async () => {
     await writeFile(file('token'), 'one');
-    const credentials = new KubeCredentials({ server }, { tokenFile: file('token') }, clock);
+    const credentials = await fromServiceAccount();
     expect(await authorization(credentials)).toBe('Bearer one');
     await writeFile(file('token'), 'two');
     await clock.advance(59_999);
@@ -59,7 +86,7 @@ describe('KubeCredentials', () => {
 
   it('rereads the token immediately after it is expired', async () => {
     await writeFile(file('token'), 'one');
-    const credentials = new KubeCredentials({ server }, { tokenFile: file('token') }, clock);
+    const credentials = await fromServiceAccount();
     await credentials.get();
     await writeFile(file('token'), 'two');
     credentials.expire();
@@ -68,25 +95,26 @@ describe('KubeCredentials', () => {
 
   it('keeps the last token while the file is unreadable, but fails if it never read one', async () => {
     await writeFile(file('token'), 'one');
-    const credentials = new KubeCredentials({ server }, { tokenFile: file('token') }, clock);
+    const credentials = await fromServiceAccount();
     await credentials.get();
     await rm(file('token'));
     await clock.advance(60_000);
     expect(await authorization(credentials)).toBe('Bearer one');
     await writeFile(file('token'), 'two');
     expect(await authorization(credentials)).toBe('Bearer two');
-    await expect(new KubeCredentials({ server }, { tokenFile: file('absent') }, clock).get()).rejects.toThrow('ENOENT');
+    await rm(file('token'));
+    await expect((await fromServiceAccount()).get()).rejects.toThrow('ENOENT');
   });
 
   it('returns the same tls object until a certificate changes', async () => {
     await writeFile(file('ca'), 'one');
-    const credentials = new KubeCredentials({ server, 'certificate-authority': file('ca') }, {}, clock);
+    const credentials = await fromKubeconfig({ server, 'certificate-authority': file('ca') });
     const { tls } = await credentials.get();
     credentials.expire();
     expect((await credentials.get()).tls).toBe(tls);
     await writeFile(file('ca'), 'two');
     credentials.expire();
-    expect((await credentials.get()).tls).toEqual({ ca: 'two' });
+    expect((await credentials.get()).tls).toEqual({ ca: Buffer.from('two') });
   });
 
   it('runs an exec credential plugin through client-node', async () => {
@@ -96,7 +124,7 @@ describe('KubeCredentials', () => {
       command: process.execPath,
       args: ['-e', `console.log(${JSON.stringify(JSON.stringify({ status }))})`],
     };
-    expect(await new KubeCredentials({ server }, { exec }, clock).get()).toEqual({
+    expect(await (await fromKubeconfig({ server }, { exec })).get()).toEqual({
       headers: { Authorization: 'Bearer from-exec' },
       tls: { cert: 'CERT', key: 'KEY' },
     });
@@ -104,6 +132,6 @@ describe('KubeCredentials', () => {
 
   it('delegates legacy auth providers to client-node', async () => {
     const user = { 'auth-provider': { name: 'gcp', config: { 'access-token': 'from-provider' } } };
-    expect(await authorization(new KubeCredentials({ server }, user, clock))).toBe('Bearer from-provider');
+    expect(await authorization(await fromKubeconfig({ server }, user))).toBe('Bearer from-provider');
   });
 });

@@ -36,7 +36,10 @@ describe('loadKubeConfig', () => {
     await write('ca.pem', 'CA');
     const access = await loadKubeConfig({ clock, kubeconfig: await write('config', kubeconfig), env: {} });
     expect(access).toMatchObject({ server: 'https://one:6443', namespace: 'openstack', proxy: 'http://proxy:3128' });
-    expect(await access.credentials.get()).toEqual({ headers: { Authorization: 'Bearer t1' }, tls: { ca: 'CA' } });
+    expect(await access.credentials.get()).toEqual({
+      headers: { Authorization: 'Bearer t1' },
+      tls: { ca: Buffer.from('CA') },
+    });
   });
 
   it('uses the context from the options', async () => {
@@ -79,6 +82,17 @@ describe('loadKubeConfig', () => {
     const access = await loadKubeConfig({ clock, env, serviceAccountDir: dir });
     expect(access).toMatchObject({ server: 'https://[fd00::1]:6443', namespace: 'ns' });
     expect(await access.credentials.get()).toEqual({ headers: { Authorization: 'Bearer T' }, tls: { ca: 'CA' } });
+  });
+
+  it.each([
+    { name: 'a missing file', content: undefined, problem: 'ENOENT' },
+    { name: 'invalid YAML', content: 'users: [{token: s3cret', problem: /^(?!.*s3cret)cannot read/s },
+    { name: 'an empty file', content: '', problem: 'current-context' },
+  ])('reports $name without quoting the content', async ({ content, problem }) => {
+    if (content !== undefined) await write('config', content);
+    const loading = loadKubeConfig({ clock, kubeconfig: join(dir, 'config'), env: {} });
+    await expect(loading).rejects.toThrow(join(dir, 'config'));
+    await expect(loading).rejects.toThrow(problem);
   });
 
   it.each([

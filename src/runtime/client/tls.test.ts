@@ -1,4 +1,4 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -22,7 +22,10 @@ it('the client verifies the server with its CA, reuses its connection, and recon
     const ca = join(dir, 'ca.pem');
     await writeFile(ca, certificate);
     const url = `https://127.0.0.1:${(tls.address() as AddressInfo).port}`;
-    const credentials = new KubeCredentials({ server: url, 'certificate-authority': ca }, {}, systemClock);
+    const credentials = new KubeCredentials(
+      async () => ({ headers: {}, tls: { ca: await readFile(ca) } }),
+      systemClock,
+    );
     const access = { server: url, namespace: undefined, proxy: undefined, credentials };
     const client = new HttpKubeClient(access, { clock: systemClock, connections: 1 });
     const rotate = async (pem: string): Promise<void> => {
@@ -62,7 +65,10 @@ it('the client yields to the event loop while it reads a long list', async () =>
   );
   await new Promise<void>((resolve) => tls.listen(0, '127.0.0.1', resolve));
   const server = `https://127.0.0.1:${(tls.address() as AddressInfo).port}`;
-  const credentials = new KubeCredentials({ server, 'certificate-authority-data': btoa(certificate) }, {}, systemClock);
+  const credentials = new KubeCredentials(
+    () => Promise.resolve({ headers: {}, tls: { ca: certificate } }),
+    systemClock,
+  );
   const client = new HttpKubeClient(
     { server, namespace: undefined, proxy: undefined, credentials },
     { clock: systemClock },

@@ -1,5 +1,5 @@
 import { Agent, get, type IncomingMessage } from 'node:http';
-import { Registry, Gauge } from 'prom-client';
+import { Registry, Gauge } from '@prometheus-io/client';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { mentions } from '../../../test/support/messages.ts';
 import { systemClock } from '../system.ts';

@@ -2,7 +2,7 @@ import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import express, { type Express, type Response } from 'express';
 import helmet from 'helmet';
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import { type Clock, sleep } from '../../kube/clock.ts';
 import type { HealthCheck } from './health-checks.ts';
 import { createLimitedHttpServer } from './connection-limits.ts';

@@ -15,7 +15,7 @@ export function renderMetricsReference(clock: Clock): string {
   // These two gauges are registered only when they get a source.
   metrics.watchLeader('', () => false);
   metrics.watchEventLoop(() => 0);
-  // The types of prom-client omit `labelNames`.
+  // The types of @prometheus-io/client omit `labelNames`.
   const registered = metrics.registry.getMetricsAsArray() as unknown as MetricDefinition[];
   const isOperatorMetric = ({ name }: MetricDefinition): boolean => name.startsWith('openstack_operator_');
   const page = [

@@ -1,4 +1,4 @@
-import { Counter, Gauge, Histogram, Registry } from 'prom-client';
+import { Counter, Gauge, Histogram, Registry } from '@prometheus-io/client';
 import { qualifiedResourceName, type ResourceType } from '../../kube/object.ts';
 import type { Clock } from '../../kube/clock.ts';
 import type { ReflectorStats } from '../cache/reflector.ts';
@@ -33,7 +33,7 @@ export function createMetrics(options: { readonly clock: Clock }) {
     watchReflector: reflectorMetrics(registers),
     /** Registers the leader election gauge, which is labeled with the Lease name and read at each scrape. */
     watchLeader: (name: string, isLeader: () => boolean) => {
-      const collect = (gauge: Gauge): void => gauge.set({ name }, isLeader() ? 1 : 0);
+      const collect = (gauge: Gauge<string>): void => gauge.set({ name }, isLeader() ? 1 : 0);
       gauge(
         registers,
         'leader_election_master_status',
@@ -44,7 +44,7 @@ export function createMetrics(options: { readonly clock: Clock }) {
     },
     /** Registers the event loop lag gauge, which is read at each scrape. */
     watchEventLoop: (lagMs: () => number) => {
-      const collect = (lag: Gauge): void => lag.set(lagMs() / 1_000);
+      const collect = (lag: Gauge<string>): void => lag.set(lagMs() / 1_000);
       gauge(
         registers,
         'openstack_operator_event_loop_lag_seconds',
@@ -79,7 +79,7 @@ function controllerMetrics(registers: Registers) {
       'Total number of reconciles that failed with an error that a retry cannot fix.',
       [controller],
     ),
-    reconcileTime: new Histogram({
+    reconcileTime: new Histogram<string>({
       name: 'controller_runtime_reconcile_time_seconds',
       help: 'Duration of a reconcile, in seconds.',
       labelNames: [controller],
@@ -174,7 +174,7 @@ function queueMetrics(registers: Registers, clock: Clock) {
     watchQueue: (queue: string, state: QueueState) => void queues.set(queue, state),
   };
 
-  function histogram(metric: string, help: string): Histogram {
+  function histogram(metric: string, help: string): Histogram<string> {
     return new Histogram({ name: metric, help, labelNames: name, buckets: QUEUE_BUCKETS, registers });
   }
 
@@ -224,10 +224,10 @@ function counter(
   name: string,
   help: string,
   labelNames: string[],
-  collect: (counter: Counter) => void = () => {},
-): Counter {
+  collect: (counter: Counter<string>) => void = () => {},
+): Counter<string> {
   return new Counter({ name, help, labelNames, registers, collect: read });
-  function read(this: Counter): void {
+  function read(this: Counter<string>): void {
     collect(this);
   }
 }
@@ -237,10 +237,10 @@ function gauge(
   name: string,
   help: string,
   labelNames: string[],
-  collect: (gauge: Gauge) => void = () => {},
-): Gauge {
+  collect: (gauge: Gauge<string>) => void = () => {},
+): Gauge<string> {
   return new Gauge({ name, help, labelNames, registers, collect: read });
-  function read(this: Gauge): void {
+  function read(this: Gauge<string>): void {
     collect(this);
   }
 }

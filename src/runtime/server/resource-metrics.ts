@@ -49,7 +49,7 @@ export const resourceMetricDefinitions = {
  * Renders the metrics of all custom resources in the Prometheus text format. They depend only on the status, so a
  * standby reports the same values as the leader.
  *
- * This bypasses the prom-client registry, which would block the event loop for a second with the 50,000 lines of 10,000
+ * This bypasses the metrics registry, which would block the event loop for a second with the 50,000 lines of 10,000
  * resources.
  */
 export function renderResourceMetrics(
