@@ -1,6 +1,6 @@
 # The operator image: a single bundle on Node.js 24. It runs as a non-root user and supports a read-only root file system.
 # For a published image, pin the base image by digest: --build-arg NODE_IMAGE=node:24-trixie-slim@sha256:…
-ARG NODE_IMAGE=node:24-trixie-slim
+ARG NODE_IMAGE=docker.io/library/node:24-trixie-slim
 FROM ${NODE_IMAGE} AS build
 WORKDIR /src
 COPY package.json package-lock.json .npmrc ./

@@ -2,18 +2,46 @@
 # Usage: release.sh REGISTRY[/PATH]
 # Builds the operator image and the Helm chart, and pushes them as openstack-operator and charts/openstack-operator.
 # Log in first with `skopeo login` and `helm registry login`. A registry on localhost is accessed over plain HTTP. The
-# script requires root, but no container runtime. The same sources and Debian packages produce the same image digest.
-# The script writes the chart, kubectl-openstack and a CycloneDX SBOM of the image to dist/release.
+# script requires root. It writes the chart, kubectl-openstack and a CycloneDX SBOM of the image to dist/release.
+#
+# The image is built from the Dockerfile with the first of docker, podman and buildah that works. Without a builder,
+# cluster/images/operator.sh assembles an image with the same bundle and entry point from Debian packages.
+# Environment: BUILDER (docker, podman, buildah or none) selects the builder. NODE_IMAGE overrides the base image.
 cluster=$(cd "$(dirname "$0")/../cluster" && pwd)
 . "$cluster/env.sh"
 require_root
 cd "$cluster/.."
 registry=${1:?usage: release.sh REGISTRY[/PATH]}; registry=${registry#oci://}; registry=${registry%/}
 version=$(jq -r .version package.json)
-"$cluster/deps.sh" images release
+"$cluster/deps.sh" release
 helm=$("$cluster/tool.sh" helm)
 http=; tls=true
 case $registry in localhost[:/]* | 127.*) http=--plain-http tls=false;; esac
+
+find_builder() {
+  for name in docker podman buildah; do
+    # `info` fails if the program is missing, or if only the Docker client is installed.
+    if "$name" info >/dev/null 2>&1; then echo "$name"; return; fi
+  done
+  echo none
+}
+
+# Builds the Dockerfile with $builder and saves the image as a Docker archive at $image.
+build_dockerfile() {
+  local tag=localhost/openstack-operator:$version labels
+  mapfile -t labels < <(jq -r '{title: .name, description, version, licenses: .license}
+    | to_entries[] | "--label=org.opencontainers.image.\(.key)=\(.value)"' package.json)
+  "$builder" build --tag "$tag" "${labels[@]}" ${NODE_IMAGE:+"--build-arg=NODE_IMAGE=$NODE_IMAGE"} .
+  if [ "$builder" = buildah ]; then buildah push "$tag" "docker-archive:$image"; else "$builder" save --output "$image" "$tag"; fi
+}
+
+# Prints the dpkg records in the layers of $image, lowest layer first.
+read_dpkg_status() {
+  for layer in $(tar -xOf "$image" manifest.json | jq -r '.[0].Layers[]'); do
+    # tar fails if a pattern matches nothing, which is the case for most layers.
+    tar -xOf "$image" "$layer" | gzip -dcf | tar -xO --wildcards '*var/lib/dpkg/status' '*var/lib/dpkg/status.d/?*' 2>/dev/null || true
+  done
+}
 
 node scripts/build.ts >/dev/null
 out=dist/release; mkdir -p "$out"
@@ -22,8 +50,16 @@ out=dist/release; mkdir -p "$out"
 npm sbom --omit=dev --sbom-format=cyclonedx | jq --arg name "$(jq -r .name package.json)" '(.metadata.component | ."bom-ref") as $root_ref
   | del(.serialNumber, .metadata.timestamp) | .metadata.component.name = $name
   | walk(if . == $root_ref then "\($name)@\($ARGS.named.version)" else . end)' --arg version "$version" >dist/sbom.cdx.json
-"$cluster/images/operator.sh" dist --no-load
-image=$(find "$image_home" -name 'operator-*.tar')
+builder=${BUILDER:-$(find_builder)}
+if [ "$builder" = none ]; then
+  log_step "No container builder is available. Assembling the image from Debian packages instead of the Dockerfile"
+  "$cluster/images/operator.sh" dist --no-load
+  image=$(find "$image_home" -name 'operator-*.tar')
+else
+  log_step "Building the Dockerfile with $builder"
+  image=dist/image.tar
+  build_dockerfile
+fi
 skopeo copy --quiet --retry-times 3 --dest-tls-verify=$tls --digestfile "$out/digest" "docker-archive:$image" "docker://$registry/openstack-operator:$version"
 digest=$(cat "$out/digest")
 cp dist/kubectl-openstack "$out"
@@ -31,8 +67,9 @@ cp dist/kubectl-openstack "$out"
 scripts/package-chart.sh charts/openstack-operator "$version" "$registry/openstack-operator" "$digest" "$out"
 "$helm" push $http "$out/openstack-operator-$version.tgz" "oci://$registry/charts"
 # Add the Debian packages from the image's dpkg metadata to the SBOM.
-tar -xOf "$(find "$image_home" -name 'base-*.tar')" --wildcards './var/lib/dpkg/status.d/?*' | awk -F': ' '/^(Package|Version|Architecture): / {field[$1] = $2}
-  /^Description: / {print field["Package"], field["Version"], field["Architecture"]}' | jq -Rn '[inputs | split(" ")
+read_dpkg_status | awk -F': ' '/^(Package|Version|Architecture): / {field[$1] = $2}
+  /^Description: / {latest[field["Package"]] = field["Version"] " " field["Architecture"]}
+  END {for (name in latest) print name, latest[name]}' | LC_ALL=C sort | jq -Rn '[inputs | split(" ")
   | {type: "library", name: .[0], version: .[1], purl: "pkg:deb/debian/\(.[0])@\(.[1])?arch=\(.[2])", "bom-ref": "deb/\(.[0])"}]' >"$out/debian.json"
 jq --slurpfile debian "$out/debian.json" '.components += $debian[0]' dist/sbom.cdx.json >"$out/sbom.cdx.json"
 rm "$out/debian.json" "$out/digest"

@@ -18,7 +18,7 @@ jobs:
     permissions:
       contents: read
       packages: write
-    # Building the root file system of the image needs mount privileges.
+    # Buildah needs mount privileges.
     container:
       image: node:24-bookworm
       options: --privileged
@@ -42,7 +42,15 @@ jobs:
           helm=$(cluster/tool.sh helm)
           skopeo login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
           "$helm" registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
+      - name: Install Buildah
+        run: apt-get update && apt-get install --yes --no-install-recommends buildah
       - name: Publish the image and the chart
+        env:
+          # Fail instead of publishing an image that was not built from the Dockerfile.
+          BUILDER: buildah
+          # The job runs in a container, which has no OCI runtime and cannot nest overlay file systems.
+          BUILDAH_ISOLATION: chroot
+          STORAGE_DRIVER: vfs
         run: npm run release -- "ghcr.io/${GITHUB_REPOSITORY_OWNER,,}"
       - uses: actions/upload-artifact@v6
         with:
