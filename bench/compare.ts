@@ -46,8 +46,8 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
     },
   },
   sandbox: {
-    args: (folder) => [join(folder, 'src/main.ts'), '--sandbox', '--once'],
-    metrics: { 's until all is Ready': /([\d.]+) s {2}all \d+ resources are Ready/ },
+    args: (folder) => [join(folder, 'src/sandbox-main.ts'), '--once'],
+    metrics: { 's until all is Ready': /([\d.]+) s {2}All \d+ resources are Ready/ },
   },
   node: {
     args: (folder) => ['bench/node.ts', '--checkout', folder],

@@ -8,6 +8,7 @@ import { build } from 'esbuild';
 import { stringify } from 'yaml';
 import { renderCliReference } from '../src/cli/run.ts';
 import { renderFlagReference } from '../src/flags.ts';
+import { sandboxFlagGroups } from '../src/sandbox-flags.ts';
 import { renderAnnotationReference } from '../src/codegen/annotation-reference.ts';
 import { buildCrd } from '../src/codegen/crd.ts';
 import { buildImageAdmissionPolicy } from '../src/codegen/image-policy.ts';
@@ -116,7 +117,7 @@ files.set(
 );
 files.set('docs/reference/cli.md', await renderCliReference());
 files.set('docs/reference/ports.md', renderPortReference(kinds));
-files.set('docs/reference/operator-flags.md', renderFlagReference());
+files.set('docs/reference/operator-flags.md', renderFlagReference(sandboxFlagGroups));
 files.set('docs/reference/metrics.md', renderMetricsReference(systemClock));
 files.set('docs/reference/annotations.md', renderAnnotationReference(kinds));
 files.set('docs/troubleshooting/condition-reasons.md', renderConditionReasonsPage(readPageTitle));

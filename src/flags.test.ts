@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { parseOperatorFlags } from './flags.ts';
+import { parseSandboxFlags } from './sandbox-flags.ts';
 
 it.each([
   [[], true],
@@ -14,8 +15,12 @@ it('accepts an empty list of allowed images', () => {
   expect(parseOperatorFlags(['--allowed-images=']).allowedImages).toEqual([]);
 });
 
+it('accepts the image flags of the operator in the sandbox', () => {
+  expect(parseSandboxFlags(['--distro', 'rocky-9'])).toMatchObject({ distro: 'rocky-9', workers: 16, httpPort: 0 });
+});
+
 it('collects repeated flags', () => {
-  expect(parseOperatorFlags(['--file', 'a.yaml', '--file', 'b.yaml']).file).toEqual(['a.yaml', 'b.yaml']);
+  expect(parseSandboxFlags(['--file', 'a.yaml', '--file', 'b.yaml']).file).toEqual(['a.yaml', 'b.yaml']);
 });
 
 it.each(['--leader-elect=no', '--workers=0', '--namespace=a,b', '--allowed-images=nginx', '--release=1999.1'])(

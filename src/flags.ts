@@ -1,10 +1,12 @@
 /** The operator's command line. The parser, `--help` and the reference page all use this definition. */
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { defaultOperatorConfig } from './machines/engine/operator-config.ts';
+import type { OperatorConfig } from './machines/engine/render-context.ts';
 import { supportedReleases, defaultRelease } from './machines/openstack/releases.ts';
+import { UsageError } from './usage-error.ts';
 import { version } from './version.ts';
 
-/** The parsed command-line flags of the operator. `flagGroups` describes each flag. */
+/** The parsed command-line flags of the operator. `operatorFlagGroups` describes each flag. */
 export interface OperatorFlags {
   readonly kubeconfig?: string;
   readonly namespace?: string;
@@ -19,22 +21,17 @@ export interface OperatorFlags {
   readonly allowedImages?: string[];
   readonly pullSecret?: string;
   readonly httpHost: string;
-  readonly httpPort?: number;
+  readonly httpPort: number;
   readonly webHost: string;
   readonly webPort: number;
   readonly logLevel: string;
   readonly logFormat?: 'text' | 'json';
-  readonly sandbox?: true;
-  readonly file?: string[];
-  readonly once?: true;
-  readonly speed: number;
-  readonly nodes: number;
-  readonly fault?: string[];
-  readonly apiPort: number;
-  readonly quiet?: true;
 }
 
-const flagGroups: Readonly<Record<string, readonly Option[]>> = {
+/** Command-line options by the heading under which `--help` lists them. */
+export type FlagGroups = Readonly<Record<string, readonly Option[]>>;
+
+export const operatorFlagGroups: FlagGroups = {
   'Cluster access and reconciliation': [
     new Option(
       '--kubeconfig <file>',
@@ -93,18 +90,14 @@ const flagGroups: Readonly<Record<string, readonly Option[]>> = {
   ],
   'Metrics, web UI and logs': [
     new Option('--http-host <address>', 'Listen address for /healthz, /readyz and /metrics.').default('127.0.0.1'),
-    new Option(
-      '--http-port <port>',
-      'Port for /healthz, /readyz and /metrics. Defaults to 8080, or to a free port with --sandbox.',
-    ).argParser(integerParser(0)),
+    new Option('--http-port <port>', 'Port for /healthz, /readyz and /metrics.')
+      .argParser(integerParser(0))
+      .default(8080),
     new Option(
       '--web-host <address>',
       'Listen address for the web UI and its API, which require authentication.',
     ).default('127.0.0.1'),
-    new Option(
-      '--web-port <port>',
-      'Port for the web UI. 0 disables the web UI. The sandbox ignores this flag and serves the web UI on --http-port.',
-    )
+    new Option('--web-port <port>', 'Port for the web UI. 0 disables the web UI.')
       .argParser(integerParser(0))
       .default(0),
     new Option('--log-level <level>', 'Minimum severity of the messages to log.')
@@ -115,35 +108,17 @@ const flagGroups: Readonly<Record<string, readonly Option[]>> = {
       'Log format. Defaults to text if the output is a terminal, and to json otherwise.',
     ).choices(['text', 'json']),
   ],
-  Sandbox: [
-    new Option(
-      '--sandbox',
-      'Run against a simulated cluster in this process, and apply the manifests in samples/. The other sandbox flags apply only with this flag.',
-    ),
-    new Option(
-      '--file <path>',
-      'Apply this YAML file or directory instead of samples/. For a directory, apply the files that its kustomization.yaml lists, or all YAML files if it has none. Can be repeated.',
-    ).argParser(collectRepeated),
-    new Option('--once', 'Exit the sandbox when all custom resources are Ready.'),
-    new Option('--speed <factor>', 'Run the simulated nodes faster by this factor.')
-      .argParser(integerParser(1))
-      .default(1),
-    new Option('--nodes <count>', 'Number of simulated nodes.').argParser(integerParser(1)).default(1),
-    new Option(
-      '--fault <name[:target]>',
-      'Inject this simulated fault when the sandbox starts. Can be repeated. Use --fault help to list the faults.',
-    ).argParser(collectRepeated),
-    new Option('--api-port <port>', 'Port of the simulated Kubernetes API server. 0 selects a free port.')
-      .argParser(integerParser(0))
-      .default(0),
-    new Option('--quiet', 'Print the connection details of the sandbox, but no progress messages.'),
-  ],
 };
 
 /** Parses the arguments. Throws a `CommanderError` after it has printed the help, the version or a usage error. */
 export function parseOperatorFlags(args: readonly string[]): OperatorFlags {
-  const program = new Command('openstack-operator')
-    .description('Deploy and manage OpenStack on Kubernetes.')
+  const program = new Command('openstack-operator').description('Deploy and manage OpenStack on Kubernetes.');
+  return addFlags(program, operatorFlagGroups).parse(args, { from: 'user' }).opts<OperatorFlags>();
+}
+
+/** Adds the options, `--help` and `--version` to `program`, and makes it throw instead of exiting. */
+export function addFlags(program: Command, flagGroups: FlagGroups): Command {
+  program
     .version(version, '--version', 'Print the version and exit.')
     .helpOption('-h, --help', 'Print help and exit.')
     .configureHelp({ helpWidth: 100 })
@@ -153,11 +128,33 @@ export function parseOperatorFlags(args: readonly string[]): OperatorFlags {
     program.optionsGroup(`${heading}:`);
     for (const option of options) program.addOption(option);
   }
-  return program.parse(args, { from: 'user' }).opts<OperatorFlags>();
+  return program;
+}
+
+/** The flags that determine how the operator renders objects. */
+export type OperatorConfigFlags = Pick<
+  OperatorFlags,
+  'imagePrefix' | 'allowedImages' | 'distro' | 'release' | 'pullSecret' | 'jobDeadline' | 'allowPrivileged'
+>;
+
+export function operatorConfigFromFlags(flags: OperatorConfigFlags): OperatorConfig {
+  const { imagePrefix, allowedImages = [], distro, release, pullSecret, jobDeadline, allowPrivileged = false } = flags;
+  return { imagePrefix, allowedImages, distro, release, pullSecret, jobDeadlineSeconds: jobDeadline, allowPrivileged };
+}
+
+/** Prints an error that ended the process. Returns the exit code, which is 2 for a usage error. */
+export function reportFatalError(error: unknown): number {
+  // Commander has already printed the help, the version or its own error.
+  const isFromParser = error instanceof CommanderError;
+  if (isFromParser && error.exitCode === 0) return 0;
+  if (!isFromParser) process.stderr.write(`Error: ${error instanceof Error ? error.message : String(error)}\n`);
+  if (!isFromParser && !(error instanceof UsageError)) return 1;
+  process.stderr.write('Run with --help for usage.\n');
+  return 2;
 }
 
 /** Returns the flag reference page in Markdown. */
-export function renderFlagReference(): string {
+export function renderFlagReference(sandboxFlagGroups: FlagGroups): string {
   const renderRow = ({ flags, description, argChoices, defaultValue }: Option): string => {
     const text = description.replaceAll(/--[a-z-]+(?:=\w+| help)?|[$~][\w/.]*\w/g, '`$&`');
     const choices =
@@ -165,21 +162,20 @@ export function renderFlagReference(): string {
     const defaultText = defaultValue === undefined ? '' : ` Defaults to \`${String(defaultValue)}\`.`;
     return `| \`${flags}\` | ${text}${choices}${defaultText} |`;
   };
-  const sections = Object.entries(flagGroups).map(
-    ([heading, options]) =>
-      `## ${heading}\n\n| Flag | Description |\n| --- | --- |\n${options.map(renderRow).join('\n')}`,
-  );
+  const renderGroups = (flagGroups: FlagGroups): string[] =>
+    Object.entries(flagGroups).map(
+      ([heading, options]) =>
+        `## ${heading}\n\n| Flag | Description |\n| --- | --- |\n${options.map(renderRow).join('\n')}`,
+    );
   const page = [
     '# Operator flags',
     '<!-- Generated by `npm run generate` from src/flags.ts. Do not edit. -->',
     'This page lists the command-line flags of the operator. To print the same list, run the operator with `--help`. If you install with Helm, see [Helm values](helm-values.md).',
-    ...sections,
+    ...renderGroups(operatorFlagGroups),
+    ...renderGroups(sandboxFlagGroups),
+    'The sandbox is a separate program that is not part of the operator image. Start it from the repository with `npm start -- FLAGS`. It also accepts `--workers` and the OpenStack and container image flags.',
   ];
   return `${page.join('\n\n')}\n`;
-}
-
-function collectRepeated(value: string, previous: readonly string[] = []): string[] {
-  return [...previous, value];
 }
 
 function parseBoolean(text: string): boolean {
@@ -194,7 +190,8 @@ function parseNamespace(text: string): string {
   );
 }
 
-function integerParser(minimum: number): (text: string) => number {
+/** Returns an argument parser that accepts integers of at least `minimum`. */
+export function integerParser(minimum: number): (text: string) => number {
   return (text) => {
     const value = Number(text);
     if (Number.isInteger(value) && value >= minimum) return value;

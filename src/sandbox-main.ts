@@ -1,3 +1,4 @@
+/** The entry point of the sandbox, which `npm start` runs. It is not part of the production bundle. */
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,8 +7,10 @@ import type { StoredResource } from './machines/engine/status/stored-status.ts';
 import { apiVersionOf, Builtin, type KubeObject, type ResourceType } from './kube/object.ts';
 import type { Clock } from './kube/clock.ts';
 import { buildCrd } from './codegen/crd.ts';
-import type { KindDefinition } from './machines/engine/kind.ts';
-import type { OperatorConfig } from './machines/engine/render-context.ts';
+import { kinds } from './machines/index.ts';
+import { operatorConfigFromFlags, reportFatalError } from './flags.ts';
+import { parseSandboxFlags, type SandboxFlags } from './sandbox-flags.ts';
+import { faultDescriptions } from './sandbox/faults/fault-spec.ts';
 import { LeaderElector } from './runtime/leader-election.ts';
 import { runOperatorProcess } from './runtime/main.ts';
 import { systemClock, systemRandom } from './runtime/system.ts';
@@ -17,28 +20,22 @@ import { createDryRunPatch, loopbackAuthenticator } from './web/access/access.ts
 import { findDiagramDirectory } from './web/diagrams.ts';
 import { mountWebUiAndApi } from './web/web.ts';
 
-export interface SandboxOptions {
-  readonly kinds: readonly KindDefinition[];
-  readonly settings: OperatorConfig;
-  readonly workers: number;
-  /** YAML files and directories to apply. If the list is empty, the sandbox applies `samples/`. */
-  readonly files: readonly string[];
-  /** If true, the sandbox exits when all custom resources are Ready. */
-  readonly once: boolean;
-  readonly quiet: boolean;
-  /** Port of the simulated API server. 0 selects a free port. */
-  readonly apiPort: number;
-  /** Port of the operator's HTTP server, which includes the web UI. 0 selects a free port. */
-  readonly httpPort: number;
-  /** Factor by which the simulated nodes run faster than their realistic default timing. */
-  readonly speed: number;
-  readonly nodes: number;
-  /** Faults to inject at startup. */
-  readonly faults: readonly string[];
-}
-
 const namespace = 'openstack';
 const ownNamespace = 'openstack-operator';
+const samplesDir = join(import.meta.dirname, '..', 'samples');
+
+try {
+  const flags = parseSandboxFlags(process.argv.slice(2));
+  if (flags.fault?.includes('help') === true) printFaultHelp();
+  else process.exitCode = await runInSandbox(flags);
+} catch (error) {
+  process.exitCode = reportFatalError(error);
+}
+
+function printFaultHelp(): void {
+  for (const [name, description] of Object.entries(faultDescriptions))
+    process.stdout.write(`${name.padEnd(20)} ${description}\n`);
+}
 
 /**
  * Starts a simulated cluster with an API server on the loopback interface, and runs the operator against it as against
@@ -46,13 +43,13 @@ const ownNamespace = 'openstack-operator';
  *
  * @returns The exit code of the process.
  */
-export async function runInSandbox(options: SandboxOptions): Promise<number> {
+async function runInSandbox(options: SandboxFlags): Promise<number> {
   const clock = systemClock;
   const startTime = clock.monotonic();
   const printLine = (line: string): void =>
     void process.stdout.write(`${formatSeconds(clock.monotonic() - startTime)}  ${line}\n`);
   const printProgress = options.quiet ? (): void => {} : printLine;
-  const resources = readManifests((options.files.length > 0 ? options.files : [samplesDir]).flatMap(listManifestFiles));
+  const resources = readManifests((options.file ?? [samplesDir]).flatMap(listManifestFiles));
   const nodes = Array.from({ length: options.nodes }, (_, index) => ({
     name: `sandbox-node${index === 0 ? '' : `-${index + 1}`}`,
   }));
@@ -76,7 +73,10 @@ export async function runInSandbox(options: SandboxOptions): Promise<number> {
       const shutdown = new AbortController();
       const heartbeat = renewOperatorLease(world, shutdown.signal);
       const code = await runOperatorProcess({
-        ...options,
+        kinds,
+        settings: operatorConfigFromFlags(options),
+        workers: options.workers,
+        httpPort: options.httpPort,
         kubeconfig,
         identity: 'sandbox',
         namespace: undefined,
@@ -108,7 +108,7 @@ export async function runInSandbox(options: SandboxOptions): Promise<number> {
           applyAll(world, manifests, printProgress).then(
             () =>
               onAllReady(world, manifests, () => {
-                const count = options.kinds.flatMap(({ type }) => world.api.store.list(type)).length;
+                const count = kinds.flatMap(({ type }) => world.api.store.list(type)).length;
                 printProgress(
                   `${count === 1 ? 'The resource is' : `All ${count} resources are`} Ready${options.once ? '' : '. Press Ctrl+C to stop the sandbox.'}`,
                 );
@@ -173,16 +173,16 @@ interface TypedManifest {
 /** Creates the namespaces and CRDs and injects the initial faults. Returns the manifests to apply. */
 async function prepareCluster(
   world: SimulatedCluster,
-  options: SandboxOptions,
+  options: SandboxFlags,
   resources: readonly KubeObject[],
 ): Promise<TypedManifest[]> {
   const admin = world.client({ manager: 'kubectl' });
   for (const name of [namespace, ownNamespace]) {
     await admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
   }
-  for (const kind of options.kinds) await admin.create(Builtin.CustomResourceDefinition, buildCrd(kind));
-  const manifests = resources.map((resource) => resolveManifestType(options.kinds, resource));
-  options.faults.forEach((fault) => world.faults.inject(fault));
+  for (const kind of kinds) await admin.create(Builtin.CustomResourceDefinition, buildCrd(kind));
+  const manifests = resources.map((resource) => resolveManifestType(resource));
+  options.fault?.forEach((fault) => world.faults.inject(fault));
   return manifests;
 }
 
@@ -234,8 +234,6 @@ function renderKubeconfig(server: string): string {
   });
 }
 
-const samplesDir = join(import.meta.dirname, '..', 'samples');
-
 /**
  * Expands a path to manifest files. For a directory, returns the resources of its kustomization.yaml, or all of its
  * YAML files if it has no kustomization.yaml.
@@ -285,7 +283,7 @@ function readManifests(files: readonly string[]): KubeObject[] {
   );
 }
 
-function resolveManifestType(kinds: readonly KindDefinition[], object: KubeObject): TypedManifest {
+function resolveManifestType(object: KubeObject): TypedManifest {
   const types = [...kinds.map((kind) => kind.type), ...Object.values<ResourceType>(Builtin)];
   const type = types.find(
     (candidate) => candidate.kind === object.kind && apiVersionOf(candidate) === object.apiVersion,
