@@ -177,17 +177,17 @@ function applyAssumptions(
   const overrideSteps = <T extends Readonly<Record<string, StepStatus>>>(stepStatuses: T): T =>
     Object.fromEntries(
       Object.entries(stepStatuses).map(([name, stepStatus]) => {
-        const is = steps[name];
+        const progress = steps[name];
         return [
           name,
-          is === undefined
+          progress === undefined
             ? stepStatus
-            : {
-                health: is,
-                healthy: is === 'done',
+            : ({
+                progress,
+                healthy: progress === 'done',
                 reason: 'Assumed',
-                message: `The preview assumes the progress '${is}' for this step`,
-              },
+                message: `The preview assumes the progress '${progress}' for this step`,
+              } satisfies StepStatus),
         ];
       }),
     ) as T;

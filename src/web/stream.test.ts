@@ -77,7 +77,6 @@ describe('ResourceChangeStream', () => {
     expect(open().events).toEqual(['id: e1-0\nevent: reset\ndata: {}\n\n']);
     await change('a');
     expect(open('e0-0').events[0]).toContain('event: reset');
-    expect(open.length).toBe(1);
   });
 
   it('resumes after the last event ID without repeating events', async () => {

@@ -97,12 +97,16 @@ export class ResourceChangeStream {
   }
 
   #onResourceChanged(key: string): void {
-    const { view } = this.#options;
+    const { view, clock } = this.#options;
     const { kind: name, ...ref } = parseResourceKey(key);
     const kind = view.kinds.find((candidate) => candidate.declaration.kind === name);
     if (kind === undefined) return;
     const cr = view.find(kind, ref);
-    const change = { seq: ++this.#seq, key, summary: cr === undefined ? undefined : summarizeResource(kind, cr) };
+    const change = {
+      seq: ++this.#seq,
+      key,
+      summary: cr === undefined ? undefined : summarizeResource(kind, cr, clock.now()),
+    };
     this.#ring.push(change);
     if (this.#ring.length > this.#options.ringSize) this.#ring.shift();
     for (const client of this.#clients) client.enqueue(change, this.#options.epoch);

@@ -114,6 +114,21 @@ describe('a status that the operator has not updated', () => {
     expect(summarizeAt(status, now, { managedFields }).health).toBe(health);
   });
 
+  it('does not report a cached resource as Ready forever if its spec change is never reconciled', () => {
+    const kind = kinds.find(({ type }) => type.kind === 'Keystone')!;
+    const cached = {
+      apiVersion: 'v1',
+      kind: 'Keystone',
+      metadata: { name: 'k', generation: 2 },
+      status: readyStatus(1),
+    };
+    expect([0, 15_000, 15_001].map((ms) => summarizeResource(kind, cached, late + ms).health)).toEqual([
+      'done',
+      'done',
+      'unknown',
+    ]);
+  });
+
   it('has different messages for an unreconciled change and a resource that was never reconciled', () => {
     const [changed, neverReconciled] = [
       summarizeAt(readyStatus(1), late, { managedFields }),
@@ -144,11 +159,17 @@ describe('resource lists', () => {
     ]);
   });
 
+  it('do not restart at the first page if the last resource of the previous page was deleted', () => {
+    const all = sortSummaries(kinds, summaries);
+    const { next } = paginateSummaries(kinds, all, 2, undefined);
+    expect(paginateSummaries(kinds, all.toSpliced(1, 1), 2, next).items).toEqual(all.slice(2, 4));
+  });
+
   it('are paginated so that each resource appears once', () => {
     const all = sortSummaries(kinds, summaries);
     const pagedKeys: string[] = [];
     for (let after: string | undefined, hasMore = true; hasMore;) {
-      const { items, next, remaining } = paginateSummaries(all, 4, after);
+      const { items, next, remaining } = paginateSummaries(kinds, all, 4, after);
       pagedKeys.push(...items.map(formatResourceKey));
       expect(remaining).toBe(all.length - pagedKeys.length);
       hasMore = next !== undefined;

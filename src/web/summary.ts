@@ -10,7 +10,7 @@ import {
   type CustomResourceStatus,
 } from '../machines/engine/status/stored-status.ts';
 import { findLastSpecWrite } from './history/managed-fields.ts';
-import { formatResourceKey } from './keys.ts';
+import { formatResourceKey, parseResourceKey } from './keys.ts';
 import { healthValues, type ResourceHealth } from './health.ts';
 
 /** A one-row summary of a custom resource, derived only from its metadata and status. */
@@ -73,7 +73,7 @@ export function summarizeResource(kind: KindDefinition, cr: StoredResource, now?
   const paused = metadata.annotations?.[Annotation.paused] === 'true';
   const reconciledGeneration = Math.max(observedGeneration, readyGeneration);
   const isReconcileOverdue =
-    now !== undefined && now - (unreconciledSince(cr, reconciledGeneration) ?? Infinity) > reconcileGracePeriodMs;
+    now !== undefined && now - unreconciledSince(cr, reconciledGeneration, now) > reconcileGracePeriodMs;
   const controllerRef = getControllerRef(cr);
   // A degraded resource that is also unavailable counts as failing, regardless of `cause.needs`.
   const needs = cause?.reason === 'Degraded' && available !== 'True' ? 'Retry' : cause?.needs;
@@ -135,14 +135,19 @@ function readWaitingFor(cr: StoredResource): string | undefined {
 /** Time within which a running operator is expected to reconcile a spec change. */
 export const reconcileGracePeriodMs = 15_000;
 
+/** When each cached object with an unreconciled spec change was first summarized, in epoch milliseconds. */
+const firstSeenTimes = new WeakMap<KubeObject, number>();
+
 /**
- * Returns the time of the spec change that has not been reconciled, in epoch milliseconds. Returns undefined if there
- * is no such change or its time is unknown.
+ * Returns the time of the spec change that has not been reconciled, in epoch milliseconds, or Infinity if there is none.
+ * A cached object has no `managedFields`, so its change is dated to when it was first seen.
  */
-function unreconciledSince(cr: KubeObject, reconciledGeneration: number): number | undefined {
-  if (reconciledGeneration >= (cr.metadata.generation ?? 1)) return undefined;
+function unreconciledSince(cr: KubeObject, reconciledGeneration: number, now: number): number {
+  if (reconciledGeneration >= (cr.metadata.generation ?? 1)) return Infinity;
   const at = findLastSpecWrite(cr)?.at ?? (reconciledGeneration > 0 ? undefined : cr.metadata.creationTimestamp);
-  return at === undefined ? undefined : Date.parse(at);
+  if (at !== undefined) return Date.parse(at);
+  if (!firstSeenTimes.has(cr)) firstSeenTimes.set(cr, now);
+  return firstSeenTimes.get(cr) ?? now;
 }
 
 function computeHealth(input: {
@@ -247,27 +252,32 @@ export function sortSummaries(
   kinds: readonly KindDefinition[],
   summaries: readonly ResourceSummary[],
 ): ResourceSummary[] {
-  const order = new Map(kinds.map((kind, index) => [kind.declaration.kind, String(index).padStart(3, '0')]));
-  const sortKeys = new Map(summaries.map((summary) => [summary, sortKeyOf(order, summary)]));
+  const sortKeys = new Map(summaries.map((summary) => [summary, sortKeyOf(kinds, summary)]));
   return [...summaries].sort((a, b) => ((sortKeys.get(a) ?? '') < (sortKeys.get(b) ?? '') ? -1 : 1));
 }
 
-function sortKeyOf(order: ReadonlyMap<string, string>, { kind, namespace, name }: ResourceSummary): string {
-  return `${order.get(kind) ?? '999'}\u0000${namespace}\u0000${name}`;
+function sortKeyOf(
+  kinds: readonly KindDefinition[],
+  { kind, namespace, name }: ReturnType<typeof parseResourceKey>,
+): string {
+  const index = kinds.findIndex(({ type }) => type.kind === kind);
+  return `${String(index < 0 ? 999 : index).padStart(3, '0')}\u0000${namespace}\u0000${name}`;
 }
 
 /**
- * Returns up to `limit` items that follow the key `after` in a sorted list. `next` is the key to pass for the following
- * page.
+ * Returns up to `limit` items that follow the key `after` in a list from `sortSummaries`. That resource does not
+ * have to exist anymore. `next` is the key to pass for the following page.
  */
 export function paginateSummaries(
+  kinds: readonly KindDefinition[],
   list: readonly ResourceSummary[],
   limit: number,
   after: string | undefined,
 ): { items: readonly ResourceSummary[]; next?: string; remaining: number } {
-  const from = after === undefined ? 0 : list.findIndex((summary) => formatResourceKey(summary) === after) + 1;
-  const items = list.slice(from, from + limit);
+  const cursor = after === undefined ? '' : sortKeyOf(kinds, parseResourceKey(after));
+  const following = list.filter((summary) => sortKeyOf(kinds, summary) > cursor);
+  const items = following.slice(0, limit);
   const last = items.at(-1);
-  const remaining = list.length - from - items.length;
+  const remaining = following.length - items.length;
   return { items, remaining, ...(remaining > 0 && last !== undefined ? { next: formatResourceKey(last) } : {}) };
 }

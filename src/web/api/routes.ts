@@ -117,7 +117,7 @@ export const apiRoutes: readonly ApiRoute[] = [
       const { limit, continue: token, ...filter } = query as z.infer<typeof ListQuery>;
       const found = listVisibleSummaries(context, authorizer, filter);
       const after = token === undefined ? undefined : Buffer.from(token, 'base64url').toString();
-      const { items, next, remaining } = paginateSummaries(found, limit, after);
+      const { items, next, remaining } = paginateSummaries(context.view.kinds, found, limit, after);
       return {
         items,
         metadata: {

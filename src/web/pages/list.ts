@@ -16,7 +16,7 @@ export function renderResourceListPage(
   after: string | undefined,
 ): WebPage {
   const found = listVisibleSummaries(context, authorizer, filter);
-  const { items, next, remaining } = paginateSummaries(found, pageSize, after);
+  const { items, next, remaining } = paginateSummaries(context.view.kinds, found, pageSize, after);
   const query = (extraParams: Record<string, string | undefined>): string => {
     const entries = Object.entries({ ...filter, ...extraParams }).flatMap(([name, value]) =>
       value === undefined ? [] : [[name, value] as [string, string]],

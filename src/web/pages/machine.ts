@@ -42,6 +42,7 @@ export function renderStateMachinePage(
   const coverage = context.coverage.get(geometry.id);
   const link = (state: string): string => `/resources?kind=${geometry.id}&state=${encodeURIComponent(state)}`;
   const { items, remaining } = paginateSummaries(
+    context.view.kinds,
     listVisibleSummaries(context, authorizer, { kind: geometry.id }),
     50,
     undefined,
