@@ -38,9 +38,14 @@ async function applyRandomChanges(cluster: ReturnType<typeof createTestCluster>,
           ),
         () => api.apply(Builtin.StatefulSet, buildStatefulSet(name, { replicas }, templateWithImage(name, imageName))),
         () => api.create(Builtin.Job, buildJob(name, { backoffLimit: 0 }, pick([{}, { 'sim/fail': 'true' }]))),
-        ...Object.values<ResourceType>(Builtin)
-          .slice(5, 11)
-          .map((type) => () => remove(type)),
+        ...[
+          Builtin.Pod,
+          Builtin.PersistentVolumeClaim,
+          Builtin.Deployment,
+          Builtin.StatefulSet,
+          Builtin.ReplicaSet,
+          Builtin.Job,
+        ].map((type) => () => remove(type)),
       ])?.();
     } catch (error) {
       if (!isApiError(error)) throw error;

@@ -19,8 +19,7 @@ import {
   hashPodTemplate,
   omitZeroValues,
 } from './pods.ts';
-
-const REVISION_HASH_LABEL = 'controller-revision-hash';
+import { REVISION_HASH_LABEL } from './daemonset-placement.ts';
 
 /**
  * Starts the StatefulSet controller. It manages Pods one at a time with `OrderedReady`, or concurrently with

@@ -8,37 +8,81 @@ export interface SandboxFaultSpec {
   readonly times: number | undefined;
 }
 
-export type FaultName = keyof typeof faultDescriptions;
+export type FaultName = keyof typeof faultDefinitions;
+
+interface FaultDefinition {
+  /** The kind of the required argument. */
+  readonly target?: 'COMPONENT' | 'NODE' | 'PVC';
+  /** The syntax of the optional arguments, for the help text. */
+  readonly options?: string;
+  readonly description: string;
+}
+
+const faultDefinitions = {
+  'image-missing': { target: 'COMPONENT', description: 'Image pulls fail for the component' },
+  'pod-crash': { target: 'COMPONENT', description: 'The component’s containers crash shortly after each start' },
+  'pod-oom': { target: 'COMPONENT', description: 'The component’s containers are OOM-killed shortly after each start' },
+  'pod-not-ready': { target: 'COMPONENT', description: 'The component’s Pods run but never become ready' },
+  'pod-evicted': {
+    target: 'COMPONENT',
+    description: 'Nodes under memory pressure evict the component’s Pods and accept no new Pods',
+  },
+  'job-fail': {
+    target: 'COMPONENT',
+    options: '[,times=N]',
+    description: 'The component’s Job fails on every attempt, or for its first N Pods',
+  },
+  'job-hang': { target: 'COMPONENT', description: 'The component’s Job never completes' },
+  'node-lost': {
+    target: 'NODE',
+    description: 'The node becomes unreachable. Its Pods become not ready and are evicted after 30 seconds',
+  },
+  'volume-lost': {
+    target: 'PVC',
+    description: 'The PersistentVolumeClaim is in the phase Lost until you remove the fault or the PVC is recreated',
+  },
+  'quota-exceeded': {
+    options: '[RESOURCE]',
+    description: 'An exhausted quota rejects new objects of a resource type, such as secrets. Defaults to pods',
+  },
+  'webhook-dead': {
+    options: '[RESOURCE]',
+    description: 'An unreachable admission webhook blocks new objects of a resource type. Defaults to pods',
+  },
+  slow: { options: '[FACTOR]', description: 'Operations on the nodes take FACTOR times as long. Defaults to 10' },
+  'api-409': {
+    options: '[RATE]',
+    description: 'This fraction of the operator’s writes fails with 409 Conflict. Defaults to 0.5',
+  },
+  'api-410': { description: 'Resource versions for watches and paginated lists expire every 2 seconds (410 Gone)' },
+  'api-429': {
+    options: '[RATE]',
+    description: 'This fraction of the operator’s requests fails with 429 Too Many Requests. Defaults to 0.5',
+  },
+  'api-500': {
+    options: '[RATE]',
+    description: 'This fraction of the operator’s requests fails with 500 Internal Server Error. Defaults to 0.5',
+  },
+  'api-timeout-before': {
+    options: '[RATE]',
+    description: 'This fraction of the operator’s requests times out without taking effect. Defaults to 0.5',
+  },
+  'api-timeout-after': {
+    options: '[RATE]',
+    description: 'This fraction of the operator’s requests takes effect but gets no response. Defaults to 0.5',
+  },
+  'watch-stop': { description: 'The operator’s watches stay open but deliver no events' },
+  'watch-drop': { description: 'The operator’s watches are disconnected every 2 seconds' },
+  'watch-repeat': { description: 'The operator’s watches deliver every event twice' },
+} satisfies Record<string, FaultDefinition>;
 
 /** The help text for each fault that can be injected. */
-export const faultDescriptions = {
-  'image-missing': 'COMPONENT: Image pulls fail for the component',
-  'pod-crash': 'COMPONENT: The component’s containers crash shortly after each start',
-  'pod-oom': 'COMPONENT: The component’s containers are OOM-killed shortly after each start',
-  'pod-not-ready': 'COMPONENT: The component’s Pods run but never become ready',
-  'pod-evicted': 'COMPONENT: Nodes under memory pressure evict the component’s Pods and accept no new Pods',
-  'job-fail': 'COMPONENT[,times=N]: The component’s Job fails on every attempt, or for its first N Pods',
-  'job-hang': 'COMPONENT: The component’s Job never completes',
-  'node-lost': 'NODE: The node becomes unreachable. Its Pods become not ready and are evicted after 30 seconds',
-  'volume-lost':
-    'PVC: The PersistentVolumeClaim is in the phase Lost until you remove the fault or the PVC is recreated',
-  'quota-exceeded':
-    '[RESOURCE]: An exhausted quota rejects new objects of a resource type, such as secrets. Defaults to pods',
-  'webhook-dead':
-    '[RESOURCE]: An unreachable admission webhook blocks new objects of a resource type. Defaults to pods',
-  slow: '[FACTOR]: Operations on the nodes take FACTOR times as long. Defaults to 10',
-  'api-409': '[RATE]: This fraction of the operator’s writes fails with 409 Conflict. Defaults to 0.5',
-  'api-410': 'Resource versions for watches and paginated lists expire every 2 seconds (410 Gone)',
-  'api-429': '[RATE]: This fraction of the operator’s requests fails with 429 Too Many Requests. Defaults to 0.5',
-  'api-500': '[RATE]: This fraction of the operator’s requests fails with 500 Internal Server Error. Defaults to 0.5',
-  'api-timeout-before':
-    '[RATE]: This fraction of the operator’s requests times out without taking effect. Defaults to 0.5',
-  'api-timeout-after':
-    '[RATE]: This fraction of the operator’s requests takes effect but gets no response. Defaults to 0.5',
-  'watch-stop': 'The operator’s watches stay open but deliver no events',
-  'watch-drop': 'The operator’s watches are disconnected every 2 seconds',
-  'watch-repeat': 'The operator’s watches deliver every event twice',
-} as const;
+export const faultDescriptions = Object.fromEntries(
+  Object.entries<FaultDefinition>(faultDefinitions).map(([name, { target = '', options = '', description }]) => [
+    name,
+    [target + options, description].filter(Boolean).join(': '),
+  ]),
+);
 
 /** Parses a fault specification. Throws a `BadRequest` error that describes the valid input. */
 export function parseFaultSpec(text: string): SandboxFaultSpec {
@@ -60,6 +104,7 @@ export function parseFaultSpec(text: string): SandboxFaultSpec {
  * Returns the placeholder for a fault's required argument, such as `COMPONENT` or `NODE`, or undefined if none is
  * required.
  */
-export function requiredFaultTarget(name: FaultName): string | undefined {
-  return faultDescriptions[name].match(/^[A-Z]{2,}/)?.[0];
+export function requiredFaultTarget(name: FaultName): FaultDefinition['target'] {
+  const definition: FaultDefinition = faultDefinitions[name];
+  return definition.target;
 }

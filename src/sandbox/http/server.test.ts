@@ -1,7 +1,8 @@
 import { request } from 'node:http';
+import { Readable, Writable } from 'node:stream';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { createTestCluster } from '../test-fixtures.ts';
-import { startSandboxHttpServer, type SandboxHttpServer } from './server.ts';
+import { startSandboxHttpServer, streamEvents, type SandboxHttpServer } from './server.ts';
 
 let world: ReturnType<typeof createTestCluster>;
 let api: SandboxHttpServer;
@@ -35,3 +36,10 @@ it.each([{ Origin: 'https://elsewhere.example' }, { Host: 'elsewhere.example' }]
     expect(world.faults.list).toHaveLength(1);
   },
 );
+
+it('does not leak a watch whose client disconnects under backpressure', async () => {
+  const events = Readable.from(['first', 'second', 'third']);
+  const stalledClient: Writable = new Writable({ highWaterMark: 1, write: () => void stalledClient.destroy() });
+  await streamEvents(stalledClient, events);
+  expect(events.destroyed).toBe(true);
+});

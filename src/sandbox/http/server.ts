@@ -1,4 +1,5 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { Writable } from 'node:stream';
 import type { AddressInfo } from 'node:net';
 import { validateLoopbackHeaders } from '../../kube/loopback.ts';
 import { methodNotAllowedError, StatusError } from '../status-errors.ts';
@@ -147,9 +148,16 @@ async function sendResponse(response: ServerResponse, reply: ResourceResponse): 
   if (reply.events === undefined) return sendJson(response, reply.code, reply.body);
   response.writeHead(200, { 'content-type': 'application/json', 'transfer-encoding': 'chunked' });
   response.flushHeaders();
-  for await (const event of reply.events) {
+  await streamEvents(response, reply.events);
+}
+
+/** Writes one JSON line per event, with backpressure. Returns when the events end or the client disconnects. */
+export async function streamEvents(response: Writable, events: AsyncIterable<unknown>): Promise<void> {
+  let resume = (): void => {};
+  for (const name of ['drain', 'close']) response.on(name, () => resume());
+  for await (const event of events) {
     if (response.destroyed) return;
-    if (!response.write(`${JSON.stringify(event)}\n`)) await new Promise((drained) => response.once('drain', drained));
+    if (!response.write(`${JSON.stringify(event)}\n`)) await new Promise<void>((resolve) => (resume = resolve));
   }
   response.end();
 }

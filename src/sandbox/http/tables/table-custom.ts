@@ -3,6 +3,7 @@ import { isRecord, type JsonObject, recordsAt } from '../../json.ts';
 import { formatTimestampAge } from './duration.ts';
 import { compileJsonPath } from './json-path.ts';
 import { numberOrZero, type TableColumn, NAME_COLUMN, type TablePrinter, stringOrEmpty } from './table-printer.ts';
+import { formatGoNumber } from '../../schema/go-format.ts';
 
 /** Returns a printer for the CRD's `additionalPrinterColumns`, or for an Age column if it has none. */
 export function crdTablePrinter(definition: KubeObject): TablePrinter {
@@ -73,14 +74,6 @@ function formatGoValue(value: unknown): string {
     /[<>&]/g,
     (char) => `\\u00${char.charCodeAt(0).toString(16)}`,
   );
-}
-
-function formatGoNumber(value: number): string {
-  if (Number.isSafeInteger(value)) return String(value);
-  const [digits, exponent = '0'] = value.toExponential().split('e');
-  const power = Number(exponent);
-  if (power >= -4 && power < 21 && (Number.isInteger(value) || power < 6)) return String(value);
-  return `${digits}e${power < 0 ? '-' : '+'}${String(Math.abs(power)).padStart(2, '0')}`;
 }
 
 function sortKeysReplacer(_: string, value: unknown): unknown {
