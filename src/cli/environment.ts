@@ -9,8 +9,8 @@ export interface CliEnvironment {
   readonly kinds: readonly KindDefinition[];
   readonly diagrams: ReadonlyMap<string, DiagramLayout>;
   readonly connect: (options: {
-    kubeconfig?: string;
-    context?: string;
+    kubeconfig?: string | undefined;
+    context?: string | undefined;
   }) => Promise<{ client: KubeClient; namespace: string }>;
   /** Runs kubectl with the standard streams of this process, and resolves to its exit code. */
   readonly kubectl: (args: readonly string[]) => Promise<number>;

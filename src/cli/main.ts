@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { execFile, spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { createInterface } from 'node:readline/promises';
 import { kinds } from '../machines/index.ts';
 import { HttpKubeClient } from '../runtime/client/client.ts';
@@ -8,7 +8,7 @@ import { systemClock } from '../runtime/system.ts';
 import type { DiagramLayout } from '../web/diagram/geometry.ts';
 import { findDiagramDirectory, loadDiagrams } from '../web/diagrams.ts';
 import { ExitCode } from './command.ts';
-import { streamCommandOutput } from './download.ts';
+import { runAttached, streamCommandOutput } from './download.ts';
 import { runCli } from './run.ts';
 
 /** The diagrams of all state machines, inlined by the plugin build. Undefined when the plugin runs from source. */
@@ -28,17 +28,12 @@ void runCli(process.argv.slice(2), {
     typeof BUNDLED_DIAGRAMS === 'undefined'
       ? loadDiagrams(kinds, findDiagramDirectory())
       : new Map(Object.entries(BUNDLED_DIAGRAMS)),
-  connect: async (options) => {
-    const access = await loadKubeConfig({ clock: systemClock, ...options });
+  connect: async ({ kubeconfig, context }) => {
+    const access = await loadKubeConfig({ clock: systemClock, kubeconfig, context });
     client = new HttpKubeClient(access, { clock: systemClock, userAgent: 'kubectl-openstack' });
     return { client, namespace: access.namespace ?? 'default' };
   },
-  kubectl: (args) =>
-    new Promise((resolve, reject) => {
-      const child = spawn('kubectl', args, { stdio: 'inherit' });
-      child.once('error', reject);
-      child.once('exit', (code) => resolve(code ?? 0));
-    }),
+  kubectl: (args) => runAttached('kubectl', args),
   download: (args, output = process.stdout) => streamCommandOutput('kubectl', args, output),
   captureKubectl: (args) =>
     new Promise((resolve) => {

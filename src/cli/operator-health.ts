@@ -5,8 +5,9 @@ import { sleep, type Clock } from '../kube/clock.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
 import type { SuggestedAction } from '../web/advice.ts';
 
-/** The operator's default namespace, and also the name of its Deployment and its Lease. */
-export const defaultOperatorName = 'openstack-operator';
+/** The name of the operator's Deployment and its Lease. */
+export const operatorName = 'openstack-operator';
+export const defaultOperatorNamespace = 'openstack-operator';
 
 /** Whether the operator is running, according to its leader Lease. */
 export type OperatorHealth =
@@ -20,7 +21,7 @@ export type OperatorHealth =
 
 /** Returns the namespace of the operator that manages a custom resource. The operator records it in an annotation. */
 export function getOperatorNamespace({ metadata }: KubeObject): string {
-  return metadata.annotations?.[Annotation.operator] ?? defaultOperatorName;
+  return metadata.annotations?.[Annotation.operator] ?? defaultOperatorNamespace;
 }
 
 /**
@@ -32,7 +33,7 @@ export async function checkOperatorHealth(
   clock: Clock,
   namespace: string,
 ): Promise<OperatorHealth> {
-  const readLease = () => client.get(Builtin.Lease, { namespace, name: defaultOperatorName });
+  const readLease = () => client.get(Builtin.Lease, { namespace, name: operatorName });
   try {
     const first = await readLease();
     if (isLeaseFresh(first, clock.now())) return { state: 'running', renewedAt: first.spec?.renewTime ?? '' };
@@ -59,7 +60,7 @@ function isLeaseFresh({ spec = {} }: Lease, now: number): boolean {
 
 /** Returns advice for an operator that does not renew its Lease, based on the state of its Deployment. */
 export async function adviceForMissingLeader(client: KubeClient, namespace: string): Promise<SuggestedAction> {
-  const logsCommand = `kubectl -n ${namespace} logs deployment/${defaultOperatorName} --tail=50`;
+  const logsCommand = `kubectl -n ${namespace} logs deployment/${operatorName} --tail=50`;
   const noLeaderAdvice = {
     description: 'The operator Pods are running, but none is the leader. Check their logs.',
     commands: [logsCommand],
@@ -77,9 +78,9 @@ export async function diagnoseOperatorDeployment(
 ): Promise<SuggestedAction | undefined> {
   const inspectCommands = [`kubectl -n ${namespace} get deployment,pods`, `kubectl -n ${namespace} describe pods`];
   try {
-    const { spec, status } = await client.get(Builtin.Deployment, { namespace, name: defaultOperatorName });
+    const { spec, status } = await client.get(Builtin.Deployment, { namespace, name: operatorName });
     if (spec?.replicas === 0) {
-      const scaleCommand = `kubectl -n ${namespace} scale deployment/${defaultOperatorName} --replicas=2`;
+      const scaleCommand = `kubectl -n ${namespace} scale deployment/${operatorName} --replicas=2`;
       return { description: 'The operator is scaled to zero. Scale it up.', commands: [scaleCommand] };
     }
     const hasReadyPod = (status?.readyReplicas ?? 0) > 0;
@@ -88,7 +89,7 @@ export async function diagnoseOperatorDeployment(
       : { description: 'No operator Pod is ready. Inspect the Pods.', commands: inspectCommands };
   } catch (error) {
     if (isApiError(error, 'NotFound')) {
-      const description = `Deployment/${defaultOperatorName} does not exist in namespace ${namespace}. Install the operator.`;
+      const description = `Deployment/${operatorName} does not exist in namespace ${namespace}. Install the operator.`;
       return { description, commands: ['kubectl apply -k config/'] };
     }
     if (isApiError(error, 'Forbidden')) return undefined;

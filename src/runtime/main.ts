@@ -62,10 +62,7 @@ const name = 'openstack-operator';
 export async function runOperatorProcess(options: RunOperatorOptions): Promise<number> {
   const clock = systemClock;
   const log = createLogger({ clock, level: options.logLevel, format: options.logFormat });
-  const access = await loadKubeConfig({
-    clock,
-    ...(options.kubeconfig === undefined ? {} : { kubeconfig: options.kubeconfig }),
-  });
+  const access = await loadKubeConfig({ clock, kubeconfig: options.kubeconfig });
   const ownNamespace =
     options.ownNamespace ?? (process.env['KUBERNETES_SERVICE_HOST'] === undefined ? name : (access.namespace ?? name));
   const metrics = createMetrics({ clock });

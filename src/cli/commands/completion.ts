@@ -75,10 +75,9 @@ async function listFromCluster(
 ): Promise<string[]> {
   const valueOf = (...flags: readonly string[]): string | undefined =>
     words.find((_, index) => flags.includes(words[index - 1] ?? ''));
-  const [kubeconfig, context] = [valueOf('--kubeconfig'), valueOf('--context')];
   const { client, namespace } = await cli.connect({
-    ...(kubeconfig === undefined ? {} : { kubeconfig }),
-    ...(context === undefined ? {} : { context }),
+    kubeconfig: valueOf('--kubeconfig'),
+    context: valueOf('--context'),
   });
   try {
     if (target === 'namespaces')

@@ -6,7 +6,7 @@ import { version } from '../../version.ts';
 import { listCustomResources } from '../resource-entries.ts';
 import { ExitCode, type CommandContext, type CommandDefinition } from '../command.ts';
 import { listPaginated } from '../retained.ts';
-import { defaultOperatorName, getOperatorNamespace } from '../operator-health.ts';
+import { defaultOperatorNamespace, operatorName, getOperatorNamespace } from '../operator-health.ts';
 
 export const supportBundleCommand: CommandDefinition = {
   name: 'support-bundle',
@@ -41,10 +41,10 @@ async function printBundle({ cli, client, namespace = '', kubectlFlags, capture 
   await printKubectl('get', 'nodes', '-o', 'wide');
   const crs = await listCustomResources(client, cli.kinds, namespace);
   for (const operatorNamespace of new Set(
-    crs.length === 0 ? [defaultOperatorName] : crs.map(({ cr }) => getOperatorNamespace(cr)),
+    crs.length === 0 ? [defaultOperatorNamespace] : crs.map(({ cr }) => getOperatorNamespace(cr)),
   )) {
     await printKubectl('get', 'deployments,pods', '-n', operatorNamespace, '-o', 'wide');
-    await printKubectl('logs', '-n', operatorNamespace, `deployment/${defaultOperatorName}`, '--tail=500');
+    await printKubectl('logs', '-n', operatorNamespace, `deployment/${operatorName}`, '--tail=500');
   }
   const labelSelector = `${Label.managedBy}=${MANAGED_BY}`;
   for await (const pod of listPaginated(client, Builtin.Pod, { namespace, labelSelector, limit: 100 })) {

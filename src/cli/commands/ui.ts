@@ -1,7 +1,7 @@
 import { InvalidArgumentError, Option } from 'commander';
 import { sleep } from '../../kube/clock.ts';
 import { CommandError, ExitCode, type CommandDefinition } from '../command.ts';
-import { defaultOperatorName, diagnoseOperatorDeployment } from '../operator-health.ts';
+import { defaultOperatorNamespace, operatorName, diagnoseOperatorDeployment } from '../operator-health.ts';
 
 /** The web UI listens on the loopback interface of the operator's Pods, so only a port forward reaches it. */
 const uiPort = 8081;
@@ -11,11 +11,11 @@ export const uiCommand: CommandDefinition<{ port: number }> = {
   summary: 'Forward a local port to the web UI',
   description:
     'Forward a local port to the web UI of the operator until you press Ctrl+C.\n\n' +
-    `Requires permission to port-forward to Pods in the namespace ${defaultOperatorName}.`,
+    `Requires permission to port-forward to Pods in the namespace ${defaultOperatorNamespace}.`,
   options: [new Option('--port <number>', 'Local port').argParser(parsePort).default(uiPort)],
   examples: { 'Serve the web UI at http://127.0.0.1:9000': 'ui --port 9000' },
   async run({ cli, client, kubectlFlags }, { port }) {
-    const problem = await diagnoseOperatorDeployment(client, defaultOperatorName);
+    const problem = await diagnoseOperatorDeployment(client, defaultOperatorNamespace);
     if (problem !== undefined) {
       const sandboxHint =
         "If you use the sandbox (the simulated cluster), open the URL that 'npm start' printed instead.";
@@ -29,9 +29,9 @@ export const uiCommand: CommandDefinition<{ port: number }> = {
       .kubectl([
         ...kubectlFlags,
         '-n',
-        defaultOperatorName,
+        defaultOperatorNamespace,
         'port-forward',
-        `deployment/${defaultOperatorName}`,
+        `deployment/${operatorName}`,
         `${port}:${uiPort}`,
       ])
       .finally(() => closed.abort());

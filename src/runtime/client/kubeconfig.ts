@@ -21,9 +21,9 @@ export async function loadKubeConfig(options: KubeConfigOptions): Promise<KubeCo
 export interface KubeConfigOptions {
   readonly clock: Clock;
   /** One file, or several separated as in PATH. The first file that defines a name takes precedence. */
-  readonly kubeconfig?: string;
+  readonly kubeconfig?: string | undefined;
   /** Overrides the kubeconfig's current context. */
-  readonly context?: string;
+  readonly context?: string | undefined;
   readonly env?: Readonly<Record<string, string | undefined>>;
   readonly serviceAccountDir?: string;
 }

@@ -8,6 +8,7 @@ import type { ResourceEntry } from '../../resource-entries.ts';
 import { getAnnotatedOwner } from '../../retained.ts';
 import type { TeardownGroup } from './order.ts';
 import { formatTable } from '../../format.ts';
+import { getOperatorNamespace } from '../../operator-health.ts';
 
 /** Formats a table of the objects that are deleted and retained for each resource, according to its deletion policy. */
 export function formatTeardownPlan(
@@ -69,7 +70,7 @@ export function formatBlockedDeletion({ summary, cr }: ResourceEntry): string {
         ? `The finalizer ${foreignFinalizers.join(', ')} blocks the deletion. Another controller must remove this finalizer.`
         : isDeletionObserved
           ? getStatusMessage(summary)
-          : 'The operator has not observed the deletion. Check that the operator is running: kubectl get pods -n openstack-operator';
+          : `The operator has not observed the deletion. Check that the operator is running: kubectl get pods -n ${getOperatorNamespace(cr)}`;
   return sanitizeForTerminal(
     `${healthGlyphs[summary.health]} ${summary.kind}/${summary.name} still exists. ${reason}\n`,
   );

@@ -7,6 +7,7 @@ import { Builtin } from '../../../kube/object.ts';
 import { kinds } from '../../../machines/index.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { runCli } from '../../run.ts';
+import { Annotation } from '../../../machines/engine/annotations.ts';
 
 const resources = ['MariaDB', 'Memcached', 'Keystone'] as const;
 
@@ -160,6 +161,13 @@ describe('kubectl openstack teardown', () => {
     await cloud.apply('Memcached', 'memcached', {}, { finalizers: ['openstack.k8s.io/cleanup'] });
     expect(await runCommand('teardown', '--yes', '--timeout', '2m')).toBe(1);
     expect(out).toMatch(/Memcached\/memcached.*kubectl get pods -n openstack-operator/);
+  });
+
+  it('does not suggest the default namespace for an operator that runs in another one', async () => {
+    const annotations = { [Annotation.operator]: 'operators' };
+    await cloud.apply('Memcached', 'memcached', {}, { finalizers: ['openstack.k8s.io/cleanup'], annotations });
+    await runCommand('teardown', '--yes', '--timeout', '2m');
+    expect(out).toMatch(/Memcached\/memcached.*kubectl get pods -n operators/);
   });
 
   it('omits the uninstall commands if another namespace has resources or cannot be checked', async () => {
