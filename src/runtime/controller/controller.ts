@@ -20,7 +20,7 @@ import {
   classifyChangeForDependents,
   type ChangeSignificance,
 } from './predicates.ts';
-import { parseCustomResource, declaredSecretNames } from './snapshot.ts';
+import { parseCustomResource, declaredSecretNames, dependentsOf } from './snapshot.ts';
 
 /** How often a custom resource with a terminal error is retried when no watch event arrives. */
 const terminalErrorRetryMs = 60_000;
@@ -206,18 +206,10 @@ export class Controller {
   }
 
   /** Yields the keys of the custom resources that depend on the named one. */
-  *#dependents(kind: KindDefinition, namespace: string, name: string): Iterable<string> {
+  *#dependents({ type }: KindDefinition, namespace: string, name: string): Iterable<string> {
     const { kinds, caches } = this.#options;
-    for (const dependentKind of kinds) {
-      for (const dependency of Object.values(dependentKind.plan.dependencies ?? {})) {
-        if (dependency.kind !== kind.declaration.kind) continue;
-        for (const other of caches.inNamespace(dependentKind.type, namespace)) {
-          const parsed = parseCustomResource(dependentKind, other);
-          if (typeof parsed !== 'string' && dependency.ref(parsed.spec) === name)
-            yield reconcileKey(dependentKind.declaration.kind, other);
-        }
-      }
-    }
+    for (const dependent of dependentsOf(caches, kinds, { kind: type.kind, metadata: { namespace, name } }))
+      yield reconcileKey(dependent.kind, dependent);
   }
 
   /**

@@ -5,7 +5,7 @@ import {
   createTestCluster,
   type TestCluster,
 } from '../../../test/support/test-cluster.ts';
-import { Builtin } from '../../kube/object.ts';
+import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { memcached } from '../../machines/kinds/memcached.ts';
 
 let cloud: TestCluster;
@@ -26,6 +26,19 @@ describe('an admitted spec that fails validation in the operator', () => {
     expect(conditions()).toEqual(invalidSpecConditions);
     expect(cr()?.['status']).toMatchObject({ observedGeneration: 1, cause: { reason: 'InvalidSpec' } });
     expect(cloud.get(Builtin.Deployment, 'memcached')).toBeUndefined();
+  });
+
+  it('does not keep the validation message of an earlier operator version', async () => {
+    cloud = await createTestCluster({ kinds: [memcached] });
+    await disableSpecValidation(cloud.admin, memcached.type);
+    await cloud.apply('Memcached', 'memcached', { fromLater: true });
+    await cloud.start();
+    await cloud.clock.advance(60_000);
+    const outdated = JSON.parse(JSON.stringify(cr()).replaceAll('fromLater', 'outdatedRule')) as KubeObject;
+    await cloud.admin.replace(memcached.type, outdated, { subresource: 'status' });
+    expect(conditionOf(cr(), 'Ready')?.message).toContain('outdatedRule');
+    await cloud.clock.advance(3_600_000);
+    expect(conditionOf(cr(), 'Ready')?.message).toContain('fromLater');
   });
 
   it('replaces the Reconciling condition with Stalled during a rollout', async () => {

@@ -30,6 +30,7 @@ export async function reportInvalidSpec(
   const previousConditions = previousStatus.conditions ?? [];
   if (
     previousStatus.observedGeneration === generation &&
+    previousStatus.waitingFor === message &&
     previousConditions.some(({ reason }) => reason === 'InvalidSpec')
   )
     return { result: 'done' };

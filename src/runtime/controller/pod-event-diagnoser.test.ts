@@ -2,7 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { ApiError } from '../../kube/errors.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
+import { memcached } from '../../machines/kinds/memcached.ts';
+import type { ReconcileContext } from './context.ts';
 import { PodEventDiagnoser } from './pod-event-diagnoser.ts';
+import { reconcile } from './reconcile.ts';
 
 const pending = [{ uid: 'u1', namespace: 'ns' }];
 const { signal } = new AbortController();
@@ -79,4 +82,15 @@ describe('PodEventDiagnoser', () => {
     await clock.advance(5_000);
     expect(await diagnoser.refresh('k', pending, signal)).toBe(false);
   });
+});
+
+it('a deleted custom resource leaves no diagnosis or error count in memory', async () => {
+  const key = 'Memcached/ns/deleted';
+  const { diagnoser } = setUpDiagnoser();
+  await diagnoser.refresh(key, pending, signal);
+  const transientErrorCounts = new Map([[key, 1]]);
+  const caches = { get: () => undefined, removeWatches: () => {} };
+  const context = { caches, podEventDiagnoser: diagnoser, transientErrorCounts } as unknown as ReconcileContext;
+  await reconcile(context, memcached, key, signal);
+  expect([diagnoser.waitMs(key), transientErrorCounts.size]).toEqual([undefined, 0]);
 });

@@ -56,7 +56,7 @@ export class PodEventDiagnoser {
   async refresh(key: string, pending: readonly PendingDiagnosis[], signal: AbortSignal): Promise<boolean> {
     const previous = this.#diagnoses.get(key) ?? [];
     if (pending.length === 0) {
-      this.#diagnoses.delete(key);
+      this.forget(key);
       return false;
     }
     const now = this.#clock.now();
@@ -76,6 +76,11 @@ export class PodEventDiagnoser {
     return diagnoses.some(
       ({ target, message }) => message !== previous.find((diagnosis) => diagnosis.target.uid === target.uid)?.message,
     );
+  }
+
+  /** Drops the open diagnoses of `key`. */
+  forget(key: string): void {
+    this.#diagnoses.delete(key);
   }
 
   /** Returns the milliseconds until the next poll for `key`, or undefined if it has no open diagnosis. */

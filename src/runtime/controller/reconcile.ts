@@ -32,6 +32,8 @@ export async function reconcile(
   const resource = context.caches.get(kind.type, parseReconcileKey(key));
   if (resource === undefined) {
     context.caches.removeWatches(key);
+    context.podEventDiagnoser.forget(key);
+    context.transientErrorCounts.delete(key);
     return { result: 'done' };
   }
   if (skipIfManagedByOtherOperator(context, resource)) return { result: 'done' };

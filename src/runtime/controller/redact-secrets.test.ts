@@ -11,68 +11,68 @@ const quoted = (text: string): string => JSON.stringify(text).slice(1, -1);
 /** Each entry has an encoder and the maximum number of characters that it produces for four bytes. */
 const encodings: Readonly<Record<string, readonly [(value: string) => string, number]>> = {
   plain: [(value) => value, 4],
-  'for a URL': [encodeURIComponent, 12],
-  'for a form': [(value) => new URLSearchParams({ v: value }).toString().slice(2), 12],
-  'for a URL, in full': [
+  'URL-encoded': [encodeURIComponent, 12],
+  'form-encoded': [(value) => new URLSearchParams({ v: value }).toString().slice(2), 12],
+  'URL-encoded (every byte)': [
     (value) =>
       bytes(value)
         .map((byte) => `%${byte}`)
         .join(''),
     12,
   ],
-  'for a URL, in full and in capitals': [
+  'URL-encoded (every byte, uppercase)': [
     (value) =>
       bytes(value)
         .map((byte) => `%${byte.toUpperCase()}`)
         .join(''),
     12,
   ],
-  'for a URL, twice': [(value) => encodeURIComponent(encodeURIComponent(value)), 20],
-  'in JSON': [quoted, 8],
-  'in JSON in JSON': [(value) => quoted(quoted(value)), 16],
-  'in JSON, in full': [
+  'URL-encoded twice': [(value) => encodeURIComponent(encodeURIComponent(value)), 20],
+  'JSON-escaped': [quoted, 8],
+  'JSON-escaped twice': [(value) => quoted(quoted(value)), 16],
+  'JSON-escaped (every character)': [
     (value) =>
       units(value)
         .map((unit) => `\\u${unit}`)
         .join(''),
     24,
   ],
-  'in HTML, in full': [(value) => Array.from(value, (one) => `&#${one.codePointAt(0)};`).join(''), 36],
-  'as bytes of Python': [
+  'HTML entities': [(value) => Array.from(value, (one) => `&#${one.codePointAt(0)};`).join(''), 36],
+  'Python byte escapes': [
     (value) =>
       bytes(value)
         .map((byte) => `\\x${byte}`)
         .join(''),
     16,
   ],
-  'as octal escapes': [
+  'octal escapes': [
     (value) =>
       bytes(value)
         .map((byte) => `\\${Number.parseInt(byte, 16).toString(8).padStart(3, '0')}`)
         .join(''),
     16,
   ],
-  'in hexadecimal': [(value) => bytes(value).join(''), 8],
-  'in hexadecimal, in capitals': [(value) => bytes(value).join('').toUpperCase(), 8],
-  'in hexadecimal, in both': [
+  hex: [(value) => bytes(value).join(''), 8],
+  'uppercase hex': [(value) => bytes(value).join('').toUpperCase(), 8],
+  'mixed-case hex': [
     (value) =>
       bytes(value)
         .map((byte) => `${byte[0]}${byte[1]?.toUpperCase()}`)
         .join(''),
     8,
   ],
-  'in hexadecimal with colons': [(value) => bytes(value).join(':'), 12],
-  'as numbers of C': [
+  'colon-separated hex': [(value) => bytes(value).join(':'), 12],
+  'C hex literals': [
     (value) =>
       bytes(value)
         .map((byte) => `0x${byte}`)
         .join(', '),
     24,
   ],
-  'in base64': [base64, 8],
-  'in base64 for URLs': [(value) => Buffer.from(value).toString('base64url'), 8],
-  'in base64 in a URL': [(value) => encodeURIComponent(base64(value)), 18],
-  'in base64, in short lines': [(value) => (base64(value).match(/.{1,7}/g) ?? []).join('\n'), 9],
+  base64: [base64, 8],
+  base64url: [(value) => Buffer.from(value).toString('base64url'), 8],
+  'URL-encoded base64': [(value) => encodeURIComponent(base64(value)), 18],
+  'line-wrapped base64': [(value) => (base64(value).match(/.{1,7}/g) ?? []).join('\n'), 9],
 };
 
 /** Generates passwords with ordinary characters and with characters that need escaping. */

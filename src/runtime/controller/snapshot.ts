@@ -181,18 +181,9 @@ function isSupersededByStatus(kind: KindDefinition, cr: KubeObject, { secret }: 
 }
 
 function podsOfDependents(caches: Caches, kinds: readonly KindDefinition[], cr: CustomResource<unknown>): KubeObject[] {
-  const { namespace = '', name } = cr.metadata;
-  return kinds.flatMap((kind) => {
-    const dependencies = Object.values(kind.plan.dependencies ?? {}).filter(
-      (dependency) => dependency.kind === cr.kind,
-    );
-    return caches.inNamespace(kind.type, namespace).flatMap((other) => {
-      const parsed = parseCustomResource(kind, other);
-      const isDependent =
-        typeof parsed !== 'string' && dependencies.some((dependency) => dependency.ref(parsed.spec) === name);
-      return isDependent ? caches.listByOwner(Builtin.Pod, namespace, other.kind, other.metadata.name) : [];
-    });
-  });
+  return dependentsOf(caches, kinds, cr).flatMap(({ kind, metadata: { namespace = '', name } }) =>
+    caches.listByOwner(Builtin.Pod, namespace, kind, name),
+  );
 }
 
 function isComponent({ managedResources }: KindDefinition, name: string): boolean {
@@ -249,7 +240,11 @@ export function declaredSecretNames(
 }
 
 /** Returns the custom resources whose spec refers to `cr`. */
-function dependentsOf(caches: Caches, kinds: readonly KindDefinition[], cr: KubeObject): KubeObject[] {
+export function dependentsOf(
+  caches: Caches,
+  kinds: readonly KindDefinition[],
+  cr: Pick<KubeObject, 'kind' | 'metadata'>,
+): KubeObject[] {
   const { namespace = '', name } = cr.metadata;
   return kinds.flatMap((kind) => {
     const dependencies = Object.values(kind.plan.dependencies ?? {}).filter(
