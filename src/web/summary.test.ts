@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { KubeObject } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { kinds } from '../machines/index.ts';
 import {
@@ -122,7 +123,7 @@ describe('a status that the operator has not updated', () => {
       metadata: { name: 'k', generation: 2 },
       status: readyStatus(1),
     };
-    expect([0, 15_000, 15_001].map((ms) => summarizeResource(kind, cached, late + ms).health)).toEqual([
+    expect([0, 15_000, 15_001].map((ms) => summarizeResource(kind, cached as KubeObject, late + ms).health)).toEqual([
       'done',
       'done',
       'unknown',
