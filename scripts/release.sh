@@ -11,6 +11,7 @@ cluster=$(cd "$(dirname "$0")/../cluster" && pwd)
 . "$cluster/env.sh"
 require_root
 cd "$cluster/.."
+# shellcheck disable=SC2031 # The word PATH in the message is not the variable.
 registry=${1:?usage: release.sh REGISTRY[/PATH]}; registry=${registry#oci://}; registry=${registry%/}
 version=$(jq -r .version package.json)
 "$cluster/deps.sh" release
