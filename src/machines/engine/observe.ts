@@ -256,7 +256,8 @@ function suppressCreation(observation: Observation, isCreationBlocked: boolean):
 function namespaceTerminatingStatus({ namespace }: RenderContext<unknown>): StepStatus {
   const message = `Namespace/${namespace} is being deleted`;
   const involvedObject = { kind: 'Namespace', name: namespace };
-  return { progress: 'blocked', healthy: false, reason: 'NamespaceTerminating', message, involvedObject };
+  const reason = 'NamespaceTerminating';
+  return { progress: 'blocked', healthy: false, reason, message, involvedObject, namespaceTerminating: true };
 }
 
 /** In a terminating namespace, a completed step stays done even though its objects are being deleted. */

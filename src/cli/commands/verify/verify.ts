@@ -110,11 +110,8 @@ async function verify(context: CommandContext, { output: format, timeout: timeou
       if (format === 'text') cli.print(formatStepResult(step));
     }
     if (!isRunning(live)) break;
-    if (steps.length === 0 && startBlocker === undefined && cli.clock.monotonic() > start + podStartGraceMs) {
-      startBlocker = await findStartBlocker(client, live);
-      if (startBlocker !== undefined)
-        cli.printError(`The Job cannot start yet: ${sanitizeForTerminal(startBlocker)}\n`);
-    }
+    if (steps.length === 0 && cli.clock.monotonic() > start + podStartGraceMs)
+      startBlocker ??= await reportStartBlocker(context, live);
     if (cli.clock.monotonic() > deadline) {
       cli.printError(
         `Error: Job/${name} timed out. To inspect it, run: kubectl describe -n ${namespace} job/${name}\n`,
@@ -142,6 +139,13 @@ async function verify(context: CommandContext, { output: format, timeout: timeou
 
 function listServices(entries: readonly ResourceEntry[]) {
   return entries.flatMap(({ kind }) => (isOpenStackService(kind) ? [kind.service] : []));
+}
+
+/** Prints and returns the reason why the Job cannot start, if there is one. */
+async function reportStartBlocker({ cli, client }: CommandContext, job: KubeObject): Promise<string | undefined> {
+  const blocker = await findStartBlocker(client, job);
+  if (blocker !== undefined) cli.printError(`The Job cannot start yet: ${sanitizeForTerminal(blocker)}\n`);
+  return blocker;
 }
 
 /** How long to wait for the first result before checking why the Pod has not started. */

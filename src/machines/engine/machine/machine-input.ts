@@ -26,6 +26,8 @@ export interface StepStatus {
   readonly since?: number;
   readonly rollingOut?: boolean;
   readonly podsLost?: boolean;
+  /** True if the step is blocked because its namespace is being deleted. */
+  readonly namespaceTerminating?: boolean;
 }
 
 /** Whether a custom resource is being reconciled, is paused or is being deleted. */

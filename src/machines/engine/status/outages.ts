@@ -36,7 +36,7 @@ export function outageRecordingTime(outages: readonly Outage[], input: OutageInp
   const { isDegraded, blocker, availability, since, now } = input;
   if (!isDegraded || findOngoing(outages) !== undefined) return undefined;
   // The deletion of a namespace is intentional, so it is not an outage.
-  if (blocker?.reason === 'NamespaceTerminating') return undefined;
+  if (blocker?.namespaceTerminating === true) return undefined;
   if (blocker?.podsLost === true) return now;
   if (isPlanned(input)) return undefined;
   return outageStartTime(input, since) + (availability.available ? minOutageWhileAvailableMs : minOutageMs);
