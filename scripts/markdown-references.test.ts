@@ -2,7 +2,7 @@ import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
 
-const pages = globSync(['*.md', '{cluster,docs,findings,test}/**/*.md'], {
+const pages = globSync(['*.md', '{cluster,docs,findings,src,test}/**/*.md'], {
   exclude: (path) => path.endsWith('node_modules'),
 });
 
