@@ -23,15 +23,15 @@ export function usesClusteredDependency<Spec>(
   scope: RenderContext<Spec>,
   dependency: keyof typeof clusterEnabledFields,
 ): boolean {
-  if (!scope.hasDependency(dependency) || specOf(scope.cr)['availability'] === 'Single') return false;
-  return specOf(scope.dependency(dependency).object)[clusterEnabledFields[dependency]] === true;
+  if (!scope.hasDependency(dependency) || specFields(scope.cr)['availability'] === 'Single') return false;
+  return specFields(scope.dependency(dependency).object)[clusterEnabledFields[dependency]] === true;
 }
 
 /**
  * Returns true if the service is tuned to tolerate node loss, either explicitly or because its database is a cluster.
  */
 export function isHighlyAvailable<Spec>(scope: RenderContext<Spec>): boolean {
-  return specOf(scope.cr)['availability'] === 'HA' || usesClusteredDependency(scope, 'database');
+  return specFields(scope.cr)['availability'] === 'HA' || usesClusteredDependency(scope, 'database');
 }
 
 /**
@@ -44,7 +44,8 @@ export function apiCpuRequest<Spec>(scope: RenderContext<Spec>, cpu = '150m'): {
   return isHighlyAvailable(scope) ? { cpu } : {};
 }
 
-function specOf(object: KubeObject | undefined): Readonly<Record<string, unknown>> {
+/** Returns the spec of a custom resource of any kind, or an empty object if the resource does not exist. */
+export function specFields(object: KubeObject | undefined): Readonly<Record<string, unknown>> {
   const resource: StoredResource | undefined = object;
   return { ...resource?.spec };
 }

@@ -48,6 +48,18 @@ export type ServiceSpec<Fields extends z.ZodRawShape> = BaseServiceSpec & {
   readonly [Name in keyof Fields]: z.output<Fields[Name]>;
 };
 
+/** The schemas of a service's own spec and status fields. */
+export interface ServiceSchemas<Fields, Status> {
+  readonly fields?: Fields;
+  readonly crd?: { readonly status?: Status };
+}
+
+/** A service whose `type` makes reads return the standard fields and those of its `ServiceSchemas`. */
+export type TypedService<Fields extends z.ZodRawShape, Status extends z.ZodRawShape> = OpenStackService<
+  ServiceSpec<Fields>,
+  z.output<z.ZodObject<typeof apiStatusFields & Status>>
+>;
+
 /** The fields that the spec of every service has. */
 export type BaseServiceSpec = Omit<z.output<z.ZodObject<typeof commonServiceFields>>, 'keystoneRef'> & {
   readonly extraConfig: readonly ExtraConfigEntry[];
@@ -127,9 +139,9 @@ const MAX_SERVICE_NAME_LENGTH = 11;
  *
  * @throws Error at import time if the name is too long or the steps are inconsistent.
  */
-export function defineServiceKind<Fields extends z.ZodRawShape = {}>(
-  definition: { readonly fields?: Fields } & ServiceKindOptions<ServiceSpec<NoInfer<Fields>>>,
-): OpenStackService {
+export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status extends z.ZodRawShape = {}>(
+  definition: ServiceSchemas<Fields, Status> & ServiceKindOptions<ServiceSpec<NoInfer<Fields>>>,
+): TypedService<Fields, Status> {
   const options = definition as unknown as ServiceKindOptions<BaseServiceSpec>;
   const { kind, catalog, crd = {}, migration, restrictedOptions, onDataAccepted } = options;
   const { workload = 'api', port, hasLongTransfers, wsgi } = options.api;
@@ -244,7 +256,8 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}>(
     restrictedOptions,
     controlPlane: options.controlPlane ?? {},
   };
-  return { ...serviceKind, service };
+  const untyped: OpenStackService = { ...serviceKind, service };
+  return untyped as TypedService<Fields, Status>;
 }
 
 /** Returns the parts that RabbitMQ adds to a service. They read the spec fields in `messagingSpecFields`. */

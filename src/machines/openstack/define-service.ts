@@ -20,6 +20,8 @@ import {
   type CommonServiceOptions,
   type ServiceKindContext,
   type ServiceSpec,
+  type ServiceSchemas,
+  type TypedService,
 } from './define-service-kind.ts';
 import { identityCatalogType, keystoneAuthtokenSection } from './identity.ts';
 import { imageFor } from './images.ts';
@@ -27,7 +29,6 @@ import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } fr
 import { commonOsloSections, databaseConfigSection, renderOsloConfig } from './oslo-config.ts';
 import type { RollbackSupport } from './releases.ts';
 import { configFileMounts, kollaVenvBinary, tcpConnectedProbes } from './service-container.ts';
-import type { OpenStackService } from './service-descriptor.ts';
 import { uwsgiConfigFiles, uwsgiContainerOptions } from './uwsgi.ts';
 
 /** Returns the container options that replace the generated `defaults`. */
@@ -105,9 +106,9 @@ type Options = ServiceOptions<BaseServiceSpec>;
  *
  * @throws Error at import time if the definition is inconsistent.
  */
-export function defineOpenStackService<Fields extends z.ZodRawShape = {}>(
-  definition: { readonly fields?: Fields } & ServiceOptions<ServiceSpec<NoInfer<Fields>>>,
-): OpenStackService {
+export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status extends z.ZodRawShape = {}>(
+  definition: ServiceSchemas<Fields, Status> & ServiceOptions<ServiceSpec<NoInfer<Fields>>>,
+): TypedService<Fields, Status> {
   const options = definition as unknown as Options;
   const [mainFile, ...otherFiles] = Object.keys(options.config).map(fileNameOf);
   if (mainFile === undefined) throw new Error(`${options.kind}: config must contain at least one file`);
@@ -115,7 +116,7 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}>(
   const files = (scope: Scope) => renderConfigFiles(scope, options);
   const workloads = [...apiResources(options, files), ...workerDeployments(options, files)];
   const contractMigration = options.database.phases ? withMigrationBudget(dbContractJob(migration, workloads)) : [];
-  return defineServiceKind({
+  return defineServiceKind<{}>({
     ...options,
     configFileNames: [mainFile, ...otherFiles],
     files,
@@ -123,7 +124,7 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}>(
     workloads: ({ credentials }) => withCredentialRotation(credentials, [...workloads, ...contractMigration]),
     steps: (standard, context) =>
       options.steps?.(standard, { ...context, container: (...args) => serviceContainer(options, ...args) }) ?? standard,
-  });
+  }) as TypedService<Fields, Status>;
 }
 
 const fileNameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);

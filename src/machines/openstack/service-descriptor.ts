@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import type { KindDefinition } from '../engine/kind.ts';
+import type { KindDefinition, TypedKind } from '../engine/kind.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import type { RestrictedOptions } from './forbidden-options.ts';
 import type { RollbackSupport } from './releases.ts';
@@ -47,7 +47,7 @@ export interface CloudSettings {
 }
 
 /** A kind that deploys an OpenStack API service. */
-export interface OpenStackService extends KindDefinition {
+export interface OpenStackService<Spec = unknown, Status = unknown> extends TypedKind<Spec, Status> {
   readonly service: ServiceDescriptor;
 }
 

@@ -148,7 +148,7 @@ export function getComponentStatus<Spec>(
 ): ComponentStatus {
   const name = managedResourceName(scope, id);
   const live = scope.lookup.get(kind.type, { namespace: scope.namespace, name });
-  const status = (live?.['status'] ?? {}) as { state?: string; waitingFor?: string };
+  const status = live?.status ?? {};
   const release = specRelease(live);
   const isReady = live !== undefined && dependencyNotReady({ kind: live.kind, name, object: live }) === undefined;
   return {

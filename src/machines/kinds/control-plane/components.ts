@@ -1,6 +1,6 @@
-import type { KubeObject } from '../../../kube/object.ts';
+import type { KubeObject, ResourceType } from '../../../kube/object.ts';
 import type { KindDefinition } from '../../engine/kind.ts';
-import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { managedResourceName, type RenderContext, type Cached } from '../../engine/render-context.ts';
 import { releaseForNewResources, type ImageSpec } from '../../openstack/releases.ts';
 import { isOpenStackService, type OpenStackService } from '../../openstack/service-descriptor.ts';
 import { keystone } from '../keystone/index.ts';
@@ -37,7 +37,11 @@ export function listComponentSections(services: readonly OpenStackService[]): re
   return [...infrastructureComponents, ...serviceSections];
 }
 
-export function getComponent(scope: Scope, { type }: KindDefinition, id: string): KubeObject | undefined {
+export function getComponent<T extends KubeObject>(
+  scope: Scope,
+  { type }: { readonly type: ResourceType<T> },
+  id: string,
+): Cached<T> | undefined {
   return scope.lookup.get(type, { namespace: scope.namespace, name: managedResourceName(scope, id) });
 }
 

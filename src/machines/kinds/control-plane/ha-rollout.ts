@@ -1,6 +1,6 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
-import { clusterEnabledFields } from '../../openstack/availability.ts';
+import { clusterEnabledFields, specFields } from '../../openstack/availability.ts';
 import type { OpenStackService } from '../../openstack/service-descriptor.ts';
 
 /**
@@ -32,7 +32,7 @@ interface HaRolloutStep {
   /** Returns the spec fields that apply while the component waits for earlier components to switch to HA. */
   readonly pendingOverrides: (configured: ComponentSpec) => object;
   /** Returns true if the spec of the live component shows that it has already switched to HA. */
-  readonly isApplied: (spec: ReturnType<typeof specOf>, isDatabaseClustered: boolean) => boolean;
+  readonly isApplied: (spec: ReturnType<typeof specFields>, isDatabaseClustered: boolean) => boolean;
 }
 
 const clusterStep = (flag: string): HaRolloutStep => ({
@@ -97,24 +97,20 @@ export function haSpecOverrides(
   configured: ComponentSpec,
   getLiveComponent: (kind: string) => KubeObject | undefined,
 ): object {
-  const isDatabaseClustered = specOf(getLiveComponent('MariaDB'))[clusterEnabledFields.database] === true;
+  const isDatabaseClustered = specFields(getLiveComponent('MariaDB'))[clusterEnabledFields.database] === true;
   const existing = Object.entries(order).flatMap(([name, step]) => {
     const live = getLiveComponent(name);
-    return live === undefined ? [] : [{ live, step, isApplied: step.isApplied(specOf(live), isDatabaseClustered) }];
+    return live === undefined ? [] : [{ live, step, isApplied: step.isApplied(specFields(live), isDatabaseClustered) }];
   });
   const pendingIndex = existing.findIndex(({ live, isApplied }) => live.kind === kind && !isApplied);
   // Services must be pinned to `availability: Single` first. Otherwise they would switch to HA as soon as the database
   // does.
   const areServicesPinned = existing.every(
-    ({ live, step, isApplied }) => isApplied || !step.isApplied(specOf(live), true),
+    ({ live, step, isApplied }) => isApplied || !step.isApplied(specFields(live), true),
   );
   const canSwitchToHa =
     pendingIndex < 0 ||
     (areServicesPinned &&
       existing.slice(0, pendingIndex).every(({ live, isApplied }) => isApplied && !isResourceNotReady(live)));
   return order[kind]?.[canSwitchToHa ? 'haOverrides' : 'pendingOverrides'](configured) ?? {};
-}
-
-function specOf(object: KubeObject | undefined): Readonly<Record<string, unknown>> {
-  return (object?.['spec'] ?? {}) as Record<string, unknown>;
 }

@@ -163,10 +163,8 @@ export function defineControlPlane(services: readonly OpenStackService[]): KindD
 }
 
 function buildStatus(scope: RenderContext<Spec>, enabled: readonly ControlPlaneComponent<Spec>[]) {
-  const { computes } = (getComponent(scope, nova, 'nova')?.['status'] ?? {}) as { computes?: string };
-  const { publicEndpoint } = (getComponent(scope, keystone, 'keystone')?.['status'] ?? {}) as {
-    publicEndpoint?: string;
-  };
+  const { computes } = getComponent(scope, nova, 'nova')?.status ?? {};
+  const { publicEndpoint } = getComponent(scope, keystone, 'keystone')?.status ?? {};
   const services = enabled.map((component) => getComponentStatus(scope, component));
   const releases = enabled.flatMap(({ kind }, index) =>
     isOpenStackService(kind)

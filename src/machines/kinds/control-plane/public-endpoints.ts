@@ -4,7 +4,7 @@ import { isJobRunInvalidated } from '../../engine/checkpoint.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { readStatusCheckpoint } from '../../engine/status/stored-status.ts';
+import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
 import { serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { routeBackendWeights } from './backend-tls.ts';
@@ -285,6 +285,9 @@ function getApiResource(
   return scope.lookup.get(kind.type, { namespace: scope.namespace, name: managedResourceName(scope, componentId) });
 }
 
-function urlInSpec(resource: KubeObject | undefined, { field }: PublicApi): string | undefined {
-  return (resource?.['spec'] as Partial<Record<typeof field, string>> | undefined)?.[field];
+function urlInSpec(
+  resource: StoredResource<Record<PublicApi['field'], string>> | undefined,
+  { field }: PublicApi,
+): string | undefined {
+  return resource?.spec?.[field];
 }

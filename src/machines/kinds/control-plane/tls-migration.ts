@@ -3,7 +3,7 @@ import type { KubeObject } from '../../../kube/object.ts';
 import { CertificateSecretID } from '../../engine/certificates.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import type { CustomResourceStatus } from '../../engine/status/stored-status.ts';
+import type { StoredResource } from '../../engine/status/stored-status.ts';
 import type { CertificateStatus } from '../../tls/api-certificate.ts';
 import { mergePemBundles, subtractPemBundle } from '../../tls/ca-bundle.ts';
 import { selfSignedCASecret } from '../../tls/ca.ts';
@@ -147,12 +147,14 @@ export function getTlsSpec(api: KubeObject | undefined): TlsSpec {
 }
 
 /** Returns `status.certificate` of a service's custom resource. */
-export function getCertificateStatus(api: KubeObject | undefined): CertificateStatus['certificate'] {
-  return (api?.['status'] as CertificateStatus | undefined)?.certificate;
+export function getCertificateStatus(
+  api: StoredResource<unknown, CertificateStatus> | undefined,
+): CertificateStatus['certificate'] {
+  return api?.status?.certificate;
 }
 
-export function isReadyAtCurrentGeneration(api: KubeObject): boolean {
-  const { observedGeneration, conditions = [] } = (api['status'] ?? {}) as Partial<CustomResourceStatus>;
+export function isReadyAtCurrentGeneration(api: StoredResource): boolean {
+  const { observedGeneration, conditions = [] } = api.status ?? {};
   const isReady = conditions.some((condition) => condition.type === 'Ready' && condition.status === 'True');
   return isReady && observedGeneration === api.metadata.generation;
 }
