@@ -50,6 +50,18 @@ it('prints each step result, and diagnostics for a failed step', async () => {
 
   expect((await runVerify()).output).toMatch(/a library warning\n.*kubectl logs/);
 
+  // A Job that crashes between two steps fails the verification, although every reported step passed.
+  const annotate = (exitCode: string | null) =>
+    cloud.admin.mergePatch(
+      Builtin.Namespace,
+      { name: 'default' },
+      { metadata: { annotations: { 'sim/exit-code': exitCode } } },
+    );
+  await annotate('137');
+  const crashed = await runVerify(resultLine('token', true, 'the catalog has identity'));
+  expect(crashed).toMatchObject({ code: 1, output: expect.stringContaining('kubectl logs') });
+  await annotate(null);
+
   cloud.world.faults.inject('quota-exceeded');
   expect((await runVerify()).output).toContain('exceeded quota');
   cloud.world.faults.clear('quota-exceeded');

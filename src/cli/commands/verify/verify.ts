@@ -100,6 +100,7 @@ async function verify(context: CommandContext, { output: format, timeout: timeou
   await client.create(Builtin.Job, job);
   const steps: StepResult[] = [];
   let log = '';
+  let hasJobSucceeded = false;
   let startBlocker: string | undefined;
   const start = cli.clock.monotonic();
   for (const deadline = start + timeoutMs; ;) {
@@ -109,6 +110,7 @@ async function verify(context: CommandContext, { output: format, timeout: timeou
       steps.push(step);
       if (format === 'text') cli.print(formatStepResult(step));
     }
+    hasJobSucceeded = (live.status?.succeeded ?? 0) > 0;
     if (!isRunning(live)) break;
     if (steps.length === 0 && cli.clock.monotonic() > start + podStartGraceMs)
       startBlocker ??= await reportStartBlocker(context, live);
@@ -121,20 +123,24 @@ async function verify(context: CommandContext, { output: format, timeout: timeou
     await sleep(cli.clock, 1000);
   }
   if (format === 'json') cli.print(toJson({ items: steps }));
-  const hasPassed = steps.length > 0 && steps.every(({ ok }) => ok);
-  if (steps.length === 0) {
-    const lastLine = log.trim().split('\n').at(-1) ?? '';
-    cli.printError(
-      `Error: The Job reported no results. Last log line: ${sanitizeForTerminal(lastLine) || '<none>'}\nTo read the full log, run: kubectl logs -n ${namespace} job/${name}\n`,
-    );
-  }
-  const failedType = catalogTypeByStep[steps.find(({ ok }) => !ok)?.step ?? ''];
-  const service = listServices(all).find(({ catalogType }) => catalogType === failedType)?.name;
-  if (service !== undefined)
-    cli.printError(
-      `To read the log of the failed service, run: kubectl logs -n ${namespace} -l app.kubernetes.io/name=${service} --prefix --tail=50\n`,
-    );
-  return hasPassed ? ExitCode.success : ExitCode.incomplete;
+  const failedStep = steps.find(({ ok }) => !ok);
+  if (failedStep !== undefined) cli.printError(describeFailedStep(failedStep, all, namespace));
+  else if (hasJobSucceeded && steps.length > 0) return ExitCode.success;
+  else cli.printError(describeEarlyExit(job, log));
+  return ExitCode.incomplete;
+}
+
+/** Returns the command that prints the log of the service behind a failed step, or '' if the step has no service. */
+function describeFailedStep({ step }: StepResult, all: readonly ResourceEntry[], namespace: string): string {
+  const service = listServices(all).find(({ catalogType }) => catalogType === catalogTypeByStep[step]);
+  return service === undefined
+    ? ''
+    : `To read the log of the failed service, run: kubectl logs -n ${namespace} -l app.kubernetes.io/name=${service.name} --prefix --tail=50\n`;
+}
+
+function describeEarlyExit({ metadata: { namespace, name } }: KubeObject, log: string): string {
+  const lastLine = sanitizeForTerminal(log.trim().split('\n').at(-1) ?? '') || '<none>';
+  return `Error: The Job exited before it reported all results. Last log line: ${lastLine}\nTo read the full log, run: kubectl logs -n ${namespace} job/${name}\n`;
 }
 
 function listServices(entries: readonly ResourceEntry[]) {

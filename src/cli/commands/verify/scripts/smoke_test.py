@@ -70,8 +70,8 @@ def describe_error(error: Exception, service: Optional[str] = None) -> str:
 
 def probe_endpoint(service: str) -> str:
     """Describes how the internal endpoint of the service responds."""
-    url = cloud.session.get_endpoint(service_type=service, interface="internal")
     try:
+        url = cloud.session.get_endpoint(service_type=service, interface="internal")
         return f"{url} returns HTTP {cloud.session.get(url, authenticated=False, raise_exc=False).status_code}"
     except Exception as error:
         return describe_error(error)
