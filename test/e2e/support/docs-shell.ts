@@ -110,6 +110,8 @@ export async function createDocsShell(): Promise<DocsShell> {
     ...process.env,
     PATH: [bin, process.env['PATH']].join(delimiter),
     KUBECONFIG: readClusterInfo().kubeconfig,
+    // The test must not depend on Docker Hub, from which the Dockerfile pulls its base image.
+    BUILDER: 'none',
   };
   return {
     run: async (line, ...allowedExitCodes) => {
