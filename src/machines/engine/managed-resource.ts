@@ -138,6 +138,8 @@ export interface Observation {
    * step.
    */
   readonly nonBlocking?: boolean;
+  /** True if the resource has nothing to do for the current spec. The condition of a completed step omits its message. */
+  readonly isUnneeded?: boolean;
   readonly action?: Action;
   /** The time of the next reconcile even if nothing changes, in milliseconds since the epoch. */
   readonly requeueAt?: number;
@@ -156,6 +158,9 @@ export interface Observation {
   readonly jobInputs?: string;
   readonly failures?: number;
 }
+
+/** The observation fields of a resource that has nothing to do for the current spec. */
+export const unneeded = { reason: 'NotNeeded', isUnneeded: true } as const;
 
 /** A workload with missing Pods, or a Pod that is not ready, whose cause must be looked up in Events. */
 export interface PendingDiagnosis {

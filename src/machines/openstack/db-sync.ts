@@ -9,7 +9,7 @@ import {
   type CheckpointPatch,
   type JobInputs,
 } from '../engine/checkpoint.ts';
-import type { ManagedResource, Observation } from '../engine/managed-resource.ts';
+import { type ManagedResource, type Observation, unneeded } from '../engine/managed-resource.ts';
 import { buildManagedObject, isOwned } from '../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
 import { deleteJobForRerun } from '../resources/job-failure.ts';
@@ -188,7 +188,7 @@ export function dbContractJob<Spec extends ImageSpec & DatabaseSpec>(
   return optionalResource(gatedJob, (scope) => {
     if (hasContractMigration(scope.kind, desiredRelease(scope))) return undefined;
     return {
-      reason: 'NotNeeded',
+      ...unneeded,
       message: 'This release has no contract migration (removal of obsolete tables or columns)',
     };
   });

@@ -1,5 +1,5 @@
 import { Label } from '../engine/annotations.ts';
-import type { ManagedResource } from '../engine/managed-resource.ts';
+import { type ManagedResource, unneeded } from '../engine/managed-resource.ts';
 import { optionalResource } from './optional-resource.ts';
 
 /**
@@ -27,7 +27,7 @@ export function resourcePerName<Spec>(options: {
         .map((component) => component.slice(prefix.length));
       const removed = [...new Set(existing)].filter((name) => !names.includes(name)).sort();
       const removedReason = (name: string) => () => ({
-        reason: 'NotNeeded',
+        ...unneeded,
         message: `'${name}' is no longer needed, because it was removed from the spec`,
       });
       return [

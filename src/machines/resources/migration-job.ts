@@ -1,7 +1,7 @@
 import type { CachedPod } from '../engine/render-context.ts';
 import { Builtin } from '../../kube/object.ts';
 import { Label } from '../engine/annotations.ts';
-import type { ManagedResource, Action } from '../engine/managed-resource.ts';
+import { type ManagedResource, type Action, unneeded } from '../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../engine/ownership.ts';
 import { serverSideAppliedResource } from './applied-resource.ts';
 import { optionalResource } from './optional-resource.ts';
@@ -51,7 +51,7 @@ export function withMigrationBudget<Spec>(job: ManagedResource<Spec>): readonly 
     }),
     (scope) =>
       job.lock?.holderState(scope) === undefined
-        ? { reason: 'NotNeeded', message: 'No database migration is running' }
+        ? { ...unneeded, message: 'No database migration is running' }
         : undefined,
   );
   return [

@@ -1,6 +1,6 @@
 import { Builtin } from '../../kube/object.ts';
 import { Label } from '../engine/annotations.ts';
-import type { ManagedResource } from '../engine/managed-resource.ts';
+import { type ManagedResource, unneeded } from '../engine/managed-resource.ts';
 import { buildManagedObject } from '../engine/ownership.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import { serverSideAppliedResource } from './applied-resource.ts';
@@ -25,7 +25,7 @@ export function ingressNetworkPolicy<Spec extends NetworkPolicySpec>(): ManagedR
     }),
   });
   return optionalResource(nonBlockingResource(resource), ({ cr }) =>
-    cr.spec.networkPolicy === undefined ? { reason: 'NotNeeded', message: 'spec.networkPolicy is not set' } : undefined,
+    cr.spec.networkPolicy === undefined ? { ...unneeded, message: 'spec.networkPolicy is not set' } : undefined,
   );
 }
 

@@ -3,12 +3,8 @@ import { isOwnedOrAdoptable, buildManagedObject } from '../engine/ownership.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import { buildDeleteAction } from './delete-action.ts';
 
-/** The condition reason and message that explain why a managed resource is disabled. */
-export interface DisabledReason {
-  /** The status omits the reason `NotNeeded` once reconciliation is complete. It shows any other reason. */
-  readonly reason: string;
-  readonly message: string;
-}
+/** Explains why a managed resource is disabled. Use `unneeded` as the reason to keep the message out of the status. */
+export type DisabledReason = Pick<Observation, 'reason' | 'message' | 'isUnneeded'>;
 
 /**
  * Makes a managed resource conditional. While `getDisabledReason` returns a reason, the object is deleted and its step
@@ -30,7 +26,7 @@ export function optionalResource<Spec>(
 function observeDisabledResource<Spec>(
   scope: RenderContext<Spec>,
   resource: ManagedResource<Spec>,
-  { reason, message }: DisabledReason,
+  disabled: DisabledReason,
 ): Observation {
   const name = resource.name(scope);
   const involvedObject = { kind: resource.type.kind, name };
@@ -39,17 +35,10 @@ function observeDisabledResource<Spec>(
     live?.metadata.deletionTimestamp === undefined &&
     live !== undefined &&
     isOwnedOrAdoptable(scope, resource, live, buildManagedObject(scope, resource, resource.id));
+  const observation: Observation = { ...disabled, health: 'ready', completed: true, involvedObject };
   // An object that holds data is retained, as it is when its custom resource is deleted.
-  if (!existsAndIsOwned || resource.retain)
-    return { health: 'ready', completed: true, reason, message, involvedObject };
-  return {
-    health: 'ready',
-    completed: true,
-    reason,
-    message,
-    involvedObject,
-    action: buildDeleteAction(resource.type, live, 'Background', message),
-  };
+  if (!existsAndIsOwned || resource.retain) return observation;
+  return { ...observation, action: buildDeleteAction(resource.type, live, 'Background', disabled.message) };
 }
 
 /** Marks a managed resource as non-blocking: the custom resource stays Ready while the object is absent. */

@@ -1,5 +1,5 @@
 import { Builtin } from '../../kube/object.ts';
-import type { ManagedResource } from '../engine/managed-resource.ts';
+import { type ManagedResource, unneeded } from '../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../engine/ownership.ts';
 import { serverSideAppliedResource } from './applied-resource.ts';
 import { nonBlockingResource, optionalResource } from './optional-resource.ts';
@@ -35,6 +35,6 @@ export function podDisruptionBudget<Spec>(options: {
   return optionalResource(nonBlockingResource(resource), (scope) =>
     options.replicas(scope.cr.spec) > 1
       ? undefined
-      : { reason: 'NotNeeded', message: 'A PodDisruptionBudget is not needed for fewer than two replicas' },
+      : { ...unneeded, message: 'A PodDisruptionBudget is not needed for fewer than two replicas' },
   );
 }

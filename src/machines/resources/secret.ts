@@ -1,6 +1,12 @@
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { Annotation } from '../engine/annotations.ts';
-import type { ManagedResource, Observation, SecretGenerator, SecretGenerators } from '../engine/managed-resource.ts';
+import {
+  type ManagedResource,
+  type Observation,
+  type SecretGenerator,
+  type SecretGenerators,
+  unneeded,
+} from '../engine/managed-resource.ts';
 import { findOwnershipConflict, isTrustedSecret, buildManagedObject } from '../engine/ownership.ts';
 import {
   managedResourceName,
@@ -108,7 +114,7 @@ function observeGeneratedSecret<Spec>(
     return {
       health: 'ready',
       completed: true,
-      reason: 'NotNeeded',
+      ...unneeded,
       message,
       involvedObject,
       ...declinedRotation(scope, options, name),
@@ -386,7 +392,7 @@ export function userSecret<Spec>(options: {
         return {
           health: 'ready',
           completed: true,
-          reason: 'NotNeeded',
+          ...unneeded,
           message: `spec.${options.field} is not set`,
           involvedObject: { kind: scope.kind, name: scope.name },
         };

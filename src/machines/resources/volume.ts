@@ -1,7 +1,7 @@
 import { Builtin, refOf, type KubeObject, type PersistentVolumeClaim } from '../../kube/object.ts';
 import { toStoredMilliValue, type Quantity } from '../../kube/quantity.ts';
 import { Annotation } from '../engine/annotations.ts';
-import type { ManagedResource, Action, Observation } from '../engine/managed-resource.ts';
+import { type ManagedResource, type Action, type Observation, unneeded } from '../engine/managed-resource.ts';
 import {
   findOwnershipConflict,
   getControllerRef,
@@ -131,7 +131,7 @@ export function perReplicaVolumes<Spec>(
       (scope) =>
         ordinal < count(scope)
           ? undefined
-          : { reason: 'NotNeeded', message: 'This PVC is not needed with the current number of replicas' },
+          : { ...unneeded, message: 'This PVC is not needed with the current number of replicas' },
     ),
   );
   return {

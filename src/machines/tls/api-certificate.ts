@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { Builtin } from '../../kube/object.ts';
 import { CertificateSecretID } from '../engine/certificates.ts';
-import type { ManagedResource, Observation } from '../engine/managed-resource.ts';
+import { type ManagedResource, type Observation, unneeded } from '../engine/managed-resource.ts';
 import type { ConditionInput } from '../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
 import { generatedSecret, withoutRotationRequest, type SecretRenewal } from '../resources/secret.ts';
@@ -131,7 +131,7 @@ function watchedSecret(
     observe: ({ kind, name }) => ({
       health: 'ready',
       completed: true,
-      reason: 'NotNeeded',
+      ...unneeded,
       message: 'The operator reads this Secret but does not manage it',
       involvedObject: { kind, name },
     }),

@@ -1,5 +1,5 @@
 import { Certificate } from '../../kube/object.ts';
-import type { ManagedResource } from '../engine/managed-resource.ts';
+import { type ManagedResource, unneeded } from '../engine/managed-resource.ts';
 import { buildManagedObject } from '../engine/ownership.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import { serverSideAppliedResource, type HealthResult } from '../resources/applied-resource.ts';
@@ -36,9 +36,7 @@ export function certManagerCertificate(
     assessHealth: assessCertificateHealth,
   });
   return optionalResource(resource, ({ cr }) =>
-    cr.spec.tls?.issuerRef === undefined
-      ? { reason: 'NotNeeded', message: 'spec.tls.issuerRef is not set' }
-      : undefined,
+    cr.spec.tls?.issuerRef === undefined ? { ...unneeded, message: 'spec.tls.issuerRef is not set' } : undefined,
   );
 }
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { mentioning } from '../../../../test/support/messages.ts';
-import type { Action, Observation, Health } from '../managed-resource.ts';
+import { type Action, type Observation, type Health, unneeded } from '../managed-resource.ts';
 import { aggregateStep, type StepStatus } from './machine-input.ts';
 
 const action = { verb: 'delete', why: 'for the test' } as unknown as Action;
@@ -234,7 +234,7 @@ describe('aggregateStep', () => {
 
   it('omits the messages of resources that are not needed', () => {
     const status = aggregateStep(
-      [observation('ready'), observation('ready', true, { reason: 'NotNeeded', message: 'no' })],
+      [observation('ready'), observation('ready', true, { ...unneeded, message: 'no' })],
       undefined,
     );
     expect(status.message).toBe('it is ready');

@@ -90,7 +90,7 @@ export function aggregateStep(
       };
     }
     const messages = observations
-      .filter((observation) => observation.reason !== 'NotNeeded')
+      .filter((observation) => observation.isUnneeded !== true)
       .map((observation) => observation.message);
     return {
       progress: 'done',

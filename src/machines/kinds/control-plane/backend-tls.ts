@@ -1,6 +1,6 @@
 import { BackendTLSPolicy, Builtin, HTTPRoute, ofType, type Condition, type KubeObject } from '../../../kube/object.ts';
 import { tlsPort } from '../../engine/ingress-rules.ts';
-import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { buildManagedObject, ownedObjectExists } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
@@ -65,9 +65,7 @@ export function backendTlsResources(apis: readonly PublicApi[]): readonly Manage
       (isBackendTlsEnabled(scope) &&
         filterExposedApis([api], scope.cr.spec).length > 0 &&
         shouldClientsUseTls(getTlsSpec(getApiResource(scope, api))));
-    return candidates.some(isUsed)
-      ? undefined
-      : { reason: 'NotNeeded', message: 'No Gateway connects to the APIs over TLS' };
+    return candidates.some(isUsed) ? undefined : { ...unneeded, message: 'No Gateway connects to the APIs over TLS' };
   };
   const caConfigMap = serverSideAppliedResource<ControlPlaneTlsSpec>({
     id: caBundleId,

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { KubeObject } from '../../../kube/object.ts';
 import { parseSpec, type KindDefinition } from '../../engine/kind.ts';
-import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { buildManagedObject } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { dependencyNotReady, dependencyUnavailable } from '../../engine/status/dependencies.ts';
@@ -40,7 +40,7 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
   });
   const conditional = optionalResource(managed, (scope) => {
     if (component.spec(scope) !== undefined) return undefined;
-    return { reason: 'NotNeeded', message: `The spec does not enable ${component.kind.declaration.kind}` };
+    return { ...unneeded, message: `The spec does not enable ${component.kind.declaration.kind}` };
   });
   return {
     ...conditional,

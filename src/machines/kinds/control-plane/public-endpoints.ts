@@ -1,7 +1,7 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
 import { isJobRunInvalidated } from '../../engine/checkpoint.ts';
-import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
@@ -99,7 +99,7 @@ function desiredEndpointResource(slot: ExposureSlot): ManagedResource<ControlPla
 function obsoleteEndpointResource(slot: ExposureSlot): ManagedResource<ControlPlaneTlsSpec> {
   const endpointResource = desiredEndpointResource(slot);
   const removed = optionalResource(endpointResource, () => ({
-    reason: 'NotNeeded',
+    ...unneeded,
     message: 'This endpoint is no longer published in the Keystone catalog',
   }));
   return {

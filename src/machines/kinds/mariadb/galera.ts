@@ -1,7 +1,7 @@
 import type { V1Probe } from '@kubernetes/client-node';
 import { Builtin } from '../../../kube/object.ts';
 import { Annotation, Label } from '../../engine/annotations.ts';
-import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
+import { type ManagedResource, type FileTemplates, unneeded } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { IniSections } from '../../engine/secret-template.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
@@ -46,7 +46,7 @@ export const mariadbStatefulSetOptions = { id: 'server', suffix: '', replicas: (
 const certificateDirectory = '/etc/mariadb-transport';
 const agentPort = 4569;
 
-const clusteringDisabled = { reason: 'NotNeeded', message: 'Galera clustering is disabled' };
+const clusteringDisabled = { ...unneeded, message: 'Galera clustering is disabled' };
 
 /** Passes the cluster UUID in the `discard-cluster-data` annotation to the agents. */
 function discardFile({ cr }: GaleraScope): FileTemplates {

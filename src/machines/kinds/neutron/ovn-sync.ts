@@ -1,4 +1,4 @@
-import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { invalidateForNewData, type JobInputs, type CheckpointPatch } from '../../engine/checkpoint.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { checkpointPatchForAcceptedData, databaseJobMutex, verifyDatabaseDataID } from '../../openstack/database.ts';
@@ -34,7 +34,7 @@ export function ovnDatabaseSyncJob<Spec>(
       return {
         health: 'ready',
         completed: true,
-        reason: 'NotNeeded',
+        ...unneeded,
         message: 'The OVN northbound database does not need to be resynchronized',
         involvedObject: jobRef,
         ...(inputs?.['northbound'] === undefined ? {} : { checkpointPatch: { jobs: { [syncJobId]: inputs } } }),

@@ -2,7 +2,7 @@ import { Builtin } from '../../../kube/object.ts';
 import { asset } from '../../engine/asset.ts';
 import { Annotation } from '../../engine/annotations.ts';
 import { jobOutputPatterns } from '../../engine/job-outputs.ts';
-import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import { isJobRunInvalidated, invalidateJobRun, parseJobInputs, type JobInputs } from '../../engine/checkpoint.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { databaseJobMutex } from '../../openstack/database.ts';
@@ -57,7 +57,7 @@ export function computeHostJobs<Spec>(options: ComputeHostJobOptions<Spec>): rea
     (scope) =>
       // mutation-site: host-discovery-job-skipped
       discoveryJobInputs(scope, options.desiredHosts(scope))['hosts'] === ''
-        ? { reason: 'NotNeeded', message: 'There are no compute hosts to map to the Nova cell' }
+        ? { ...unneeded, message: 'There are no compute hosts to map to the Nova cell' }
         : undefined,
   );
   return [discoveryJob, deregistrationJob(options, discoveryJob)];
@@ -172,7 +172,7 @@ function deregistrationJob<Spec>(
     const notNeeded = {
       health: 'ready',
       completed: true,
-      reason: 'NotNeeded',
+      ...unneeded,
       message: 'No compute service needs to be deregistered',
       involvedObject: jobRef,
     } as const;

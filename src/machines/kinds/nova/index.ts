@@ -1,6 +1,6 @@
 import { tlsPort } from '../../engine/ingress-rules.ts';
 import { jobOutputPatterns } from '../../engine/job-outputs.ts';
-import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { apiService } from '../../openstack/api.ts';
 import { configSourceDigest } from '../../openstack/config-secret.ts';
@@ -295,7 +295,7 @@ function usesFakeDriver(scope: RenderContext<Spec>): boolean {
 function skipForOtherDriver(scope: RenderContext<Spec>, requiresFakeDriver: boolean) {
   if (usesFakeDriver(scope) === requiresFakeDriver) return undefined;
   return {
-    reason: 'NotNeeded',
+    ...unneeded,
     message: requiresFakeDriver
       ? 'Simulated compute hosts are not needed, because spec.virtType selects a real hypervisor'
       : "Compute Pods on nodes are not needed, because spec.virtType is 'fake', which simulates the compute hosts",

@@ -1,4 +1,4 @@
-import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { withWriteAheadOutputs } from '../../resources/checkpoint-outputs.ts';
@@ -141,7 +141,7 @@ export function computeVersionCheckJob<Spec extends ImageSpec>({
           : {
               health: 'ready',
               completed: true,
-              reason: 'NotNeeded',
+              ...unneeded,
               message: 'No upgrade is in progress',
               involvedObject: jobRef,
             };

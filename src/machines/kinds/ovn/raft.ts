@@ -1,4 +1,4 @@
-import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { podDisruptionBudget } from '../../resources/pdb.ts';
 import { minimalResourceRequests } from '../../resources/pod-spec.ts';
@@ -16,7 +16,7 @@ export function raftClusterResources<Spec>(
   isClustered: (spec: Spec) => boolean,
 ): readonly ManagedResource<Spec>[] {
   const { id, replicas } = statefulSet;
-  const whenStandalone = { reason: 'NotNeeded', message: 'Raft clustering is disabled' };
+  const whenStandalone = { ...unneeded, message: 'Raft clustering is disabled' };
   return [
     memberCountSecret<Spec>({ id: `${id}-members`, statefulSet, isClustered, whenStandalone }),
     podDisruptionBudget<Spec>({ workloadId: id, replicas, isQuorumCluster: true }),

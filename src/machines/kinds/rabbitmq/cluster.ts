@@ -1,4 +1,4 @@
-import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
+import { type ManagedResource, type FileTemplates, unneeded } from '../../engine/managed-resource.ts';
 import { type RenderContext } from '../../engine/render-context.ts';
 import { podDisruptionBudget } from '../../resources/pdb.ts';
 import { serviceResource } from '../../resources/service.ts';
@@ -37,7 +37,7 @@ export const rabbitmqClusterSecrets: readonly ManagedResource<RabbitmqClusterSpe
     id: 'members',
     statefulSet: rabbitmqStatefulSetOptions,
     isClustered: isRabbitmqClustered,
-    whenStandalone: { reason: 'NotNeeded', message: 'RabbitMQ clustering is disabled' },
+    whenStandalone: { ...unneeded, message: 'RabbitMQ clustering is disabled' },
   }),
 ];
 

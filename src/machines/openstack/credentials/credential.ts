@@ -1,6 +1,6 @@
 import { Builtin } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
-import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import type { JobInputs } from '../../engine/checkpoint.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { dependencyNotReady } from '../../engine/status/dependencies.ts';
@@ -164,7 +164,7 @@ function credentialJob<Spec>(
     isEnabled(scope.cr.spec) || isRemoving(scope)
       ? undefined
       : {
-          reason: 'NotNeeded',
+          ...unneeded,
           message: `The credential '${id}' is not needed, because the current spec does not use it`,
         },
   );

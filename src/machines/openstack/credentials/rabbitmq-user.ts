@@ -1,5 +1,5 @@
 import { asset } from '../../engine/asset.ts';
-import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { jobResource } from '../../resources/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
@@ -65,7 +65,7 @@ export function rabbitmqUserRemovalJob(access: BrokerAccess): ManagedResource<Me
   return optionalResource({ ...removalJob, undoes: grantJobId, observe }, (scope) =>
     scope.hasDependency('messaging') && scope.checkpoint.jobs[grantJobId] !== undefined
       ? undefined
-      : { reason: 'NotNeeded', message: 'This OpenStack service has no RabbitMQ users that need to be removed' },
+      : { ...unneeded, message: 'This OpenStack service has no RabbitMQ users that need to be removed' },
   );
 }
 
