@@ -42,6 +42,7 @@ import type { ExtraConfigEntry } from './oslo-config.ts';
 import type { ControlPlaneIntegration, OpenStackService, ServiceDescriptor } from './service-descriptor.ts';
 import { commonServiceDependencies, commonServiceFields, databaseServiceRules } from './spec-fields.ts';
 import { servicePodDefaults } from './timeouts.ts';
+import { omitUndefined } from '../../kube/object.ts';
 
 /** The parsed spec of a service whose own fields are `Fields`. */
 export type ServiceSpec<Fields extends z.ZodRawShape> = BaseServiceSpec & {
@@ -153,17 +154,83 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
   const isKeystoneClient = catalog.type !== identityCatalogType;
   const { keystoneRef: _, leastPrivilege: __, ...identityServiceFields } = commonServiceFields;
   const { identity, ...dataStores } = commonServiceDependencies;
-  const messaging = options.messaging && messagingIntegration(options.messaging);
-  const credentials = [...(isKeystoneClient ? [applicationCredential] : []), ...(messaging?.credentials ?? [])];
+  const messaging = messagingIntegration(options.messaging);
+  const credentials = [...(isKeystoneClient ? [applicationCredential] : []), ...messaging.credentials];
   const standardDependencies = {
     ...dataStores,
     ...(isKeystoneClient && { identity: identity as Dependency<unknown> }),
-    ...messaging?.dependencies,
+    ...messaging.dependencies,
   };
-  const criticalDependencies = Object.entries(options.dependencies ?? {}).filter(([, { critical }]) => critical);
   const context = { url, credentials };
+  const steps = buildStandardSteps(options, context, { entry, isKeystoneClient, messaging, standardDependencies });
 
-  const steps: Record<StandardStepName, ReconcileStep<BaseServiceSpec>> = {
+  const spec = z.strictObject({
+    ...(isKeystoneClient ? commonServiceFields : identityServiceFields),
+    ...messaging.fields,
+    ...definition.fields,
+    extraConfig: extraConfigField(options.configFileNames, restrictedOptions, crd.extraConfigRules),
+  });
+  const serviceKind = defineKind(
+    {
+      kind,
+      plural: `${name}s`,
+      description: options.description,
+      spec,
+      status: z.object({ ...apiStatusFields, ...crd.status }),
+      columns: [...(crd.columns ?? []), apiEndpointColumn],
+      rules: [...databaseServiceRules, ...(crd.rules ?? [])],
+    },
+    {
+      version: 1,
+      podDefaults: servicePodDefaults,
+      scaleTarget: workload,
+      api: { port, ...omitUndefined({ hasLongTransfers }) },
+      ...omitUndefined({ allowFrom: options.allowFrom }),
+      checkpointSecret: 'db-password',
+      dependencies: { ...standardDependencies, ...options.dependencies },
+      steps: options.steps?.(steps, context) ?? steps,
+      cleanUp: [...(isKeystoneClient ? [catalogRemovalJob()] : []), databaseDropJob(), ...messaging.cleanUp],
+      onDataReplaced: [
+        onDataAccepted ?? checkpointPatchForAcceptedData,
+        ...(isKeystoneClient ? [onKeystoneDataReplaced] : []),
+      ],
+      conditions: (scope) => [...(options.conditions?.(scope) ?? []), ...certificateExpiryConditions(scope)],
+      status: (scope) => ({ ...buildApiStatus(scope, url(scope)), ...options.status?.(scope) }),
+    } satisfies ReconcilePlan<BaseServiceSpec> as ReconcilePlan<unknown>,
+  );
+  const service: ServiceDescriptor = {
+    name,
+    image: options.image,
+    uid: options.uid,
+    catalogType: catalog.type,
+    ...(wsgi === undefined ? {} : { wsgiModule: wsgi.replace(/:.*/, '') }),
+    usesMessaging: options.messaging !== undefined,
+    rollback: migration.rollback,
+    restrictedOptions,
+    controlPlane: options.controlPlane ?? {},
+  };
+  const untyped: OpenStackService = { ...serviceKind, service };
+  return untyped as TypedService<Fields, Status>;
+}
+
+/** The values that `defineServiceKind` derives from the options for the standard steps. */
+interface DerivedServiceParts {
+  readonly entry: Parameters<typeof catalogRegistrationJob<BaseServiceSpec>>[0];
+  /** False only for Keystone, which has no catalog Job and no service user. */
+  readonly isKeystoneClient: boolean;
+  readonly messaging: ReturnType<typeof messagingIntegration>;
+  readonly standardDependencies: Readonly<Record<string, unknown>>;
+}
+
+function buildStandardSteps(
+  options: ServiceKindOptions<BaseServiceSpec>,
+  context: ServiceKindContext<BaseServiceSpec>,
+  { entry, isKeystoneClient, messaging, standardDependencies }: DerivedServiceParts,
+): Record<StandardStepName, ReconcileStep<BaseServiceSpec>> {
+  const { kind, migration } = options;
+  const { workload = 'api' } = options.api;
+  const criticalDependencies = Object.entries(options.dependencies ?? {}).filter(([, { critical }]) => critical);
+  return {
     SecretsReady: {
       description:
         options.stepDescriptions?.SecretsReady ??
@@ -171,9 +238,9 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
       resources: [
         ingressNetworkPolicy(),
         ...databasePasswordSecrets<BaseServiceSpec>(),
-        ...(messaging?.secrets ?? []),
+        ...messaging.secrets,
         ...(isKeystoneClient ? [servicePasswordSecret<BaseServiceSpec>()] : []),
-        ...credentials.map(credentialSecret),
+        ...context.credentials.map(credentialSecret),
         ...(options.secrets ?? []),
         ...apiCertificateResources(workload, ...(options.api.otherServices ?? [])),
         configSecret({
@@ -210,59 +277,13 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
       resources: [catalogRegistrationJob(entry)],
     },
   };
-
-  const spec = z.strictObject({
-    ...(isKeystoneClient ? commonServiceFields : identityServiceFields),
-    ...(messaging && messagingSpecFields),
-    ...definition.fields,
-    extraConfig: extraConfigField(options.configFileNames, restrictedOptions, crd.extraConfigRules),
-  });
-  const serviceKind = defineKind(
-    {
-      kind,
-      plural: `${name}s`,
-      description: options.description,
-      spec,
-      status: z.object({ ...apiStatusFields, ...crd.status }),
-      columns: [...(crd.columns ?? []), apiEndpointColumn],
-      rules: [...databaseServiceRules, ...(crd.rules ?? [])],
-    },
-    {
-      version: 1,
-      podDefaults: servicePodDefaults,
-      scaleTarget: workload,
-      api: { port, ...(hasLongTransfers && { hasLongTransfers }) },
-      ...(options.allowFrom && { allowFrom: options.allowFrom }),
-      checkpointSecret: 'db-password',
-      dependencies: { ...standardDependencies, ...options.dependencies },
-      steps: options.steps?.(steps, context) ?? steps,
-      cleanUp: [...(isKeystoneClient ? [catalogRemovalJob()] : []), databaseDropJob(), ...(messaging?.cleanUp ?? [])],
-      onDataReplaced: [
-        onDataAccepted ?? checkpointPatchForAcceptedData,
-        ...(isKeystoneClient ? [onKeystoneDataReplaced] : []),
-      ],
-      conditions: (scope) => [...(options.conditions?.(scope) ?? []), ...certificateExpiryConditions(scope)],
-      status: (scope) => ({ ...buildApiStatus(scope, url(scope)), ...options.status?.(scope) }),
-    } satisfies ReconcilePlan<BaseServiceSpec> as ReconcilePlan<unknown>,
-  );
-  const service: ServiceDescriptor = {
-    name,
-    image: options.image,
-    uid: options.uid,
-    catalogType: catalog.type,
-    ...(wsgi === undefined ? {} : { wsgiModule: wsgi.replace(/:.*/, '') }),
-    usesMessaging: messaging !== undefined,
-    rollback: migration.rollback,
-    restrictedOptions,
-    controlPlane: options.controlPlane ?? {},
-  };
-  const untyped: OpenStackService = { ...serviceKind, service };
-  return untyped as TypedService<Fields, Status>;
 }
 
-/** Returns the parts that RabbitMQ adds to a service. They read the spec fields in `messagingSpecFields`. */
-function messagingIntegration(access: BrokerAccess) {
+/** Returns the parts that RabbitMQ adds to a service. They are empty if the service does not use it. */
+function messagingIntegration(access: BrokerAccess | undefined) {
+  if (access === undefined) return { fields: {}, dependencies: {}, secrets: [], credentials: [], cleanUp: [] };
   return {
+    fields: messagingSpecFields,
     dependencies: { messaging: messagingDependency as Dependency<unknown> },
     secrets: [externalMessageQueueSecret() as ManagedResource<unknown>],
     credentials: [rabbitmqUserCredential(access) as RotatableCredential<unknown>],

@@ -1,3 +1,5 @@
+/** Barbican, the Key Manager service. */
+
 import { asset } from '../../engine/asset.ts';
 import { managedResourceName } from '../../engine/render-context.ts';
 import { ownServiceUrl, resolvePublicUrl } from '../../openstack/api.ts';

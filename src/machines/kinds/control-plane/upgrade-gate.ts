@@ -1,7 +1,6 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
 import { isSchemaCompatible, specRelease, type RollbackSupport } from '../../openstack/releases.ts';
-import { targetRelease } from './components.ts';
 
 /** Describes a service that must stay at its current release while the control plane moves to another release. */
 export interface UpgradeHold {

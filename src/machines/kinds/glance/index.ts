@@ -1,3 +1,5 @@
+/** Glance, the Image service, with its image volume. */
+
 import { z } from 'zod';
 import { asset } from '../../engine/asset.ts';
 import { getServiceDatabase } from '../../openstack/database.ts';

@@ -1,3 +1,5 @@
+/** Keystone, the Identity service, with its Fernet keys and the bootstrap Job. */
+
 import { z } from 'zod';
 import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';

@@ -1,3 +1,5 @@
+/** Neutron, the Networking service: its API and workers, the metadata agent, and the synchronization with OVN. */
+
 import { z } from 'zod';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { IniSections } from '../../engine/secret-template.ts';

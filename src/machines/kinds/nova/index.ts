@@ -1,3 +1,5 @@
+/** Nova, the Compute service: its control plane, cells, compute nodes, consoles and upgrades. */
+
 import { tlsPort } from '../../engine/ingress-rules.ts';
 import { jobOutputPatterns } from '../../engine/job-outputs.ts';
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';

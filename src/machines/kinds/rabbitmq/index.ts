@@ -1,3 +1,5 @@
+/** RabbitMQ: the standalone broker and the cluster. */
+
 import { z } from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import { parseQuantity } from '../../../kube/quantity.ts';
