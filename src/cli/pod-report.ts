@@ -94,7 +94,7 @@ const workloadTypes: readonly ResourceType<Workload>[] = [Builtin.StatefulSet, B
 
 function isPodReady({ metadata, status }: Pod): boolean {
   const { containerStatuses = [] } = status ?? {};
-  const areContainersReady = containerStatuses.length > 0 && containerStatuses.every(({ ready }) => ready === true);
+  const areContainersReady = containerStatuses.length > 0 && containerStatuses.every(({ ready }) => ready);
   return areContainersReady && metadata.deletionTimestamp === undefined;
 }
 

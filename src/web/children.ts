@@ -48,7 +48,7 @@ export function findFailingContainer(pod: CachedPod): string | undefined {
     (state.terminated?.exitCode ?? 0) !== 0 ||
     (state.waiting !== undefined && !startupWaitReasons.has(state.waiting.reason ?? ''));
   const found = [...initContainerStatuses, ...containerStatuses].find(isFailing);
-  return (found ?? containerStatuses.find(({ ready }) => ready === false))?.name;
+  return (found ?? containerStatuses.find(({ ready }) => !ready))?.name;
 }
 
 /** Waiting reasons that are part of a normal container start. */
@@ -76,8 +76,8 @@ function summarizePod({ status = {} }: CachedPod): HealthAndMessage {
   if (status.phase === 'Failed') return ['failed', status.message ?? status.reason ?? 'Failed'];
   if (status.phase === 'Succeeded') return ['done', 'Succeeded'];
   const containers = status.containerStatuses ?? [];
-  const ready = containers.filter((container) => container.ready === true).length;
-  const restarts = containers.reduce((sum, { restartCount = 0 }) => sum + restartCount, 0);
+  const ready = containers.filter((container) => container.ready).length;
+  const restarts = containers.reduce((sum, { restartCount }) => sum + restartCount, 0);
   const isReady = containers.length > 0 && ready === containers.length;
   return [
     isReady ? 'done' : 'active',

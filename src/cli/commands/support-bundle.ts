@@ -79,5 +79,5 @@ function redactTokens(text: string): string {
 
 function hasRestarted(pod: CachedPod): boolean {
   const { containerStatuses = [] } = pod.status ?? {};
-  return containerStatuses.some(({ restartCount = 0 }) => restartCount > 0);
+  return containerStatuses.some(({ restartCount }) => restartCount > 0);
 }

@@ -116,7 +116,7 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
   const files = (scope: Scope) => renderConfigFiles(scope, options);
   const workloads = [...apiResources(options, files), ...workerDeployments(options, files)];
   const contractMigration = options.database.phases ? withMigrationBudget(dbContractJob(migration, workloads)) : [];
-  return defineServiceKind<{}>({
+  const service = defineServiceKind({
     ...options,
     configFileNames: [mainFile, ...otherFiles],
     files,
@@ -124,7 +124,8 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
     workloads: ({ credentials }) => withCredentialRotation(credentials, [...workloads, ...contractMigration]),
     steps: (standard, context) =>
       options.steps?.(standard, { ...context, container: (...args) => serviceContainer(options, ...args) }) ?? standard,
-  }) as TypedService<Fields, Status>;
+  });
+  return service as TypedService<Fields, Status>;
 }
 
 const fileNameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);

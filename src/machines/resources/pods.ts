@@ -89,7 +89,7 @@ export function findStuckTerminatingPod(pods: readonly CachedPod[], now: number)
   const [first] = terminating.sort((a, b) => a.stuckAt - b.stuckAt);
   if (first === undefined || first.stuckAt > now) return first?.stuckAt;
   const { name } = first.pod.metadata;
-  const node = String(first.pod['nodeName'] ?? '');
+  const node = first.pod.nodeName ?? '';
   const message =
     `Pod/${name} has been stuck terminating since ${first.since}. Check its node with 'kubectl get node ${node}'. ` +
     `If the node is Ready, check the Pod for finalizers. If the node is permanently lost, run 'kubectl delete node ${node}'`;
@@ -238,7 +238,7 @@ const persistentRestartCount = 5;
 
 function describeCrashLoop(
   podRef: string,
-  { restartCount = 0, lastState }: Wire<V1ContainerStatus>,
+  { restartCount, lastState }: Wire<V1ContainerStatus>,
 ): Omit<PodFailure, 'involvedObject'> {
   const last: Partial<Wire<V1ContainerStateTerminated>> = lastState?.terminated ?? {};
   const { reason: exitReason = 'Error' } = last;
@@ -270,9 +270,7 @@ const stabilizationMs = 10_000;
  */
 function isUnreadySinceCrash(container: Wire<V1ContainerStatus>, unreadySince = NaN): boolean {
   const startedAt = Date.parse(container.state?.running?.startedAt ?? '');
-  return (
-    container.ready === false && isRestartedAfterFailure(container) && !(unreadySince > startedAt + stabilizationMs)
-  );
+  return !container.ready && isRestartedAfterFailure(container) && !(unreadySince > startedAt + stabilizationMs);
 }
 
 /**
@@ -289,8 +287,7 @@ export function findRecentlyCrashedPod(
     const down = containerStatuses.find(
       (container) => container.state?.waiting?.reason === crashLoopBackOff || isUnreadySinceCrash(container, since),
     );
-    const failed =
-      down ?? containerStatuses.find((container) => container.ready !== false && isRestartedAfterFailure(container));
+    const failed = down ?? containerStatuses.find((container) => container.ready && isRestartedAfterFailure(container));
     const until = since + stabilizationMs;
     if (failed === undefined || pod.metadata.deletionTimestamp !== undefined) continue;
     if (down === undefined && until <= now) continue;
@@ -355,7 +352,7 @@ export function isPodReady(pod: CachedPod): boolean {
 
 function areContainersReady(pod: CachedPod): boolean {
   const { containerStatuses = [] } = pod.status ?? {};
-  return containerStatuses.length > 0 && containerStatuses.every(({ ready }) => ready === true);
+  return containerStatuses.length > 0 && containerStatuses.every(({ ready }) => ready);
 }
 
 /**

@@ -1,16 +1,17 @@
 import { describe, expect, it } from 'vitest';
 import type { V1StatefulSetStatus } from '@kubernetes/client-node';
 import { numbersIn } from '../../../test/support/messages.ts';
-import type { KubeObject, Workload, Deployment, StatefulSet } from '../../kube/object.ts';
+import type { KubeObject, Deployment, StatefulSet } from '../../kube/object.ts';
 import { deploymentRolloutStatus, type RolloutStatus, statefulSetRolloutStatus } from './rollout.ts';
 
-function live<T extends Workload>(
+/** Builds a workload with the fields that Deployments and StatefulSets share. */
+function live(
   desired: number,
   total: number,
   updated: number,
   ready: number,
   overrides: Partial<V1StatefulSetStatus> = {},
-): T {
+): Deployment & StatefulSet {
   const counts = { replicas: total, updatedReplicas: updated, readyReplicas: ready, availableReplicas: ready };
   const status = { observedGeneration: 1, currentRevision: 'a', updateRevision: 'a', ...counts, ...overrides };
   const workload: KubeObject = {
@@ -20,7 +21,7 @@ function live<T extends Workload>(
     spec: { replicas: desired },
     status,
   };
-  return workload as T;
+  return workload as Deployment & StatefulSet;
 }
 
 const withCounts = (rollout: RolloutStatus) => ({ ...rollout, counts: numbersIn(rollout.message) });
@@ -37,9 +38,7 @@ describe('a rollout', () => {
       for (const total of upTo(5))
         for (const updated of upTo(total))
           for (const ready of upTo(total)) {
-            const { complete, message } = getStatus(
-              live<Deployment & StatefulSet>(desired, total, updated, ready, overrides),
-            );
+            const { complete, message } = getStatus(live(desired, total, updated, ready, overrides));
             const counts = `${desired} desired, ${total} total, ${updated} updated, ${ready} ready: ${message}`;
             expect(complete, counts).toBe([total, updated, ready].every((count) => count === desired));
             const numbers = numbersIn(message);

@@ -197,7 +197,7 @@ interface ContainerMessage {
  */
 function containerMessages(pod: CachedPod): ContainerMessage[] {
   const { containerStatuses = [], initContainerStatuses = [] } = pod.status ?? {};
-  return [...initContainerStatuses, ...containerStatuses].flatMap(({ image = '', state, lastState }) => [
+  return [...initContainerStatuses, ...containerStatuses].flatMap(({ image, state, lastState }) => [
     ...(isJobOutput(state?.terminated) ? [] : messageOf(state?.terminated, image)),
     ...messageOf(lastState?.terminated, image),
     ...messageOf(state?.waiting),

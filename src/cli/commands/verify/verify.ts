@@ -1,11 +1,10 @@
 import { randomBytes } from 'node:crypto';
-import type { V1PodSpec } from '@kubernetes/client-node';
 import { Argument } from 'commander';
 import type { CachedJob } from '../../../machines/engine/render-context.ts';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
 import type { KubeClient } from '../../../kube/client.ts';
 import { asset } from '../../../machines/engine/asset.ts';
-import { Builtin, type KubeObject, type Wire } from '../../../kube/object.ts';
+import { Builtin, type KubeObject, type Deployment } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { sleep } from '../../../kube/clock.ts';
 import { keystoneAdminPasswordRef, type KeystoneSpec } from '../../../machines/openstack/identity.ts';
@@ -88,7 +87,7 @@ async function verify(context: CommandContext, { output: format, timeout: timeou
   const job = buildVerifyJob(
     keystone,
     all,
-    apiDeployment.spec?.template.spec,
+    apiDeployment,
     timeoutMs,
     Math.min(cli.clock.now(), ...runningJobStartTimes),
   );
@@ -189,13 +188,13 @@ function parseStepResults(text: string): StepResult[] {
 function buildVerifyJob(
   { cr, summary }: ResourceEntry,
   all: readonly ResourceEntry[],
-  keystonePod: Wire<V1PodSpec> | undefined,
+  apiDeployment: Deployment,
   timeoutMs: number,
   cleanupCutoffMs: number,
 ): KubeObject {
   const { namespace, name: keystone } = summary;
   const { spec = {} }: StoredResource<KeystoneSpec & TlsSpec> = cr;
-  const { containers, imagePullSecrets, nodeSelector, tolerations } = keystonePod ?? {};
+  const { containers, imagePullSecrets, nodeSelector, tolerations } = apiDeployment.spec?.template.spec ?? {};
   const password = keystoneAdminPasswordRef(keystone, spec);
   const scriptInput = {
     // The script also deletes the leftovers of runs that started before this time, in Unix seconds.
