@@ -515,6 +515,12 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9.:]*[A-Za-z0-9])?$')
                       message: the host must be a valid hostname or IP address, such as nova-metadata
+                novaMetadataProtocol:
+                  description: Protocol with which the Neutron metadata agent calls the Nova metadata API. Set this field if Neutron and Nova have different TLS modes. Defaults to https if tls.mode is Preferred or Required, and to http otherwise.
+                  type: string
+                  enum:
+                    - http
+                    - https
                 nodeRollout:
                   description: Rolling update settings for the DaemonSets that run on compute and network nodes.
                   type: object
@@ -630,6 +636,8 @@ spec:
                   message: mechanism must be ovn, because ovs is not supported yet
                 - rule: self.tunnelType == 'geneve'
                   message: tunnelType must be geneve, because vxlan and gre are not supported yet
+                - rule: "!has(self.novaMetadataProtocol) || self.novaMetadataProtocol == 'http' || has(self.tls)"
+                  message: novaMetadataProtocol must not be https unless tls is set, because the metadata agent needs the CA from tls
                 - rule: "!has(self.image) || !self.image.matches('(^|/)neutron-server(:[^/@]*)?@')"
                   message: image must use a tag instead of a digest, because the operator derives the names of related images from the neutron-server image
             status:

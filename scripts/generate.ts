@@ -14,6 +14,7 @@ import { buildCrd } from '../src/codegen/crd.ts';
 import { buildImageAdmissionPolicy } from '../src/codegen/image-policy.ts';
 import { leaderElectionRules, operatorNamespaceRules, buildRbacRules, type PolicyRule } from '../src/codegen/rbac.ts';
 import { renderPortReference } from '../src/codegen/port-reference.ts';
+import { updateApiImageList, updateApiImageTable } from '../src/codegen/service-images.ts';
 import { renderCrdReference } from '../src/codegen/crd-reference.ts';
 import { defaultOperatorConfig } from '../src/machines/engine/operator-config.ts';
 import { API_GROUP } from '../src/machines/engine/custom-resource.ts';
@@ -117,6 +118,11 @@ files.set(
 );
 files.set('docs/reference/cli.md', await renderCliReference());
 files.set('docs/reference/ports.md', renderPortReference(kinds));
+for (const [path, update] of [
+  ['docs/reference/image-requirements.md', updateApiImageTable],
+  ['docs/installation/air-gapped.md', updateApiImageList],
+] as const)
+  files.set(path, update(readFileSync(path, 'utf8'), kinds));
 files.set('docs/reference/operator-flags.md', renderFlagReference(sandboxFlagGroups));
 files.set('docs/reference/metrics.md', renderMetricsReference(systemClock));
 files.set('docs/reference/annotations.md', renderAnnotationReference(kinds));

@@ -84,6 +84,7 @@ export default defineConfig({
           page('Configure storage and Pod scheduling', '/configure/storage-and-scheduling'),
           page('Override OpenStack configuration', '/configure/openstack-configuration'),
           page('Use an external RabbitMQ', '/configure/external-rabbitmq'),
+          page('Enable Barbican', '/configure/barbican'),
         ],
       },
       {
@@ -164,6 +165,7 @@ export default defineConfig({
         collapsed: true,
         items: [
           page('Architecture', '/contributing/architecture'),
+          page('Add an OpenStack service', '/contributing/add-a-service'),
           page('Run the tests', '/contributing/testing'),
           page('Model-based tests', '/contributing/model-testing'),
           page('Simulation tests', '/contributing/simulation'),

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { kinds } from '../machines/index.ts';
 import { mentions } from '../../test/support/messages.ts';
 import {
   cliUnderTest,
@@ -29,6 +30,12 @@ describe('kubectl openstack', () => {
     expect(capturedStderr).toBe(statusError);
   });
 
+  it('lists the valid kinds for an unknown kind', async () => {
+    expect(await runCliCommand('why', 'kettle/x')).toBe(3);
+    const validKinds = kinds.map(({ type }) => type.kind.toLowerCase()).join(', ');
+    expect(capturedStderr).toContain(`Unknown kind 'kettle'. Valid kinds are: ${validKinds}.`);
+  });
+
   it('distinguishes an empty cluster from missing CRDs', async () => {
     expect(await runCliCommand('status')).toBe(1);
     expect(capturedStderr).toContain('default');
@@ -45,10 +52,6 @@ describe('kubectl openstack', () => {
       ['wy', 'why'],
     ],
     [['trace'], ['resource', 'trace --help']],
-    [
-      ['why', 'cinder/x'],
-      ['cinder', 'mariadb', 'rabbitmq', 'memcached'],
-    ],
     [
       ['why', 'keystone/absent'],
       ['Keystone', 'absent', 'keystone'],

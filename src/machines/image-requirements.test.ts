@@ -7,7 +7,11 @@ import {
   renderSamples,
   type RenderedSamples,
 } from '../../test/support/rendered-samples.ts';
+import { kinds } from './index.ts';
+import { isOpenStackService } from './openstack/service-descriptor.ts';
 import { kollaVenvPath } from './openstack/service-container.ts';
+
+const services = kinds.filter(isOpenStackService).map(({ service }) => service);
 
 /** The requirements that docs/reference/image-requirements.md lists for one image. */
 interface ImageRequirements {
@@ -127,13 +131,14 @@ describe('every Pod of every kind', () => {
     for (const [name, { securityContext, containers }] of pods) {
       for (const { image = '', command = [], ports = [] } of containers) {
         const [, imageName = ''] = /\/([a-z-]+):2026\.1-/.exec(image) ?? [];
-        const { uid } = requirements.get(imageName) ?? {};
+        // An image without a hand-written row appears in the generated table of API images.
+        const { uid } = requirements.get(imageName) ?? services.find((service) => service.image === imageName) ?? {};
         const usage = used.get(imageName) ?? { programs: new Set(), ports: new Set() };
         // A command can wrap another program.
         const wrappedPrograms = command.slice(1).filter((word) => word.startsWith(`${kollaVenvPath}/bin/`));
         for (const program of [command[0] ?? '', ...wrappedPrograms]) usage.programs.add(program);
         for (const { containerPort } of ports) usage.ports.add(containerPort);
-        used.set(imageName, usage);
+        if (requirements.has(imageName)) used.set(imageName, usage);
         expect({ name, image: imageName, uid: securityContext?.runAsUser }).toEqual({ name, image: imageName, uid });
       }
     }
@@ -147,9 +152,12 @@ describe('every Pod of every kind', () => {
   });
 
   it('uses an image that the air-gapped installation guide lists', async () => {
-    const [, list = ''] = /for name in ([^;]+);/.exec(await readFile('docs/installation/air-gapped.md', 'utf8')) ?? [];
+    const guide = await readFile('docs/installation/air-gapped.md', 'utf8');
+    const list = /api_images=\((.*)\)\s+for name in \S+([^;]+);/.exec(guide)?.slice(1).join(' ') ?? '';
     const rows = (await readFile('docs/reference/image-requirements.md', 'utf8')).matchAll(/^\| `([a-z-]+)` +\|/gm);
-    expect(new Set(list.match(/[a-z-]+/g))).toEqual(new Set([...rows].map(([, image]) => image)));
+    expect(new Set(list.match(/[a-z-]+/g))).toEqual(
+      new Set([...Array.from(rows, ([, image]) => image), ...services.map(({ image }) => image)]),
+    );
   });
 
   // detects-mutation: db-sync-without-config
@@ -183,13 +191,17 @@ describe('every Pod of every kind', () => {
       text === undefined ? [] : [JSON.parse(text) as Record<string, unknown>],
     );
     const registered = entries.map(({ type, name, roles, url }) => [type, name, roles, url]);
-    expect(registered.toSorted()).toEqual([
-      ['compute', 'nova', ['admin', 'service'], 'http://nova-api.default.svc:8774/v2.1'],
-      ['image', 'glance', ['service'], 'http://glance-api.default.svc:9292'],
-      ['key-manager', 'barbican', ['service'], 'http://barbican-api.default.svc:9311'],
-      ['network', 'neutron', ['admin', 'service'], 'http://neutron-server.default.svc:9696'],
-      ['placement', 'placement', ['service'], 'http://placement-api.default.svc:8778'],
-    ]);
+    // Keystone registers itself in its bootstrap Job.
+    expect(registered).toHaveLength(services.length - 1);
+    expect(registered).toEqual(
+      expect.arrayContaining([
+        ['compute', 'nova', ['admin', 'service'], 'http://nova-api.default.svc:8774/v2.1'],
+        ['image', 'glance', ['service'], 'http://glance-api.default.svc:9292'],
+        ['key-manager', 'barbican', ['service'], 'http://barbican-api.default.svc:9311'],
+        ['network', 'neutron', ['admin', 'service'], 'http://neutron-server.default.svc:9696'],
+        ['placement', 'placement', ['service'], 'http://placement-api.default.svc:8778'],
+      ]),
+    );
   });
 
   // detects-mutation: api-listens-on-loopback

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { kinds } from '../machines/index.ts';
 import { isReady, createTestCluster } from '../../test/support/test-cluster.ts';
 import { stableText, visibleText } from '../../test/support/messages.ts';
 import { startTestWebServer, type TestWebServer } from '../../test/support/web-server.ts';
@@ -30,13 +31,18 @@ async function paragraphsOf(path: string): Promise<string[]> {
   return Array.from(text.matchAll(/<p[ >].*?<\/p>/gs), ([paragraph]) => stableText(visibleText(paragraph)));
 }
 
-it.each([
-  '/api/v1/nothing',
-  '/api/v1/statemachines/cinder',
-  '/api/v1/resources/Keystone/default/absent',
-  `/api/v1${keystone}/graph.png`,
-])('error response for %s', async (path) => {
-  expect((await pages.request(path)).body).toMatchSnapshot();
+it.each(['/api/v1/nothing', '/api/v1/resources/Keystone/default/absent', `/api/v1${keystone}/graph.png`])(
+  'error response for %s',
+  async (path) => {
+    expect((await pages.request(path)).body).toMatchSnapshot();
+  },
+);
+
+it('lists the valid kinds in the error response for an unknown kind', async () => {
+  expect((await pages.request('/api/v1/statemachines/kettle')).body).toMatchObject({
+    status: 404,
+    detail: `Unknown kind 'kettle'. Valid kinds: ${kinds.map(({ type }) => type.kind).join(', ')}.`,
+  });
 });
 
 it.each([

@@ -1,17 +1,27 @@
 import { expect, it } from 'vitest';
 import { renderTemplate } from '../../src/machines/engine/secret-template.ts';
 import { kinds } from '../../src/machines/index.ts';
+import * as services from '../../src/machines/kinds/services.ts';
 import { getCrdForKind } from '../api-server/validation-cases.ts';
 import { listFieldConstraints } from '../api-server/validation/schema-constraints.ts';
 import { hostileValues } from '../config-escaping/hostile-values.ts';
 
 // These snapshots record the wording. Other tests check which rule rejects which value.
 
+const serviceName = `(?:${Object.values(services)
+  .map(({ service }) => service.name)
+  .join('|')})`;
+
+/** Masks the names that come from the registry, so that a new service does not change the snapshot. */
+const withoutServiceNames = (text: string): string =>
+  text.replaceAll(new RegExp(`(?<=^|among |add )${serviceName}(, ${serviceName})*\\b`, 'g'), '<service>');
+
 it('reports the expected message for each CRD validation rule', async () => {
   const fieldsByMessage = new Map<string, Set<string>>();
   for (const { path, rules } of kinds.flatMap(({ type }) => listFieldConstraints(getCrdForKind(type.kind)))) {
-    for (const { messageExpression = '', message = messageExpression } of rules) {
-      const field = path.replace(/\.\*$/, '[*]').split('.').at(-1) ?? '';
+    for (const { messageExpression = '', message: text = messageExpression } of rules) {
+      const message = withoutServiceNames(text);
+      const field = withoutServiceNames(path.replace(/\.\*$/, '[*]').split('.').at(-1) ?? '');
       fieldsByMessage.set(message, (fieldsByMessage.get(message) ?? new Set<string>()).add(field));
     }
   }

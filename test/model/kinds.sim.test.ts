@@ -8,9 +8,7 @@ import { assertModelPasses } from './suite.ts';
  * their paths, and the nightly tier replays all of them. Both tiers test the remaining kinds completely.
  */
 const gateStride: Readonly<Record<string, number>> = {
-  Glance: 10,
-  Placement: 10,
-  Barbican: 10,
+  ...Object.fromEntries(kinds.filter(({ plan }) => plan.dependencies?.['identity']).map(({ type }) => [type.kind, 10])),
   Neutron: 15,
   Nova: 20,
   OpenStackControlPlane: 10,

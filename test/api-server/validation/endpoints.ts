@@ -1,3 +1,4 @@
+import * as services from '../../../src/machines/kinds/services.ts';
 import { mergePatch } from '../../../src/sandbox/json.ts';
 import {
   nestAtPath,
@@ -37,6 +38,8 @@ const listItem = (path: string, list = path.replace('[0]', '')) => ({
 
 const invalidHosts = ['', 'Cloud.example.org', 'https://cloud.example.org', '*.example.org', 'cloud.example.org.'];
 const hosts = (length: number): readonly string[] => Array.from({ length }, (_, i) => `${i}.example.org`);
+const serviceCount = Object.keys(services).length;
+/** The APIs that every control plane has. */
 const apis = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
 
 /** Returns the invalid cases for a field that holds an object name. */
@@ -125,8 +128,8 @@ export const publicEndpointCases: FieldValidationCases = {
     invalidValueCase(nestedField('hosts'), [], 'must be of type object: "array"'),
     invalidValueCase(
       nestedField('hosts'),
-      Object.fromEntries(hosts(7).map((name, i) => [`api${i}`, [name]])),
-      `at most ${apis.length + 1} items`,
+      Object.fromEntries(hosts(serviceCount + 2).map((name, i) => [`api${i}`, [name]])),
+      `at most ${serviceCount + 1} items`,
     ),
     invalidValueCase(nestedField('consoles'), 'yes', 'must be of type boolean: "string"'),
     invalidValueCase(

@@ -1,3 +1,4 @@
+import * as services from '../../../src/machines/kinds/services.ts';
 import {
   withInvalidCases,
   enumFieldCases,
@@ -37,6 +38,15 @@ export interface KindValidationCases {
   /** Additional specs that must be accepted. */
   readonly valid?: readonly ValidSpecCase[];
 }
+
+const { true: required = [], false: optional = [] } = Object.groupBy(
+  Object.values(services),
+  ({ service }) => `${service.controlPlane.isRequired === true}`,
+);
+const optionalServiceNames = optional.map(({ service }) => service.name);
+const hostsOfRequiredApis = Object.fromEntries(
+  required.map(({ service: { name } }) => [name, [`${name}.example.org`]]),
+);
 
 const invalidNames = ['', '1st', 'One', 'one-', 'a_b'];
 
@@ -202,6 +212,16 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
         ),
       ),
       tunnelType: onlyFirstValueSupported('tunnelType', ['geneve', 'vxlan', 'gre']),
+      novaMetadataProtocol: {
+        ...withInvalidCases(
+          enumFieldCases('novaMetadataProtocol', ['http', 'https']),
+          invalidValueCase('novaMetadataProtocol', 'https', celRuleMatching('self.novaMetadataProtocol'), {
+            field: 'spec',
+          }),
+        ),
+        typical: 'http',
+        boundary: 'http',
+      },
       novaMetadataHost: stringFieldCases(
         'novaMetadataHost',
         253,
@@ -310,6 +330,12 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
         field: 'spec.ovnNetwork',
         expectedError: celRuleMatching('DBReplicas in [0, 1, 3, 5]'),
       },
+      ...optionalServiceNames.map((name) => ({
+        description: `an exposed ${name} without a hostname`,
+        spec: { [name]: {}, endpoints: { public: { ingress: {}, hosts: hostsOfRequiredApis } } },
+        field: 'spec',
+        expectedError: celRuleMatching(`'${name}' in self.endpoints.public.hosts`),
+      })),
       { description: 'null as spec', spec: null, field: 'spec', expectedError: 'Required value' },
       ...[{ ovnNetwork: null }, { ovnNetwork: null, networkBackend: 'ovn', neutron: {} }].map((spec) => ({
         description: `${JSON.stringify(spec)}: no OVN at all`,

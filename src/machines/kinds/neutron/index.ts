@@ -70,6 +70,12 @@ const fields = {
     .describe(
       'Hostname of the Nova metadata API. The Neutron metadata agent forwards requests from instances to this host. Defaults to nova-metadata.',
     ),
+  novaMetadataProtocol: z
+    .enum(['http', 'https'])
+    .optional()
+    .describe(
+      'Protocol with which the Neutron metadata agent calls the Nova metadata API. Set this field if Neutron and Nova have different TLS modes. Defaults to https if tls.mode is Preferred or Required, and to http otherwise.',
+    ),
   nodeRollout: nodeRolloutField,
 };
 
@@ -108,6 +114,11 @@ export const neutron = defineOpenStackService({
       {
         rule: "self.tunnelType == 'geneve'",
         message: 'tunnelType must be geneve, because vxlan and gre are not supported yet',
+      },
+      {
+        rule: "!has(self.novaMetadataProtocol) || self.novaMetadataProtocol == 'http' || has(self.tls)",
+        message:
+          'novaMetadataProtocol must not be https unless tls is set, because the metadata agent needs the CA from tls',
       },
       ...imageTagRequiredRules('neutron-server'),
     ],
@@ -181,6 +192,8 @@ export const neutron = defineOpenStackService({
     calls: ['compute', 'placement'],
     managedFields: {
       mechanism: ({ cr }) => cr.spec.networkBackend,
+      // The default is always correct here, because the control plane changes the TLS modes of all services together.
+      novaMetadataProtocol: () => undefined,
       novaMetadataHost: (scope) => `${managedResourceName(scope, 'nova-metadata')}.${scope.namespace}.svc`,
     },
     sectionFields: {

@@ -59,6 +59,17 @@ describe('Neutron metadata agent', () => {
     ]);
   });
 
+  it.each([
+    { mode: 'Required', novaMetadataProtocol: 'http', usesTls: false },
+    { mode: 'Optional', novaMetadataProtocol: 'https', usesTls: true },
+    { mode: 'Preferred', usesTls: true },
+    { mode: 'Optional', usesTls: false },
+  ])('reaches a Nova with another TLS mode: mode $mode, novaMetadataProtocol $novaMetadataProtocol', (row) => {
+    const { mode, usesTls, ...spec } = row;
+    const text = renderAgentConfig({ ...spec, tls: { mode, caSecretName: 'ca' } });
+    expect(text.includes('nova_metadata_protocol = https\nnova_metadata_port = 13775\n')).toBe(usesTls);
+  });
+
   it('presents a client certificate to the southbound database', () => {
     const ovnNetwork = { name: 'ovn', southboundDBAddresses: 'ssl:10.96.0.7:6642' };
     expect(ovnConfigSection(ovnNetwork, 'sb')).toEqual({

@@ -27,6 +27,7 @@ export interface MetadataAgentSpec extends ImageSpec, TlsSpec {
   readonly tolerations?: readonly object[] | undefined;
   readonly externalBridge: string;
   readonly novaMetadataHost: string;
+  readonly novaMetadataProtocol?: 'http' | 'https' | undefined;
 }
 
 /** The component name of the metadata agent, and the suffix of its DaemonSet. */
@@ -36,9 +37,7 @@ const agentConfigKey = 'neutron_ovn_metadata_agent.ini';
 const agentConfigPath = `/etc/neutron/${agentConfigKey}`;
 const rootwrap = 'sudo neutron-rootwrap /etc/neutron/rootwrap.conf';
 
-/**
- * Options for calling Nova's metadata API over TLS. The agent uses them whenever Neutron's own API is called over TLS.
- */
+/** Options for calling Nova's metadata API over TLS. */
 const novaMetadataTlsOptions = {
   nova_metadata_protocol: 'https',
   nova_metadata_port: tlsPort(8775),
@@ -50,13 +49,14 @@ const novaMetadataTlsOptions = {
  * database password never reaches a node.
  */
 export function metadataAgentConfigFiles<Spec extends MetadataAgentSpec>(scope: RenderContext<Spec>): FileTemplates {
+  const { novaMetadataProtocol: protocol = shouldClientsUseTls(scope.cr.spec) ? 'https' : 'http' } = scope.cr.spec;
   return {
     ...kollaConfigFiles([agentContainer(scope)]),
     [agentConfigKey]: iniTemplate({
       DEFAULT: {
         use_stderr: true,
         nova_metadata_host: scope.cr.spec.novaMetadataHost,
-        ...(shouldClientsUseTls(scope.cr.spec) ? novaMetadataTlsOptions : {}),
+        ...(protocol === 'https' ? novaMetadataTlsOptions : {}),
         metadata_proxy_shared_secret: [
           { secret: metadataProxySecret.nameFor(scope.name), key: metadataProxySecret.key, encoding: 'ini' },
         ],

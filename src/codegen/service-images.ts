@@ -1,0 +1,18 @@
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import { isOpenStackService } from '../machines/openstack/service-descriptor.ts';
+
+/** Returns docs/reference/image-requirements.md with a current table of the API images. */
+export function updateApiImageTable(page: string, kinds: readonly KindDefinition[]): string {
+  const rows = kinds.filter(isOpenStackService).map(({ type, plan, service }) => {
+    const module = service.wsgiModule === undefined ? 'See below' : `\`${service.wsgiModule}\``;
+    return `| ${type.kind} | \`${service.image}\` | ${service.uid} | ${plan.api?.port} | ${module} |\n`;
+  });
+  const header = '| Service | API image | UID and GID | Port | WSGI module |\n| --- | --- | --- | --- | --- |\n';
+  return page.replace(/(<!-- prettier-ignore-start -->\n).*?(<!--)/s, `$1${header}${rows.join('')}$2`);
+}
+
+/** Returns docs/installation/air-gapped.md with a current list of the API images. */
+export function updateApiImageList(page: string, kinds: readonly KindDefinition[]): string {
+  const images = kinds.filter(isOpenStackService).map(({ service }) => service.image);
+  return page.replace(/api_images=\(.*\)/, `api_images=(${images.join(' ')})`);
+}
