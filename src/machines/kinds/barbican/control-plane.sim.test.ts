@@ -7,7 +7,7 @@ import type { TlsSpec } from '../../tls/tls-spec.ts';
 const base = { ovnNetwork: {}, nova: { virtType: 'fake' } };
 const endpoints = { public: { domains: ['example.org'], service: { type: 'NodePort' } } };
 
-/** Returns the fixture, with a record of whether the Job that drops Barbican's database ever existed. */
+/** Starts the fixture. `waitForRemoval` reports whether the Job that drops Barbican's database ran. */
 async function start() {
   const fixture = await startControlPlaneFixture();
   const { cluster, component, waitFor } = fixture;

@@ -15,6 +15,8 @@ export interface ControlPlaneComponent<Spec> {
   /** The suffix of the component's name. */
   readonly id: string;
   readonly kind: KindDefinition;
+  /** Set if the other components work without this one. Adding it then does not make the control plane unavailable. */
+  readonly isOptionalService: boolean;
   /** Returns the desired spec, or undefined if the component is disabled. A disabled component is deleted. */
   readonly spec: (scope: RenderContext<Spec>) => object | undefined;
   /** Returns the `deletionPolicy` that applies to the component when the control plane itself is deleted. */
@@ -104,7 +106,7 @@ function withSpecDefaults(
 
 function assessComponentHealth<Spec>(
   scope: RenderContext<Spec>,
-  { id }: ControlPlaneComponent<Spec>,
+  { id, isOptionalService }: ControlPlaneComponent<Spec>,
   live: KubeObject,
 ): HealthResult {
   const { kind, metadata } = live;
@@ -126,12 +128,13 @@ function assessComponentHealth<Spec>(
   const isStalled = conditions.some(({ type, status }) => type === 'Stalled' && status === 'True');
   const needsAttention = cause?.needs === 'Retry' || cause?.needs === 'UserAction';
   const hasOpenOutage = outages.length > 0 && outages.at(-1)?.endTime === undefined;
+  const wasReady = scope.checkpoint.completed[id] === 'Ready';
   return {
     health: 'progressing',
-    completed: scope.checkpoint.completed[id] === 'Ready',
+    completed: wasReady,
     reason: 'NotReady',
     message: notReady.message,
-    available,
+    ...(wasReady || !isOptionalService ? { available } : {}),
     since: notReady.since,
     ...(isStalled ? { stalled: true } : {}),
     ...(needsAttention ? { warning: true } : {}),

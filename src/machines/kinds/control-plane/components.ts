@@ -88,6 +88,7 @@ export function defineComponents(
 
   return sections.map((component) => {
     const { kind, id, section, isOptional } = component;
+    const isOptionalService = isOptional === true && isOpenStackService(kind);
     const { shape } = kind.declaration.spec;
     const referencedIds = sections.map((other) => other.id).filter((other) => `${other}Ref` in shape);
     const getSection = ({ cr }: Scope) =>
@@ -95,6 +96,7 @@ export function defineComponents(
     return {
       id,
       kind,
+      isOptionalService,
       holdReason: (scope) => findUpgradeHold(scope, services, id)?.message,
       deletionPolicy: (scope) =>
         getSection(scope) && (getSection(scope)?.deletionPolicy ?? scope.cr.spec.deletionPolicy),
@@ -105,7 +107,7 @@ export function defineComponents(
         return {
           // Removing the section of an optional service deletes the service. Its data is lost only if the section
           // itself set `Delete`.
-          deletionPolicy: isOptional && isOpenStackService(kind) ? 'Retain' : deletionPolicy,
+          deletionPolicy: isOptionalService ? 'Retain' : deletionPolicy,
           ...(networkPolicy && { networkPolicy }),
           ...(leastPrivilege === true && 'leastPrivilege' in shape && { leastPrivilege }),
           ...Object.fromEntries(referencedIds.map((other) => [`${other}Ref`, managedResourceName(scope, other)])),
