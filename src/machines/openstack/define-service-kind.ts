@@ -20,6 +20,7 @@ import { configSecret } from './config-secret.ts';
 import { applicationCredential } from './credentials/application-credential.ts';
 import { credentialSecret, type RotatableCredential } from './credentials/credential.ts';
 import { rabbitmqUserCredential, rabbitmqUserRemovalJob } from './credentials/rabbitmq-user.ts';
+import type { ReadinessOptions } from './database-readiness.ts';
 import {
   checkpointPatchForAcceptedData,
   databaseCreateJob,
@@ -123,6 +124,7 @@ interface ServiceKindOptions<Spec> extends CommonServiceOptions<Spec, ServiceKin
     readonly otherServices?: readonly string[];
     readonly wsgi?: string;
   };
+  readonly database?: Pick<ReadinessOptions, 'section'>;
   /** The files that `extraConfig` can change. */
   readonly configFileNames: readonly [string, ...string[]];
   readonly migration: SchemaMigrationOptions<Spec>;
@@ -182,7 +184,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
     },
     {
       version: 1,
-      podDefaults: servicePodDefaults,
+      podDefaults: (scope) => servicePodDefaults(scope, options.database?.section),
       scaleTarget: workload,
       api: { port, ...omitUndefined({ hasLongTransfers }) },
       ...omitUndefined({ allowFrom: options.allowFrom }),

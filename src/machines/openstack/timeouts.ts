@@ -51,12 +51,13 @@ export function tokenValidationTimeouts<Spec>(scope: RenderContext<Spec>): {
  * Environment variables that remove the database read and write timeouts for a Job, because one migration step can take
  * an hour. The variables override the configuration files.
  */
-const jobDatabaseTimeoutEnv = Object.fromEntries(
-  ['DATABASE', 'API_DATABASE', 'PLACEMENT_DATABASE'].map((section) => [
-    `OS_${section}__CONNECTION_PARAMETERS`,
-    'connect_timeout=10',
-  ]),
-);
+const jobDatabaseTimeoutEnv = (ownSection: string) =>
+  Object.fromEntries(
+    ['DATABASE', 'API_DATABASE', 'PLACEMENT_DATABASE', ownSection.toUpperCase()].map((section) => [
+      `OS_${section}__CONNECTION_PARAMETERS`,
+      'connect_timeout=10',
+    ]),
+  );
 
 /**
  * The keystoneauth `timeout` of a section that configures calls to another API. It applies to the connection and to each read.
@@ -83,9 +84,9 @@ export const tcpKeepaliveSysctls = Object.entries({ time: '3', intvl: '1', probe
 }));
 
 /** The `podDefaults` of every OpenStack service: the timeouts that high availability and a database cluster require. */
-export function servicePodDefaults<Spec>(scope: RenderContext<Spec>): PodDefaults {
+export function servicePodDefaults<Spec>(scope: RenderContext<Spec>, databaseSection = 'database'): PodDefaults {
   return {
     sysctls: isHighlyAvailable(scope) ? tcpKeepaliveSysctls : undefined,
-    jobEnv: usesClusteredDependency(scope, 'database') ? jobDatabaseTimeoutEnv : undefined,
+    jobEnv: usesClusteredDependency(scope, 'database') ? jobDatabaseTimeoutEnv(databaseSection) : undefined,
   };
 }

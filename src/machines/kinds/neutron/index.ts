@@ -8,7 +8,6 @@ import type { ServiceSpec } from '../../openstack/define-service-kind.ts';
 import { defineOpenStackService } from '../../openstack/define-service.ts';
 import { keystoneAuthOptions } from '../../openstack/identity.ts';
 import { imageTagRequiredRules } from '../../openstack/images.ts';
-import { metadataProxySecret } from '../../openstack/metadata-secret.ts';
 import { nodeAgentsStep } from '../../openstack/node-agent.ts';
 import { countReadyNodes, toNodesStatus } from '../../openstack/node-availability.ts';
 import { nodeRolloutField } from '../../openstack/node-rollout.ts';
@@ -26,7 +25,7 @@ import { orderWorkloadUpgrades } from '../../openstack/workload-upgrade-order.ts
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { celValidations, patternStringField } from '../../resources/field-validation.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/secret.ts';
-import { neutronApiPort } from './api-url.ts';
+import { metadataProxySecret, neutronApiPort } from './client.ts';
 import { metadataAgentConfigFiles, metadataAgentDaemonSet } from './metadata-agent.ts';
 import { ovnDatabaseSyncJob, resyncOvnOnDataAccepted } from './ovn-sync.ts';
 import { neutronOptions } from './restricted-options.ts';

@@ -1,26 +1,26 @@
-import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
-import { relatedServiceImage } from '../../openstack/images.ts';
 import { asset } from '../../engine/asset.ts';
+import { tlsPort } from '../../engine/ingress-rules.ts';
+import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { iniTemplate } from '../../engine/secret-template.ts';
-import { tlsPort } from '../../engine/ingress-rules.ts';
-import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { configSourceDigest } from '../../openstack/config-secret.ts';
-import { caFilePath, caFilesByMountPath } from '../../tls/server-tls.ts';
-import { shouldClientsUseTls } from '../../tls/api-tls.ts';
-import { metadataProxySecret } from '../../openstack/metadata-secret.ts';
+import { relatedServiceImage } from '../../openstack/images.ts';
+import { kollaConfigFiles, kollaPodSpec, type KollaContainer } from '../../openstack/kolla-pod.ts';
+import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/node-agent.ts';
 import {
   getOvnConnectionInfo,
-  ovnClientLivenessProbe,
   ovnClientCertificatePaths,
+  ovnClientLivenessProbe,
   ovnConfigSection,
 } from '../../openstack/ovn-client.ts';
-import { kollaConfigFiles, kollaPodSpec, type KollaContainer } from '../../openstack/kolla-pod.ts';
-import type { TlsSpec } from '../../openstack/spec-fields.ts';
 import type { ImageSpec } from '../../openstack/releases.ts';
+import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { daemonSetResource } from '../../resources/daemon-set.ts';
-import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/node-agent.ts';
+import { shouldClientsUseTls } from '../../tls/api-tls.ts';
+import { caFilePath, caFilesByMountPath } from '../../tls/server-tls.ts';
+import type { TlsSpec } from '../../tls/tls-spec.ts';
 import { openVSwitchDbAddresses, openVSwitchRunMount } from '../ovn/node-agents.ts';
+import { metadataProxySecret } from './client.ts';
 
 /** The fields of the Neutron spec that the metadata agent depends on. */
 export interface MetadataAgentSpec extends ImageSpec, TlsSpec {

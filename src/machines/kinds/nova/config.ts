@@ -6,7 +6,6 @@ import { dependencyApiRef, type ApiEndpointSpec } from '../../openstack/api.ts';
 import { getServiceDatabase } from '../../openstack/database.ts';
 import { getKeystoneRegion, keystoneAuthOptions, keystoneAuthtokenSection } from '../../openstack/identity.ts';
 import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } from '../../openstack/messaging.ts';
-import { metadataProxySecret } from '../../openstack/metadata-secret.ts';
 import {
   cacheConfigSection,
   commonOsloSections,
@@ -17,7 +16,7 @@ import {
 import { apiCallTimeoutOptions } from '../../openstack/timeouts.ts';
 import { uwsgiConfigFiles } from '../../openstack/uwsgi.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
-import { neutronApiUrl } from '../neutron/api-url.ts';
+import { metadataProxySecret, neutronApiUrl } from '../neutron/client.ts';
 import { novaBrokerAccess } from './broker-access.ts';
 import { computeNodeConfigFiles, libvirtConfigSections, type ComputeNodeSpec } from './compute-node.ts';
 import { computeVncConfigSection, proxyVncConfigSection } from './consoles.ts';
