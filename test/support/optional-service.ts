@@ -26,7 +26,7 @@ export async function startControlPlaneFixture(kinds?: readonly KindDefinition[]
     waitFor,
     component: (kind: string) => cluster.cr(kind, `cloud-${kind.toLowerCase()}`),
     /** Applies the spec and waits until it is Ready. Calls `onTick` whenever virtual time advances. */
-    async deploy(spec: object, onTick?: () => void): Promise<void> {
+    deploy: async (spec: object, onTick?: () => void): Promise<void> => {
       const { metadata } = await cluster.apply(controlPlaneKind, 'cloud', spec);
       await waitFor(() => {
         onTick?.();
