@@ -14,7 +14,7 @@ import { buildCrd } from '../src/codegen/crd.ts';
 import { buildImageAdmissionPolicy } from '../src/codegen/image-policy.ts';
 import { leaderElectionRules, operatorNamespaceRules, buildRbacRules, type PolicyRule } from '../src/codegen/rbac.ts';
 import { renderPortReference } from '../src/codegen/port-reference.ts';
-import { updateApiImageList, updateApiImageTable } from '../src/codegen/service-images.ts';
+import { updateApiImageList, updateApiImageTable } from './service-images.ts';
 import { renderCrdReference } from '../src/codegen/crd-reference.ts';
 import { defaultOperatorConfig } from '../src/machines/engine/operator-config.ts';
 import { API_GROUP } from '../src/machines/engine/custom-resource.ts';

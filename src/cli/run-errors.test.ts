@@ -31,6 +31,7 @@ describe('kubectl openstack', () => {
   });
 
   it('lists the valid kinds for an unknown kind', async () => {
+    await cliTestCluster.apply('Keystone', 'keystone');
     expect(await runCliCommand('why', 'kettle/x')).toBe(3);
     const validKinds = kinds.map(({ type }) => type.kind.toLowerCase()).join(', ');
     expect(capturedStderr).toContain(`Unknown kind 'kettle'. Valid kinds are: ${validKinds}.`);

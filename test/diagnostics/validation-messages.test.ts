@@ -25,8 +25,10 @@ it('reports the expected message for each CRD validation rule', async () => {
       fieldsByMessage.set(message, (fieldsByMessage.get(message) ?? new Set<string>()).add(field));
     }
   }
-  const entries = [...fieldsByMessage].map(([message, fields]) => `${[...fields].join(', ')}\n  ${message}\n`);
-  await expect(entries.join('')).toMatchFileSnapshot('__snapshots__/crd-validation-messages.txt');
+  const entries = [...fieldsByMessage].map(
+    ([message, fields]) => `${[...fields].toSorted().join(', ')}\n  ${message}\n`,
+  );
+  await expect(entries.toSorted().join('')).toMatchFileSnapshot('__snapshots__/crd-validation-messages.txt');
 });
 
 it('reports the expected message for each Secret value that cannot be encoded', async () => {

@@ -67,7 +67,7 @@ export async function expectControlPlaneFeatures(
   const upgraded: string[] = [];
   await deploy({ ...spec, release: '2026.1' }, () => {
     for (const candidate of [kind, ...coreKinds].filter((other) => !upgraded.includes(other))) {
-      if ((component(candidate)?.['spec'] as { release?: string }).release !== '2026.1') continue;
+      if ((component(candidate)?.['spec'] as { release?: string } | undefined)?.release !== '2026.1') continue;
       expect(upgraded.filter((earlier) => !isReady(component(earlier)))).toEqual([]);
       upgraded.push(candidate);
     }

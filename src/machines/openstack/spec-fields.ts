@@ -10,7 +10,7 @@ import { networkPolicyField } from '../resources/network-policy.ts';
 
 /** Spec fields that several kinds share. Every leaf field has a size or range limit. */
 
-export { caSecretNameField, issuerRefField, tlsModes, type TlsSpec } from '../tls/tls-spec.ts';
+export type { TlsSpec } from '../tls/tls-spec.ts';
 export { objectNameField, celValidations, patternStringField, apiTlsField };
 
 /**

@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
+import { createRenderContext, readyMariaDbWithStatus } from '../../../test/support/render-context.ts';
 import { createTestCluster } from '../../../test/support/test-cluster.ts';
 import { Builtin } from '../../kube/object.ts';
 import { kinds } from '../index.ts';
-import { servicePodDefaults } from './timeouts.ts';
+import { servicePodDefaults, tcpKeepaliveSysctls } from './timeouts.ts';
 
 const options = ['read_timeout=20', 'heartbeat_timeout_threshold', 'ovsdb_probe_interval'];
 const spread = { spread: 'Preferred' };
@@ -41,5 +42,17 @@ it.each([
 
 it.each(kinds.filter(({ plan }) => plan.dependencies?.['database'] !== undefined))(
   '$declaration.kind uses the Pod defaults of a database client',
-  ({ plan }) => expect(plan.podDefaults).toBe(servicePodDefaults),
+  ({ plan }) => {
+    const database = readyMariaDbWithStatus({}, { galeraEnabled: true });
+    const defaults = plan.podDefaults?.(createRenderContext<unknown>({ dependencies: { database } }));
+    expect(defaults?.sysctls).toEqual(tcpKeepaliveSysctls);
+    expect(defaults?.jobEnv).toMatchObject({ OS_DATABASE__CONNECTION_PARAMETERS: 'connect_timeout=10' });
+  },
 );
+
+it('Jobs have no read timeout in a database section with a custom name', () => {
+  const database = readyMariaDbWithStatus({}, { galeraEnabled: true });
+  expect(servicePodDefaults(createRenderContext({ dependencies: { database } }), 'calendar_db').jobEnv).toHaveProperty(
+    'OS_CALENDAR_DB__CONNECTION_PARAMETERS',
+  );
+});

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { stepSequenceKey } from '../../../test/support/machines.ts';
 import { getCompiledMachine } from '../../machines/engine/machine/next-state.ts';
 import { kinds } from '../../machines/index.ts';
 import { findDiagramDirectory, loadTransitionCoverage, loadDiagrams } from '../diagrams.ts';
@@ -28,17 +27,11 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
     it('matches the current state machine', () => expect(geometry.hash).toBe(graph.hash));
 
     it('has current model test coverage (update with: npx node test/model/run.ts --arrows --write)', () => {
-      // Kinds with the same steps have the same transitions, so the coverage of one of them is enough.
-      const coverage = loadTransitionCoverage(diagrams, folder);
-      const twin = kinds.find(
-        (other) => stepSequenceKey(other) === stepSequenceKey(kind) && coverage.has(other.type.kind),
-      );
-      const { arrows, byFacts, restored } = coverage.get(name) ??
-        coverage.get(twin?.type.kind ?? '') ?? {
-          arrows: 0,
-          byFacts: [],
-          restored: [],
-        };
+      const { arrows, byFacts, restored } = loadTransitionCoverage(diagrams, folder).get(name) ?? {
+        arrows: 0,
+        byFacts: [],
+        restored: [],
+      };
       const drawn = graph.edges.flatMap((edge) => edge.arrows.map(({ from, to }) => `${from}>${to}`));
       expect(drawn).toHaveLength(arrows);
       expect([...byFacts, ...restored].filter((transition) => !drawn.includes(transition))).toEqual([]);

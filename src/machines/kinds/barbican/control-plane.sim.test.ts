@@ -48,7 +48,7 @@ describe('Barbican in a control plane', () => {
     const closed = new Set<string>();
     const record = (): void => {
       for (const kind of ['Keystone', 'Barbican', 'Glance', 'Placement', 'Nova', 'Neutron'])
-        if ((component(kind)?.['spec'] as TlsSpec).tls?.mode === 'Required') closed.add(kind);
+        if ((component(kind)?.['spec'] as TlsSpec | undefined)?.tls?.mode === 'Required') closed.add(kind);
     };
     await deploy({ ...base, barbican: {}, tls: { enabled: true } }, record);
     expect([...closed]).toEqual(['Neutron', 'Nova', 'Placement', 'Glance', 'Barbican', 'Keystone']);
@@ -59,7 +59,7 @@ describe('Barbican in a control plane', () => {
     await deploy({ ...base, barbican: {}, release: '2025.1' });
     const messages = new Set<string | undefined>();
     await deploy({ ...base, barbican: {}, release: '2026.1' }, () =>
-      messages.add((controlPlane()?.['status'] as { rollback?: string }).rollback),
+      messages.add((controlPlane()?.['status'] as { rollback?: string } | undefined)?.rollback),
     );
     expect([...messages].filter((message) => message !== undefined)).toEqual([
       expect.stringContaining('until the first Pod of Nova is upgraded'),

@@ -1,5 +1,5 @@
-import type { KindDefinition } from '../machines/engine/kind.ts';
-import { isOpenStackService } from '../machines/openstack/service-descriptor.ts';
+import type { KindDefinition } from '../src/machines/engine/kind.ts';
+import { isOpenStackService } from '../src/machines/openstack/service-descriptor.ts';
 
 /** Returns docs/reference/image-requirements.md with a current table of the API images. */
 export function updateApiImageTable(page: string, kinds: readonly KindDefinition[]): string {
