@@ -12,6 +12,9 @@ const repositoryPath =
 /** A Markdown link to a relative path. The groups are the link text and the path without its fragment. */
 const relativeLink = /\[([^\]]*)\]\((?![a-z]+:|\/)([^)#\s]+)[^)]*\)/g;
 
+/** The files that the reader of docs/contributing/add-a-service.md creates. */
+const examplePaths = ['src/machines/kinds/almanac.ts', 'samples/almanac.yaml'];
+
 function findInPages(pattern: RegExp): { page: string; match: RegExpExecArray }[] {
   return pages.flatMap((page) => [...readFileSync(page, 'utf8').matchAll(pattern)].map((match) => ({ page, match })));
 }
@@ -25,7 +28,7 @@ const links = findInPages(relativeLink).map(({ page, match: [, text = '', path =
 it('mentions only repository paths that exist', () => {
   const mentions = findInPages(repositoryPath).map(({ page, match: [path] }) => ({ page, path }));
   expect(mentions).toContainEqual({ page: 'CONTRIBUTING.md', path: 'src/machines/kinds/placement.ts' });
-  expect(mentions.filter(({ path }) => !existsSync(path))).toEqual([]);
+  expect(mentions.filter(({ path }) => !existsSync(path) && !examplePaths.includes(path))).toEqual([]);
 });
 
 it('links only to files that exist', () => {
