@@ -1,7 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { ApiError } from '../../src/kube/errors.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { forbiddenOptionMessages, restrictedOptionNames } from '../../src/machines/openstack/forbidden-options.ts';
+import {
+  forbiddenOptionMessages,
+  optionName,
+  restrictedOptionNames,
+} from '../../src/machines/openstack/forbidden-options.ts';
 import { isOpenStackService } from '../../src/machines/openstack/service-descriptor.ts';
 import { admitCustomResource } from '../../src/sandbox/schema/custom-resource.ts';
 import {
@@ -50,7 +54,9 @@ const valueRules = {
 
 /** Returns the verdict for the rule that reported `message`, or undefined if the rule is not about a specific option. */
 function verdictFor(kind: string, message: string): string | undefined {
-  const category = Object.entries(forbiddenOptionMessages).find(([, messageSuffix]) => message.includes(messageSuffix));
+  const category = Object.entries(forbiddenOptionMessages).find(([, text]) =>
+    message.includes(text.slice(optionName.length)),
+  );
   if (category !== undefined) return category[0];
   const failed = getCelRulesForField(kind, 'spec.extraConfig[0]').find((rule) => celMessagePattern(rule).test(message));
   return Object.entries(valueRules).find(([, part]) => failed?.expression.includes(part))?.[0];

@@ -83,7 +83,7 @@ export function planDeletion(
       Stopped: removalStatus(running, 'stopped'),
       CleanedUp:
         cleanupObservations.length === 0
-          ? createStepStatus('done', 'This resource needs no cleanup Jobs')
+          ? createStepStatus('done', 'No cleanup Jobs need to run before this custom resource is deleted')
           : cleanupStatus,
       Removed: removalStatus(data, 'removed'),
     },
@@ -105,7 +105,7 @@ function migrationStatus(kind: KindDefinition, scope: RenderContext<unknown>): S
   const [pod] = kind.managedResources.flatMap((managed) => managed.runningMigration?.(scope) ?? []);
   if (pod === undefined) return undefined;
   const involvedObject = { kind: 'Pod', name: pod.metadata.name };
-  const message = `${scope.kind}/${scope.name} will be deleted when the migration in Pod/${involvedObject.name} has finished`;
+  const message = `${scope.kind}/${scope.name} will be deleted when the database migration in Pod/${involvedObject.name} has finished`;
   return { progress: 'working', healthy: false, reason: 'Terminating', message, involvedObject };
 }
 
@@ -118,7 +118,7 @@ function unreferencedStatus(scope: RenderContext<unknown>, referrer: ReferringRe
   if (isTerminating) return { ...blocked, message: `The deletion of ${self} is waiting until ${other} is deleted` };
   const message =
     `The deletion of ${self} is blocked because ${other} refers to it. Delete ${other} or change its reference. ` +
-    `To keep ${self} instead, run kubectl delete --cascade=orphan on it and then apply it again`;
+    `To keep the workloads and data of ${self} instead, delete it again with --cascade=orphan, and then reapply its manifest`;
   return { ...blocked, message, stalled: true };
 }
 
@@ -132,7 +132,7 @@ function planRecreation(kind: KindDefinition, scope: RenderContext<unknown>): De
   const owned = isForeground
     ? []
     : listRecreatableObjects(kind, scope).filter(({ object }) => getControllerRef(object) !== undefined);
-  const message = `${explanation} and keeps its data. To remove this custom resource permanently, change or delete the control plane`;
+  const message = `${explanation} and keeps its data. To remove ${scope.kind}/${scope.name} permanently, change the spec of the control plane that owns it, or delete the control plane`;
   return {
     steps: skipRemovalSteps(
       owned.length === 0 ? createStepStatus('done', explanation) : createStepStatus('working', explanation),
@@ -163,7 +163,7 @@ function isOrphaned(kind: KindDefinition, scope: RenderContext<unknown>): boolea
 
 function planOrphanDeletion(scope: RenderContext<unknown>): DeletionPlan {
   const explanation = `${scope.kind}/${scope.name} is being deleted with --cascade=orphan`;
-  const message = `${explanation}. Its workloads keep running and its data is kept. A new ${scope.kind} with the same name re-adopts them`;
+  const message = `${explanation}. The workloads of this custom resource keep running, and its data is kept. If you create a new ${scope.kind} with the same name, it adopts the workloads and the data`;
   const event: EventSpec = { type: 'Normal', reason: 'Orphaned', message };
   return {
     steps: skipRemovalSteps(createStepStatus('done', explanation), explanation),
@@ -198,7 +198,7 @@ function planCrdDeletion(
           involvedObject: { kind: first.object.kind, name: first.object.metadata.name },
         };
   const message =
-    `${explanation}, which deletes every ${scope.kind} resource. The workloads and data of this custom resource are kept. ` +
+    `${explanation}. Deleting the CRD deletes every ${scope.kind} custom resource. The workloads and data of this custom resource are kept. ` +
     'To manage them again, reapply the CRD and then the custom resource';
   return {
     steps: skipRemovalSteps(stopped, explanation),
@@ -218,7 +218,7 @@ function removeOwnerReference({ type, object }: OwnedObject, why: string): Actio
     type,
     ref: refOf(object),
     patch,
-    why: `owner reference removed to keep the object, because ${why}`,
+    why: `removing the owner reference so that Kubernetes does not garbage collect the object, because ${why}`,
   };
 }
 
@@ -320,10 +320,11 @@ function hasStalledDeletion({ type, object }: OwnedObject): boolean {
   return isStalled && status.state.startsWith('Deleting');
 }
 
-function removalStatus(remaining: readonly OwnedObject[], pastParticiple: string): StepStatus {
+function removalStatus(remaining: readonly OwnedObject[], stoppedOrRemoved: string): StepStatus {
   const stalled = remaining.find(hasStalledDeletion);
   const first = stalled ?? remaining[0];
-  if (first === undefined) return createStepStatus('done', `All affected objects have been ${pastParticiple}`);
+  if (first === undefined)
+    return createStepStatus('done', `All objects that the deletion affects have been ${stoppedOrRemoved}`);
   const involvedObject = { kind: first.object.kind, name: first.object.metadata.name };
   const waitingFor = first.object.status?.waitingFor;
   const detail = first.type.group === API_GROUP && typeof waitingFor === 'string' ? `: ${waitingFor}` : '';
@@ -342,7 +343,7 @@ function removalActions({ type, object, policy }: OwnedObject): Action[] {
   // The parent's policy may have changed while it was not propagated, or after the deletion started.
   if (policy !== undefined && object.spec?.deletionPolicy !== policy) {
     const patch = { metadata: { uid: object.metadata.uid }, spec: { deletionPolicy: policy } };
-    const why = `deletionPolicy set to ${policy} to match the parent resource, which is being deleted`;
+    const why = `deletionPolicy set to ${policy} to match the parent custom resource, which is being deleted`;
     return [{ verb: 'patch', type, ref: refOf(object), patch, why }];
   }
   if (object.metadata.deletionTimestamp !== undefined) return [];
@@ -356,8 +357,8 @@ function removalActions({ type, object, policy }: OwnedObject): Action[] {
       // A foreground deletion would garbage collect the cleanup Jobs of a nested custom resource.
       propagation: isCustomResource ? 'Background' : 'Foreground',
       why: isCustomResource
-        ? 'deleted because its parent custom resource is being deleted'
-        : 'deleted because its owner is being deleted with deletionPolicy Delete',
+        ? 'deleting this custom resource because its parent custom resource is being deleted'
+        : 'deleting the object because the custom resource that owns it is being deleted and has spec.deletionPolicy set to Delete',
     },
   ];
 }

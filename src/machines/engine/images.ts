@@ -27,9 +27,11 @@ export function observeWithImagePolicy(
   const name = managed.name(scope);
   const live = scope.lookup.get(managed.type, { namespace: scope.namespace, name });
   const objectName = `${managed.type.kind}/${name}`;
+  const createdOrUpdated = live === undefined ? 'created' : 'updated';
+  const imageField = describeImageField(kind, scope, image);
   const message =
-    `${objectName} ${live === undefined ? 'cannot be created' : 'cannot be updated'}: its image ${image} is ${notAllowedText(scope.settings)}. ` +
-    `Set ${describeImageField(kind, scope, image)} to an allowed image, or add the image to --allowed-images`;
+    `${objectName} cannot be ${createdOrUpdated}: its image ${image} is not in the operator's list of allowed images (--allowed-images: ${listAllowedImages(scope.settings)}). ` +
+    `Set ${imageField} to an allowed image, or add the image to the operator's --allowed-images flag`;
   const involvedObject = { kind: managed.type.kind, name };
   return { ...rest, health: 'blocked', reason: 'ImageNotAllowed', message, involvedObject, stalled: true };
 }
@@ -43,19 +45,18 @@ export function describeToleratedImage(kind: KindDefinition, scope: RenderContex
       (each) => !isImageAllowed(each, scope.settings) && wasImageDeployed(kind, scope, each),
     );
     if (image === undefined) continue;
-    const summary = `${managed.type.kind}/${managed.name(scope)} uses the image ${image}, which is ${notAllowedText(scope.settings)}`;
+    const summary = `${managed.type.kind}/${managed.name(scope)} uses the image ${image}, which is not in the operator's list of allowed images (--allowed-images: ${listAllowedImages(scope.settings)})`;
     return managed.isPrivileged === true
-      ? `${summary}. Its Pods keep running, but the operator does not update or recreate this privileged workload`
-      : `${summary}. The operator keeps running this image only because the image was already deployed. If you deploy a different image, the operator rejects a rollback to this one unless you add it to --allowed-images`;
+      ? `${summary}. The existing Pods keep running. Because the workload is privileged, the operator does not update or recreate it until its image is allowed`
+      : `${summary}. The operator tolerates this image because it was deployed earlier. After you switch to another image, you can switch back only if you add this image to --allowed-images`;
   }
   return undefined;
 }
 
 const workloadKinds: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSet'];
 
-function notAllowedText({ imagePrefix, allowedImages }: OperatorConfig): string {
-  const list = [...new Set([imagePrefix, ...allowedImages])].join(', ');
-  return `not in the operator's list of allowed images (--allowed-images: ${list})`;
+function listAllowedImages({ imagePrefix, allowedImages }: OperatorConfig): string {
+  return [...new Set([imagePrefix, ...allowedImages])].join(', ');
 }
 
 /**
@@ -95,15 +96,16 @@ export function imageRewriteHint(
   live: KubeObject,
 ): string {
   const liveImages = podTemplateImages(live);
-  const [image, other] = podTemplateImages(desired)
+  const [image, rewrittenImage] = podTemplateImages(desired)
     .map((each, index) => [each, liveImages[index] ?? each] as const)
     .find(([each, rewritten]) => !isSameImage(each, rewritten)) ?? ['', ''];
   if (image === '') return '';
   const rest = image.slice(settings.imagePrefix.length);
-  const prefixEnd = image.startsWith(`${settings.imagePrefix}/`) ? other.indexOf(rest) : -1;
+  const prefixEnd = image.startsWith(`${settings.imagePrefix}/`) ? rewrittenImage.indexOf(rest) : -1;
+  const mirrorPrefix = rewrittenImage.slice(0, prefixEnd);
   return prefixEnd > 0
-    ? `. To pull all images from that registry, start the operator with --image-prefix ${other.slice(0, prefixEnd)}`
-    : `. To use the rewritten image, set spec.image to ${other}`;
+    ? `If a policy redirects images to a registry mirror, start the operator with --image-prefix ${mirrorPrefix} so that it uses the mirror directly`
+    : `To accept the image that the other client sets, set spec.image to ${rewrittenImage}`;
 }
 
 /** Returns the images of all containers and init containers in an object's Pod template. */

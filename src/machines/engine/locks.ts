@@ -24,11 +24,11 @@ export class JobLocks {
     const { lock } = managed;
     if (lock === undefined || action?.verb !== 'create') return observation;
     const waitFor = (other: ManagedResource<unknown>): Observation => {
-      const [name, holder] = [managed, other].map((job) => `${job.type.kind}/${job.name(this.#scope)}`);
+      const [waitingJob, otherJob] = [managed, other].map((job) => `${job.type.kind}/${job.name(this.#scope)}`);
       return {
         ...rest,
         reason: 'Waiting',
-        message: `${name} is waiting for ${holder} to finish, because both Jobs modify the ${lock.name}`,
+        message: `${waitingJob} is waiting for ${otherJob} to finish, because both Jobs modify the ${lock.name}`,
       };
     };
     let isLater = false;

@@ -334,6 +334,7 @@ function patchForRestoredSecrets(kind: KindDefinition, scope: RenderContext<unkn
 
 function readoptionEvents(cr: KubeObject, checkpoint: Checkpoint): readonly EventSpec[] {
   if (checkpoint.owner === undefined || checkpoint.owner === cr.metadata.uid) return [];
-  const message = 'Re-adopted the retained data of a deleted custom resource with the same name';
+  const message =
+    'This custom resource adopted the data that was kept when an earlier custom resource with the same name was deleted';
   return [{ type: 'Normal', reason: 'DataReadopted', message }];
 }

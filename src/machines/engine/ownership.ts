@@ -184,8 +184,9 @@ function observeOversized(
   involvedObject: { kind: string; name: string },
 ): Observation | undefined {
   if (unreadBytes === undefined) return undefined;
+  const size = Math.ceil(unreadBytes / 1024);
   const message =
-    `${involvedObject.kind}/${involvedObject.name} is too large for the operator to read (${Math.ceil(unreadBytes / 1024)} KiB). ` +
+    `${involvedObject.kind}/${involvedObject.name} is too large for the operator to read (${size} KiB). ` +
     'Remove the content that another user or tool added to it, or delete the object so that the operator recreates it';
   return { health: 'failed', completed: true, stalled: true, reason: 'TooLarge', message, involvedObject };
 }
@@ -208,17 +209,19 @@ export function unownedObjectMessage(live: KubeObject, desired: KubeObject): str
   const { name, uid = '' } = live.metadata;
   const objectName = `${kind}/${name}`;
   const owner = getControllerRef(live);
-  const otherwise = 'delete or rename the existing object, or use a different name for this custom resource';
   if (owner !== undefined)
     return `${objectName} already exists and belongs to ${owner.kind}/${owner.name}. Use a different name for this custom resource, or delete ${owner.kind}/${owner.name} first`;
-  const adopt =
-    `To adopt it, run kubectl openstack adopt, or annotate this custom resource with ${Annotation.adopt}: ${objectName}=${uid} ` +
-    `and ${objectName} with ${Annotation.allowAdoptionBy}: ${desired.metadata.annotations?.[Annotation.owner] ?? ''}`;
+  const adoptAnnotation = `${Annotation.adopt}: ${objectName}=${uid}`;
+  const consentAnnotation = `${Annotation.allowAdoptionBy}: ${desired.metadata.annotations?.[Annotation.owner] ?? ''}`;
+  const advice =
+    `To let the operator manage ${objectName}, run kubectl openstack adopt. ` +
+    `The command annotates this custom resource with ${adoptAnnotation} and ${objectName} with ${consentAnnotation}. ` +
+    'If you do not want to adopt the object, delete it, or use a different name for this custom resource';
   const signature = live.metadata.annotations?.[Annotation.signature];
   if (signature === undefined || isSignedForOtherObject(live, desired)) {
-    return `${objectName} already exists and has no valid ownership signature (the annotation that proves that the operator created it for this custom resource). ${adopt}. Otherwise, ${otherwise}`;
+    return `${objectName} already exists and has no valid ownership signature (the annotation that proves that the operator created it for this custom resource). ${advice}`;
   }
-  return `${objectName} was signed with a different key than this operator uses to mark its objects. Either another operator created it, or this operator's digest key Secret was lost. ${adopt}. Otherwise, ${otherwise}`;
+  return `${objectName} already exists, but its ownership signature (an annotation) was signed with a different key than this operator uses. Either another operator installation created the object, or the Secret with this operator's signing key (the digest key) was lost. ${advice}`;
 }
 
 /** Returns the `apiVersion`, `kind` and `metadata` of a managed resource. The caller adds the spec. */

@@ -4,23 +4,23 @@ import type { EventSpec } from './managed-resource.ts';
 import type { KindDefinition } from './kind.ts';
 import { hasMultipleRotationTargets } from './render-context.ts';
 
-/** The required format of each user-set annotation, and the hint that is shown for an invalid value. */
-const annotationFormats: readonly (readonly [name: keyof typeof Annotation, pattern: RegExp, hint: string])[] = [
-  ['paused', /^(true|false)$/, '"true"'],
+/** The required format of each user-set annotation, and the advice that is shown for an invalid value. */
+const annotationFormats: readonly (readonly [name: keyof typeof Annotation, pattern: RegExp, advice: string])[] = [
+  ['paused', /^(true|false)$/, 'Set the annotation to "true" to pause reconciliation'],
   [
     'acceptData',
     /^[^=:]{1,64}=(restored|empty)(:\S{1,32})?$/,
-    'ID=restored if the volume contains restored data, or to ID=empty to accept an empty volume. Replace ID with the ID shown in the DataReplaced or VolumeReplaced condition message, or in status.dataID',
+    'Set the annotation to "ID=restored" if you restored the data, or to "ID=empty" to accept an empty volume. Replace ID with the ID of the volume, which is shown in status.dataID or in the DataReplaced or VolumeReplaced message',
   ],
   [
     'discardClusterData',
     /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/,
-    'the Galera cluster UUID that the member reports',
+    'Set the annotation to the UUID of the Galera cluster whose data you want to discard. The affected MariaDB Pod reports this UUID',
   ],
   [
     'adopt',
     /^[A-Za-z]+\/[^/=,]+=[^/=,]+(,[A-Za-z]+\/[^/=,]+=[^/=,]+)*$/,
-    '<Kind>/<name>=<uid>, or run kubectl openstack adopt',
+    'Set the annotation to the kind, name and UID of the object to adopt, in the form <Kind>/<name>=<uid>, or run kubectl openstack adopt',
   ],
 ];
 
@@ -42,10 +42,11 @@ export function invalidAnnotationEvents(
     const message = `The annotation ${Annotation.retry} is ignored because ${type.kind} resources have no Jobs. Annotate the custom resource whose Job failed, such as a Keystone or Nova resource`;
     return [{ type: 'Warning', reason: 'InvalidAnnotation', message }];
   }
-  return annotationFormats.flatMap(([name, pattern, hint]): EventSpec[] => {
+  return annotationFormats.flatMap(([name, pattern, advice]): EventSpec[] => {
     const value = annotations[Annotation[name]]?.slice(0, 1024);
     if (value === undefined || pattern.test(value)) return [];
-    const message = `The annotation ${Annotation[name]} is ignored because its value '${value.slice(0, 60)}' is invalid. Set it to ${hint}`;
+    const shownValue = value.slice(0, 60);
+    const message = `The annotation ${Annotation[name]} is ignored because its value '${shownValue}' is invalid. ${advice}`;
     return [{ type: 'Warning', reason: 'InvalidAnnotation', message }];
   });
 }
@@ -61,9 +62,10 @@ function validateRotationRequest(
   const problem = hasMultipleRotationTargets(request)
     ? `'${request}' requests more than one rotation`
     : `'${request}' does not name a credential of this custom resource`;
+  const validValues = targets.map((name) => `${name}=<new value>`).join(', ');
   const advice =
     targets.length === 0
       ? `${kind.type.kind} resources have no credentials to rotate. Annotate the custom resource that owns the password`
-      : `Set it to one of ${targets.map((name) => `${name}=<new value>`).join(', ')}`;
+      : `Set the annotation to one of ${validValues}. The text after "=" only identifies the request and is not the new credential`;
   return `The annotation ${Annotation.rotate} is ignored because ${problem}. ${advice}`;
 }

@@ -39,12 +39,12 @@ export function rotationPendingCondition(
 ): ConditionInput | undefined {
   const dependents = managed.rotationRestarts === 'dependents' ? snapshot.dependents() : [];
   const paused = [cr, ...dependents].find(({ metadata }) => metadata.annotations?.[Annotation.paused] === 'true');
-  const target = cr.metadata.annotations?.[Annotation.rotate]?.split('=')[0];
+  const credential = cr.metadata.annotations?.[Annotation.rotate]?.split('=')[0];
   const condition = (reason: string, cause: string, trigger: string): ConditionInput => ({
     type: ROTATION_PENDING,
     status: 'True',
     reason,
-    message: `The rotation of ${target} starts when ${trigger}, because all Pods must receive the new value: ${cause}`,
+    message: `The rotation of ${credential} is postponed until ${trigger}, because the operator must be able to restart every Pod that uses this credential. Blocked by: ${cause}`,
     ...(dependents.length === 0 ? {} : { requeueAt: snapshot.now + DEPENDENT_POLL_MS }),
   });
   if (paused !== undefined)
@@ -54,5 +54,7 @@ export function rotationPendingCondition(
     dependents
       .map((object) => dependencyNotReady({ kind: object.kind, name: object.metadata.name, object }))
       .find((status) => status !== undefined);
-  return blocker && condition('RolloutBlocked', blocker.message, 'the affected resources are Ready');
+  return (
+    blocker && condition('RolloutBlocked', blocker.message, 'the custom resources that use the credential are Ready')
+  );
 }

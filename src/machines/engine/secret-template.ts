@@ -45,7 +45,7 @@ export function renderTemplate(template: SecretTemplate, read: (ref: SecretValue
 
 function encode(value: string, { secret, key, encoding }: SecretValueRef): string {
   const problem = validateValue(value, encoding);
-  if (problem !== undefined) throw new TerminalError(`The key '${key}' of Secret/${secret} ${problem}`);
+  if (problem !== undefined) throw new TerminalError(`The key '${key}' of Secret/${secret} is invalid: ${problem}`);
   switch (encoding) {
     case 'url':
       // A percent-encoded value contains no `$`, so it cannot trigger oslo.config's substitution.
@@ -87,29 +87,30 @@ export function isPem(value: string): boolean {
 
 /** Returns the problem and its fix if the value cannot be used with this encoding. Otherwise returns undefined. */
 function validateValue(value: string, encoding: SecretValueRef['encoding']): string | undefined {
-  if (!value.isWellFormed()) return 'contains invalid Unicode (a lone surrogate). Replace the value';
+  if (!value.isWellFormed())
+    return 'the value contains invalid Unicode (a lone surrogate). Replace it with valid UTF-8 text';
   if (encoding === 'url' || encoding === 'json') return undefined;
   if (encoding === 'pem')
     return isPem(value)
       ? undefined
-      : 'is not a PEM-encoded key or certificate. Restore the previous value, or delete the Secret';
+      : 'the value is not a PEM-encoded key or certificate. Restore the previous value, or delete the Secret';
   if (/[\r\n\0]/.test(value))
-    return 'contains a line break or a NUL character, which is not valid in a configuration file. Store the value on one line, for example with printf or echo -n';
+    return 'the value contains a line break or a NUL character, which is not valid in a configuration file. Store the value on one line, for example with printf or echo -n';
   if (encoding === 'ini') return undefined;
   if (encoding === 'broker') {
     if (brokerUrlPattern.test(value)) return undefined;
     return (
-      'must have the form rabbit://user:password@host:5672/vhost. Specify a user, a password and a port for every host, ' +
-      'use a DNS name instead of an IPv6 address, and percent-encode / ? # @ , [ ] in the password and the virtual host'
+      'the RabbitMQ URL must have the form rabbit://user:password@host:5672/vhost. Specify a user, a password and a port for every host. ' +
+      'Use a DNS name instead of an IPv6 address. Percent-encode the characters / ? # @ , [ ] in the password and the virtual host'
     );
   }
-  if (value === '') return 'is empty. Set a password for the database user';
+  if (value === '') return 'the password is empty. Set a password for the database user';
   // PyMySQL sends a password as Latin-1, the MariaDB client sends its raw bytes, and SQL is decoded in the connection's
   // charset.
   if (/[^\0-\x7f]/.test(value))
-    return 'contains non-ASCII characters, which database clients encode inconsistently. Use only ASCII characters in the password';
+    return 'the password contains non-ASCII characters, which database clients encode inconsistently. Use only ASCII characters';
   if (encoding === 'option' && value.length > maxOptionLength)
-    return `is too long for a MariaDB option file. Use a password of at most ${maxOptionLength} characters`;
+    return `the password is too long for a MariaDB option file. Use a password of at most ${maxOptionLength} characters`;
   return undefined;
 }
 
@@ -121,7 +122,7 @@ function validateValue(value: string, encoding: SecretValueRef['encoding']): str
  */
 export function escapeIniValue(value: string): string {
   const problem = validateValue(value, 'ini');
-  if (problem !== undefined) throw new TerminalError(`A configuration value ${problem}`);
+  if (problem !== undefined) throw new TerminalError(`A configuration option is invalid: ${problem}`);
   const text = value.replaceAll(/\\?\$/g, (match) => (match === '$' ? '$$' : '\\\\$'));
   return /^(?:["'].*|.*[^!-~]|[^!-~].*)$/s.test(text) ? `"${text}"` : text;
 }

@@ -55,7 +55,7 @@ export function configSecret<Spec>(options: {
       const message = `Secret/${name} contains the configuration files`;
       const drift = isSameInputValue(recordedDigest, liveDigest)
         ? {}
-        : { hiddenDrift: 'restoring the configuration files, which another client modified' };
+        : { hiddenDrift: 'another client modified the configuration files' };
       const additions = {
         descriptions: extraEntries.map(([key]) => `the key '${key}' was added`),
         fields: extraEntries.map(([key]) => `data.${key}`),

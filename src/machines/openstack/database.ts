@@ -97,15 +97,18 @@ export function verifyDatabaseDataID<Spec>(scope: RenderContext<Spec>): string |
   }
   const { dataID } = scope.checkpoint;
   if (dataID !== undefined && dataID !== currentID) {
+    const [mariadb, service] = [`${server.kind}/${server.name}`, `${scope.kind}/${scope.name}`];
     const message =
-      `The database of this service was on volume ${dataID}, but ${server.kind}/${server.name} now has volume ${currentID}. If the database is in ` +
-      `another ${server.kind} resource, reference that resource in the spec. Otherwise, restore a backup and annotate the ${server.kind} with ` +
-      `openstack.k8s.io/accept-data=${currentID}=restored. To start with an empty database instead, use the value ${currentID}=empty`;
+      `The database of ${service} may be missing: it was on volume ${dataID}, but ${mariadb} now has volume ${currentID}. ` +
+      `Restore a backup, and then set the annotation openstack.k8s.io/accept-data on ${mariadb} to "${currentID}=restored". ` +
+      `To start with an empty database instead, set the annotation to "${currentID}=empty". ` +
+      `If the database is in a different MariaDB, recreate ${service} with spec.mariadbRef set to that MariaDB`;
     const hint =
       getDatabaseServerStatus(scope).acceptedData?.startsWith(`${currentID}=`) === true
-        ? '. If the annotation already had the same value, append a suffix such as :2 so that the operator detects a new request'
+        ? 'The operator processes each value of the accept-data annotation only once. To use the same value again, append a suffix such as ":2"'
         : '';
-    return { blocked: { stalled: true, reason: 'DataReplaced', message: message + hint, involvedObject } };
+    const fullMessage = hint === '' ? message : `${message}. ${hint}`;
+    return { blocked: { stalled: true, reason: 'DataReplaced', message: fullMessage, involvedObject } };
   }
   return currentID;
 }
@@ -127,7 +130,7 @@ export function describeExistingDatabase<Spec>(scope: RenderContext<Spec>): stri
     const name = managedResourceName(scope, suffix);
     // An object that this resource does not own has not used the key.
     if (ownedObjectExists(scope, { id: suffix, type, retain: false, name })) {
-      return `${type.kind}/${name} has already used it`;
+      return `${type.kind}/${name} has already used the Secret`;
     }
   }
   return undefined;

@@ -256,7 +256,7 @@ function observeSchemaRollback<Spec extends ImageSpec & DatabaseSpec>(
   const upgradeJob = observeUpgradeJob(scope, baseJob, lastRun, newest);
   if (upgradeJob !== undefined) return upgradeJob;
   if (newest !== current) return desired > current ? undefined : incompleteMigration(scope, current, newest);
-  const message = `The database schema stays at release ${newest}, which is compatible with release ${desired}`;
+  const message = `The database schema stays at release ${newest}, which is compatible with the requested release ${desired}`;
   return { health: 'ready', completed: true, reason: 'Succeeded', message, involvedObject };
 }
 
@@ -304,10 +304,10 @@ function observeUpgradeJob<Spec extends ImageSpec>(
 }
 
 /** Allows the rollback of the Pods after a migration that did not complete, and warns that the schema may be partly changed. */
-function incompleteMigration<Spec>(scope: RenderContext<Spec>, from: string, to: string): Observation {
+function incompleteMigration<Spec>(scope: RenderContext<Spec>, oldRelease: string, newRelease: string): Observation {
   const message =
-    `${scope.kind}/${scope.name}: the schema migration from release ${from} to ${to} did not complete. If the migration had started, the database schema ` +
-    `may be partly changed. Complete the upgrade to ${to}, or restore a backup`;
+    `${scope.kind}/${scope.name}: the schema migration from release ${oldRelease} to ${newRelease} did not complete. If the migration had started, the database schema ` +
+    `may be partly changed. Complete the upgrade to ${newRelease}, or restore a backup`;
   const condition = { type: 'SchemaConsistent', status: 'False', reason: 'MigrationIncomplete', message } as const;
   const involvedObject = { kind: 'Job', name: managedResourceName(scope, id) };
   return { health: 'ready', completed: true, reason: condition.reason, message, involvedObject, condition };

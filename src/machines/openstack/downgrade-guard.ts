@@ -68,9 +68,10 @@ function observeWithDowngradeGuard<Spec>(
     const next = startsPods(observation) ? versionsIn(image) : [];
     return withWriteAheadOutputs(withVersions, { [keys.applied]: newestVersions([...applied, ...next]).join(' ') });
   }
+  const createdOrUpdated = live === undefined ? 'created' : 'updated';
   const message =
-    `${statefulSet.type.kind}/${name} cannot be ${live === undefined ? 'created' : 'updated'}: image ${image} has version ${version}, but ` +
-    `version ${required} may have written to PersistentVolumeClaim/${claims[0]?.name}, and older versions cannot read ` +
+    `${statefulSet.type.kind}/${name} cannot be ${createdOrUpdated}, because image ${image} is a downgrade to version ${version}. ` +
+    `The newer version ${required} may have written to PersistentVolumeClaim/${claims[0]?.name}, and older versions cannot read ` +
     `that data. Set spec.image to version ${required} or later, or restore a backup into a new ${scope.kind} resource`;
   const { action: _, ...rest } = withVersions;
   return {

@@ -1,6 +1,11 @@
 import { z } from 'zod';
 import { patternStringField } from '../resources/field-validation.ts';
-import { forbiddenOptionMessages, restrictedOptionNames, type RestrictedOptions } from './forbidden-options.ts';
+import {
+  forbiddenOptionMessages,
+  optionName,
+  restrictedOptionNames,
+  type RestrictedOptions,
+} from './forbidden-options.ts';
 
 /**
  * Returns the schema of `spec.extraConfig`, whose entries override the generated options in the given configuration
@@ -66,37 +71,37 @@ export interface ExtraConfigRule {
 }
 
 /**
- * Returns a CEL rule for one `extraConfig` entry. Its message names the option, because the API server reports only the
- * list index.
+ * Returns a CEL rule for one `extraConfig` entry. Start the message with `optionName`, because the API server reports
+ * only the list index.
  */
-export function extraConfigRule(rule: string, messageSuffix: string): ExtraConfigRule {
+export function extraConfigRule(rule: string, message: string): ExtraConfigRule {
   return {
     rule,
-    messageExpression: `'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' ${messageSuffix}'`,
+    messageExpression: `'${message}'`,
   };
 }
 
 /** Returns the CEL rules of a service. They apply to all of its files, because it reads the same options from each. */
 function validationRulesFor(restricted: readonly RestrictedOptions[]): readonly ExtraConfigRule[] {
-  const forbidOptions = (group: string, messageSuffix: string, exception = '') => {
+  const forbidOptions = (group: string, message: string, exception = '') => {
     const names = restrictedOptionNames(restricted, group);
-    return names.length === 0 ? [] : [extraConfigRule(`!(${matchesAnyOption(names)})${exception}`, messageSuffix)];
+    return names.length === 0 ? [] : [extraConfigRule(`!(${matchesAnyOption(names)})${exception}`, message)];
   };
   return [
-    extraConfigRule('has(self.value) != has(self.values)', 'must have exactly one of value and values'),
+    extraConfigRule('has(self.value) != has(self.values)', `${optionName} must have exactly one of value and values`),
     extraConfigRule(
       `!has(self.values) || ${matchesAnyOption(restrictedOptionNames(restricted, 'multiValued'))}`,
-      'must use value instead of values, because the option accepts only one value',
+      `${optionName} must use value instead of values, because the option accepts only one value`,
     ),
-    ...Object.entries(forbiddenOptionMessages).flatMap(([group, messageSuffix]) => forbidOptions(group, messageSuffix)),
+    ...Object.entries(forbiddenOptionMessages).flatMap(([group, message]) => forbidOptions(group, message)),
     ...forbidOptions(
       'pluginNames',
-      'must use short plugin or driver names, such as trunk. Python module paths are not allowed, because they can load arbitrary code',
+      `${optionName} must use short plugin or driver names, such as trunk. Python module paths are not allowed, because they can load arbitrary code`,
       " || !has(self.value) || self.value.matches('^[^.]*$')",
     ),
     extraConfigRule(
       "!self.key.matches('[A-Z]')",
-      'must be lowercase, because OpenStack services ignore option names with uppercase letters',
+      `${optionName} must be lowercase, because OpenStack services ignore option names with uppercase letters`,
     ),
   ];
 }

@@ -84,10 +84,9 @@ function findDisabledReason<Spec>(
   }
   const level = getNamespace(scope)?.metadata.labels?.[podSecurityLabel];
   if (level !== 'privileged') {
-    const currentLevel = level === undefined ? 'has no Pod Security label' : `enforces the Pod Security level ${level}`;
     return disabled(
       'NamespaceNotPrivileged',
-      `this component requires privileged Pods, but Namespace/${scope.namespace} ${currentLevel}. Label the namespace with ${podSecurityLabel}=privileged`,
+      `this component requires privileged Pods, but the Pod Security level of Namespace/${scope.namespace} is ${level ?? 'not set'}. Label the namespace with ${podSecurityLabel}=privileged`,
     );
   }
   const oversizedLabel = Object.entries(nodeSelector(scope)).find(([, value]) => value.length > maxLabelValueLength);

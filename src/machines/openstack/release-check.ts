@@ -32,10 +32,11 @@ export function checkReleaseCompatibility<Spec extends ImageSpec>(
   // A backup can be older than the data that it replaced, so only upgrades are restricted.
   const previous = releaseBeforeRestore(scope.checkpoint);
   if (previous !== undefined && desired > previous && !allowedUpgradeTargets(previous).includes(desired)) {
+    const intermediateRelease = allowedUpgradeTargets(previous).join(' or ');
     return reject(
-      `the database was at release ${previous} before the restore and cannot be upgraded directly to ${desired}; set ` +
-        `spec.release to ${allowedUpgradeTargets(previous).join(' or ')} first. If the backup has a later release, annotate the ` +
-        `MariaDB with openstack.k8s.io/accept-data=${scope.checkpoint.dataID}=restored:RELEASE`,
+      `The database was at release ${previous} before the restore and cannot be upgraded directly to ${desired}. Set ` +
+        `spec.release to ${intermediateRelease} first. If the backup was taken on a later release, set the annotation openstack.k8s.io/accept-data ` +
+        `on the MariaDB to "${scope.checkpoint.dataID}=restored:RELEASE", where RELEASE is the release of the backup`,
     );
   }
   if (current === undefined || desired === current) return undefined;
@@ -45,7 +46,8 @@ export function checkReleaseCompatibility<Spec extends ImageSpec>(
     );
   const upgradeTargets = allowedUpgradeTargets(current);
   if (upgradeTargets.includes(desired)) return undefined;
+  const intermediateRelease = upgradeTargets.join(' or ');
   return reject(
-    `A direct upgrade from release ${current} to ${desired} is not supported. Set spec.release to ${upgradeTargets.join(' or ')} first`,
+    `A direct upgrade from release ${current} to ${desired} is not supported. Set spec.release to ${intermediateRelease} first`,
   );
 }

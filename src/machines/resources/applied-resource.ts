@@ -157,7 +157,7 @@ function observeOwnedObject<Spec, T extends KubeObject>(
   if (difference === undefined || assessment.action !== undefined) return { involvedObject, ...assessment, ...removal };
   const uid = live.metadata.uid ?? '';
   if (live['immutable'] === true) {
-    const deletionReason = `${difference.why}. The object has immutable: true and cannot be updated, so the operator deletes and recreates it`;
+    const deletionReason = `recreating the object, because it is immutable and needs an update (${difference.why})`;
     return {
       involvedObject,
       ...assessment,
@@ -259,7 +259,7 @@ export function findObjectDifference(live: object, desired: KubeObject): Differe
   const difference = findFirstDifference(withoutStatus(desired), live);
   if (difference === undefined) return undefined;
   if (difference.path.includes(Annotation.applied))
-    return { cause: 'desiredState', why: 'the desired state has changed' };
+    return { cause: 'desiredState', why: 'the desired state of the object has changed' };
   if (difference.path.includes(Annotation.signature))
     return {
       cause: 'ownershipMetadata',

@@ -189,9 +189,9 @@ export function findUnreachableMembers(live: StatefulSet, pods: readonly CachedP
   const missing = pods.filter(isNodeUnreachable).toSorted((a, b) => ordinalOf(a) - ordinalOf(b));
   const [first] = missing;
   if (first === undefined) return undefined;
-  const names = missing.map((pod) => `Pod/${pod.metadata.name} on Node/${String(pod['nodeName'])}`);
+  const members = missing.map((pod) => `Pod/${pod.metadata.name} on Node/${String(pod['nodeName'])}`).join(' and ');
   const message =
-    `StatefulSet/${live.metadata.name} has no confirmed quorum because of unreachable members: ${names.join(' and ')}. ` +
+    `StatefulSet/${live.metadata.name} has no confirmed quorum because of unreachable members: ${members}. ` +
     'The cluster recovers automatically when their nodes return. If you remove a member instead, you lose any data that only this member has';
   return { reason: 'MemberMissing', message, involvedObject: { kind: first.kind, name: first.metadata.name } };
 }

@@ -81,19 +81,14 @@ export function removeForeignFields<Spec>(
     revertsDrift: true,
     why: `reverting changes made by another client (${description})`,
   } as const;
-  return repairWithBackoff(
-    scope,
-    live,
-    action,
-    `another client repeated a change that the operator had reverted (${description})`,
-  );
+  return repairWithBackoff(scope, live, action, description);
 }
 
 /**
  * Reverts the fields that other clients changed, with the same back-off as `removeForeignFields`. The back-off is
  * needed because a mutating admission policy repeats its change on every apply.
  *
- * @param hint Advice that is appended to the status message.
+ * @param hint A sentence of advice for the status message.
  */
 export function revertDrift<Spec>(
   scope: RenderContext<Spec>,
@@ -102,8 +97,7 @@ export function revertDrift<Spec>(
   hint = '',
 ): Partial<Observation> {
   if (action.cause !== undefined) return { action };
-  const description = `${action.why}. The operator reverted this change, but an admission policy or another client repeated it${hint}`;
-  return repairWithBackoff(scope, live, action, description);
+  return repairWithBackoff(scope, live, action, action.why, hint);
 }
 
 /**
@@ -127,17 +121,21 @@ function repairWithBackoff<Spec>(
   scope: RenderContext<Spec>,
   live: KubeObject,
   action: RepairAction,
-  description: string,
+  changedFields: string,
+  hint = '',
 ): Partial<Observation> {
   const { times, next, annotation } = driftRepairBackoff(scope, live, action.fields ?? []);
   if (next > scope.now) {
-    const name = `${scope.namespace} ${live.kind.toLowerCase()}/${live.metadata.name}`;
+    const objectName = `${live.kind}/${live.metadata.name}`;
+    const retryTime = new Date(next).toISOString();
+    const message =
+      `${objectName} keeps being changed by another client, such as a controller or an admission policy (${changedFields}). ` +
+      `The operator reverts the change again at ${retryTime}. ` +
+      `To identify the client, run 'kubectl get -n ${scope.namespace} ${objectName.toLowerCase()} -o yaml --show-managed-fields'`;
     return {
       health: 'progressing',
       reason: 'Overridden',
-      message:
-        `${live.kind}/${live.metadata.name}: ${description}. To identify the client, run 'kubectl get -n ${name} -o yaml --show-managed-fields'. ` +
-        `The operator reverts the change again at ${new Date(next).toISOString()}`,
+      message: hint === '' ? message : `${message}. ${hint}`,
       warning: true,
       ...(times >= stalledAfterRepairs ? { stalled: true } : {}),
       requeueAt: next,

@@ -35,7 +35,8 @@ export function observeFailedJob<Spec>(
   const cause = podFailure?.message ?? failed.message ?? failed.reason ?? 'no reason reported';
   const deadline =
     failed.reason === 'DeadlineExceeded' ? `, deadline of ${scope.settings.jobDeadlineSeconds} s exceeded` : '';
-  const message = `Job/${live.metadata.name} failed (attempt ${attempt}${deadline}): ${cause}; next attempt at ${new Date(retryAt).toISOString()}`;
+  const retryTime = new Date(retryAt).toISOString();
+  const message = `Job/${live.metadata.name} failed (attempt ${attempt}${deadline}): ${cause}; next attempt at ${retryTime}`;
   const base: Observation = {
     health: 'failed',
     completed: false,

@@ -22,15 +22,15 @@ export function describeRunningJob<Spec>(
 
   const deadline = since + scope.settings.jobDeadlineSeconds * 1000;
   const node = pods.map((pod) => pod['nodeName']).find((nodeName) => typeof nodeName === 'string');
-  const location = node === undefined ? '' : ` on Node/${node}`;
-  const slow = `${name} has been running${location} since ${formatTime(since)}, which is unusually long`;
+  const job = node === undefined ? name : `${name} on Node/${node}`;
+  const startTime = formatTime(since);
   if (!isMigration)
     return {
       reason: 'JobSlow',
-      message: `${slow}. If the Job is still running at ${formatTime(deadline)}, it will be stopped and retried`,
+      message: `${job} has been running since ${startTime}, which is unusually long. If the Job is still running at ${formatTime(deadline)}, it will be stopped and retried`,
       since,
     };
-  const message = `${slow}. Migration Jobs have no deadline. Check the log of the Job, and check the database for locks`;
+  const message = `${job} has been running since ${startTime}, which is unusually long. The operator does not stop database migration Jobs. Check the log of the Job, and check the database for locks`;
   return { reason: 'JobSlow', message, since, ...(scope.now < deadline ? { requeueAt: deadline } : { stalled: true }) };
 }
 

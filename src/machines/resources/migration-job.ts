@@ -99,7 +99,7 @@ export function deferUpdatesDuringMigrations<Spec>(workload: ManagedResource<Spe
         .find((pod) => isMigrating(pod) || isStarting(pod));
       if (migration === undefined) return observation;
       const name = `${workload.type.kind}/${workload.name(scope)}`;
-      const message = `${name} will be updated when the migration in Pod/${migration.metadata.name} has finished`;
+      const message = `${name} will be updated when the database migration in Pod/${migration.metadata.name} has finished`;
       return { ...rest, health: 'progressing', reason: 'Waiting', message, requeueAt: scope.now + MIGRATION_POLL_MS };
     },
   };

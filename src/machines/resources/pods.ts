@@ -117,11 +117,11 @@ export function findUnreadyPod(
   });
   if (unready === undefined) return undefined;
   const { name, uid = '' } = unready.metadata;
-  const message = `Pod/${name} on Node/${String(unready['nodeName'])} is not ready`;
+  const pod = `Pod/${name} on Node/${String(unready['nodeName'])}`;
   const involvedObject = { kind: Builtin.Pod.kind, name };
   return isNodeUnreachable(unready)
-    ? { message: `${message} because the node is unreachable`, involvedObject }
-    : { uid, message, involvedObject };
+    ? { message: `${pod} is not ready because the node is unreachable`, involvedObject }
+    : { uid, message: `${pod} is not ready`, involvedObject };
 }
 
 /**

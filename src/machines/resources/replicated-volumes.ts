@@ -76,7 +76,7 @@ export function rejectStandaloneOnClusterData<Spec>(
   // Without a checkpoint, the PVCs of the other members identify a cluster.
   const hasOtherClaims = listStatefulSetClaims(scope, options.statefulSetName(scope)).length > 1;
   if (scope.checkpoint.volumes[`${options.id}-0`] === undefined && !hasOtherClaims) return undefined;
-  const message = `${scope.kind}/${scope.name} has volumes that were written by a cluster, and a standalone server cannot use them. Set spec.${clusterField}`;
+  const message = `${scope.kind}/${scope.name} has volumes that were written by a cluster, and a standalone server cannot use them. To enable clustering again, set spec.${clusterField}`;
   const involvedObject = { kind: scope.kind, name: scope.name };
   return { unknown: { stalled: true, reason: 'ClusteringRequired', message, involvedObject } };
 }

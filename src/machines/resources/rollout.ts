@@ -80,10 +80,11 @@ function describeReplicaCounts(
   const { replicas = 0, updatedReplicas = 0, [`${countType}Replicas` as const]: serving = 0 } = status;
   // The status does not show which Pods are ready, so assume that the outdated ones are.
   const count = hasOutdatedPods ? Math.max(0, serving - (replicas - updatedReplicas)) : serving;
-  const text = `${Math.min(count, desired)} of ${desired} ${hasOutdatedPods ? 'new ' : ''}replicas ${countType}`;
-  if (count < desired) return text;
-  if (replicas > desired) return `${text}; surplus Pods left to terminate: ${replicas - desired}`;
-  return updatedReplicas < desired ? `${text}; outdated Pods left to update: ${desired - updatedReplicas}` : text;
+  const progress = `${Math.min(count, desired)} of ${desired} ${hasOutdatedPods ? 'new ' : ''}replicas ${countType}`;
+  if (count < desired) return progress;
+  const [surplusCount, outdatedCount] = [replicas - desired, desired - updatedReplicas];
+  if (surplusCount > 0) return `${progress}; surplus Pods left to terminate: ${surplusCount}`;
+  return outdatedCount > 0 ? `${progress}; outdated Pods left to update: ${outdatedCount}` : progress;
 }
 
 /**

@@ -164,15 +164,15 @@ function observeMissingSecret<Spec>(
   const { name } = object.metadata;
   const involvedObject = { kind: 'Secret', name };
   const existedBefore = Object.keys(keys).some((key) => `${options.id}/${key}` in scope.checkpoint.digests);
-  const evidence = options.findDependentData?.(scope);
-  if (evidence !== undefined) {
+  const cause = options.findDependentData?.(scope);
+  if (cause !== undefined) {
     return {
       health: 'lost',
       completed: false,
       stalled: true,
       reason: 'SecretLost',
       message:
-        `Secret/${name} is missing and cannot be regenerated, because ${evidence}. ` +
+        `Secret/${name} is missing and cannot be regenerated, because ${cause}. ` +
         `Restore the Secret from a backup. Required keys: ${Object.keys(keys).join(', ')}`,
       involvedObject,
       action: { verb: 'reclaim', type: Builtin.Secret, object },
@@ -201,7 +201,10 @@ function findDamagedValue(keys: SecretGenerators, live: CachedSecret): SecretDam
   }
   const invalidKey = live.invalidKeys?.find((key) => isGeneratedKey(keys, key));
   if (invalidKey === undefined) return undefined;
-  const message = `Secret/${name} was modified, and its key '${invalidKey}' ${keys['0']?.generate === 'fernet' ? invalidFernetKeyMessage : invalidValueMessage}`;
+  const message =
+    keys['0']?.generate === 'fernet'
+      ? `Secret/${name} was modified, and its key '${invalidKey}' is not a valid Fernet key. Generate one with \`openssl rand -base64 32 | tr -- +/ -_\`, and store it without a trailing newline`
+      : `Secret/${name} was modified, and its key '${invalidKey}' is empty or contains a line break. Store the value without a trailing newline, for example with printf`;
   return { completed: true, reason: 'SecretInvalid', message, dataRisk: 'invalidValue' };
 }
 
@@ -253,11 +256,6 @@ function hasKey(live: CachedSecret, key: string, generator: SecretGenerator | un
 function isGeneratedKey(keys: SecretGenerators, key: string): boolean {
   return key in keys || (keys['0']?.generate === 'fernet' && /^[0-9]{1,9}$/.test(key));
 }
-
-const invalidValueMessage =
-  'is empty or contains a line break. Store the value without a trailing newline, for example with printf';
-const invalidFernetKeyMessage =
-  'is not a valid Fernet key. Generate one with `openssl rand -base64 32 | tr -- +/ -_`, and store it without a trailing newline';
 
 /**
  * The checkpoint entry that records which rotation the digests belong to. It cannot collide with a Secret key, because
@@ -328,9 +326,9 @@ function planRotation<Spec>(
   }
   const handled = { checkpointPatch: { handledRequests: { rotate: request } } };
   if (live.metadata.annotations?.[Annotation.rotatedFor] === request) return handled;
-  const noEffect = rotate.noEffectReason?.(scope.cr.spec);
-  if (noEffect !== undefined) {
-    const message = `The rotation request '${request}' has no effect: ${noEffect}`;
+  const cause = rotate.noEffectReason?.(scope.cr.spec);
+  if (cause !== undefined) {
+    const message = `The rotation request '${request}' has no effect: ${cause}`;
     return { ...handled, events: [{ type: 'Warning', reason: 'UnknownRotation', message }] };
   }
   const reason = `rotation requested with the annotation ${Annotation.rotate}`;

@@ -15,14 +15,15 @@ import { detectForeignFields, correctDrift } from './drift.ts';
 import { optionalResource } from './optional-resource.ts';
 
 /** Returns the reason why a PVC could not be resized, or undefined if it reports no resize error. */
-function describeResizeFailure(live: PersistentVolumeClaim): string | undefined {
+function describeResizeFailure(claimLabel: string, live: PersistentVolumeClaim): string | undefined {
   const { conditions = [], capacity } = live.status ?? {};
   const resizeError = conditions.find(
     ({ type, status }) => /^(Controller|Node)ResizeError$/.test(type) && status === 'True',
   );
   if (resizeError === undefined) return undefined;
   const currentSize = capacity?.['storage'] ?? 'unknown';
-  return `could not be resized to ${storageRequestOf(live) ?? 'the requested size'} (current capacity: ${currentSize}): ${resizeError.message ?? resizeError.type}`;
+  const cause = resizeError.message ?? resizeError.type;
+  return `${claimLabel} could not be resized to ${storageRequestOf(live) ?? 'the requested size'} (current capacity: ${currentSize}): ${cause}`;
 }
 
 /** The `storage` section of a spec. */
@@ -335,7 +336,7 @@ function verifyVolumeUid<Spec>(
   }
   const message =
     `${claimLabel} is a new volume (${uid}) that lacks the ${options.contentDescription} of the previous volume (${recorded}). Restore the files, and then ` +
-    `annotate ${scope.kind}/${scope.name} with openstack.k8s.io/accept-data=${uid}=restored. To continue without the files, use the value ${uid}=empty`;
+    `set the annotation openstack.k8s.io/accept-data on ${scope.kind}/${scope.name} to "${uid}=restored". To continue without the files, set the annotation to "${uid}=empty"`;
   return { health: 'failed', completed: true, stalled: true, reason: 'VolumeReplaced', message, involvedObject };
 }
 
@@ -354,7 +355,8 @@ export function verifyVolumeDataID<Spec>(
   // Handle the annotation even if the UID matches. Services that use this resource may have recorded an older data ID
   // and wait for the confirmation.
   if (isDataAccepted(accepted, uid)) {
-    const message = `The accept-data annotation confirmed that ${claimLabel} (${uid}) is ${accepted?.split(/[=:]/)[1]}. The operator now uses this volume`;
+    const restoredOrEmpty = accepted?.split(/[=:]/)[1];
+    const message = `The accept-data annotation confirmed that ${claimLabel} (${uid}) is ${restoredOrEmpty}. The operator now uses this volume`;
     const event = { type: 'Warning', reason: 'DataAccepted', message } as const;
     return {
       ...observation,
@@ -364,8 +366,8 @@ export function verifyVolumeDataID<Spec>(
   }
   if (recorded === undefined || recorded === uid) return { ...observation, checkpointPatch: patch };
   const message =
-    `${claimLabel} is a new volume (${uid}), not the volume that held the data (${recorded}). Restore a backup, and then annotate this ` +
-    `resource with openstack.k8s.io/accept-data=${uid}=restored. To start without the data, use the value ${uid}=empty`;
+    `${claimLabel} is a new volume (${uid}), not the volume that held the data (${recorded}). Restore a backup, and then set the annotation ` +
+    `openstack.k8s.io/accept-data on ${scope.kind}/${scope.name} to "${uid}=restored". To start without the data, set the annotation to "${uid}=empty"`;
   return { health: 'failed', completed: false, stalled: true, reason: 'DataReplaced', message, involvedObject };
 }
 
@@ -444,9 +446,9 @@ function observeBoundClaim(
   involvedObject: Observation['involvedObject'],
   live: PersistentVolumeClaim,
 ): Observation {
-  const resizeFailure = describeResizeFailure(live);
+  const resizeFailure = describeResizeFailure(claimLabel, live);
   if (resizeFailure !== undefined) {
-    const message = `${claimLabel} ${resizeFailure}`;
+    const message = resizeFailure;
     return {
       health: 'progressing',
       completed: true,

@@ -133,10 +133,10 @@ function candidateFromCertManager(scope: RenderContext<TlsSpec>, dnsNames: reado
     if (missingNames.length > 0)
       return `the certificate is valid for ${actualNames.join(', ') || 'no DNS name'}, but not for ${missingNames.join(', ')}`;
     if (trusted.some(({ pem }) => pem === chain.at(-1)?.pem)) return validateCAChain(chain.slice(1));
-    const missingCAMessage = `the certificate is signed by the CA '${chain.at(-1)?.issuer}', which is missing from the key 'ca.crt'`;
+    const issuer = chain.at(-1)?.issuer;
     return caSecretName === name
-      ? `${missingCAMessage}. Set spec.tls.caSecretName to a Secret whose 'ca.crt' contains this CA`
-      : `${missingCAMessage} of Secret/${caSecretName}`;
+      ? `the certificate is signed by the CA '${issuer}', which is missing from the key 'ca.crt'. Set spec.tls.caSecretName to a Secret whose 'ca.crt' contains this CA`
+      : `the certificate is signed by the CA '${issuer}', which is missing from the key 'ca.crt' of Secret/${caSecretName}`;
   };
   return {
     keys: {

@@ -1,7 +1,12 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { shortKeyID, type CertificateRequest, type ParsedCertificate } from '../engine/certificates.ts';
 import type { ManagedResource, Observation, SecretGenerators } from '../engine/managed-resource.ts';
-import { managedResourceName, type RenderContext, type CachedSecret, type CachedPod } from '../engine/render-context.ts';
+import {
+  managedResourceName,
+  type RenderContext,
+  type CachedSecret,
+  type CachedPod,
+} from '../engine/render-context.ts';
 import { generatedSecret, withoutRotationRequest, type SecretRenewal } from '../resources/secret.ts';
 import { isNodeUnreachable } from '../resources/pods.ts';
 import { mergePemBundles } from './ca-bundle.ts';
@@ -110,8 +115,8 @@ function planLeaf<Spec>(
   if (now >= expiry || now < leaf.notBefore)
     return reissue('reissuing the certificate because it has expired or is not valid yet');
 
-  const waitingForPod = (pod: CachedPod, detail: string): Partial<Observation> => ({
-    message: `Secret/${name}: the CA rollover is waiting for the replacement of Pod/${pod.metadata.name}, which ${detail}`,
+  const waitingForPod = (pod: CachedPod, cause: string): Partial<Observation> => ({
+    message: `Secret/${name}: the CA rollover is waiting for the replacement of Pod/${pod.metadata.name}, because ${cause}`,
   });
   if (!caCertificates.some(({ pem }) => pem === current.pem)) {
     const renewal = { reason: 'adding the new CA to the trust bundle', keys: bundle(...previous) };
@@ -123,7 +128,7 @@ function planLeaf<Spec>(
     if (pod === undefined) return reissue('reissuing the certificate with the new CA, which all Pods now trust');
     const isOverdue = now >= expiry - lifetime.renewBefore / 2;
     const waiting = {
-      ...waitingForPod(pod, 'does not trust the new CA'),
+      ...waitingForPod(pod, 'the Pod does not trust the new CA'),
       ...(isOverdue ? ({ health: 'blocked', reason: 'RenewalOverdue', stalled: true } as const) : {}),
     };
     return { keys, renewal: { requeueAt: now + pollIntervalMs }, isUntrusted: true, waiting };
@@ -142,7 +147,7 @@ function planLeaf<Spec>(
   return {
     keys,
     renewal: { requeueAt: now + pollIntervalMs },
-    waiting: waitingForPod(pod, 'still uses a certificate signed by the previous CA'),
+    waiting: waitingForPod(pod, 'the Pod still uses a certificate signed by the previous CA'),
   };
 }
 

@@ -8,12 +8,12 @@ import {
 
 const imagePullFailure: RunbookEntry = {
   description:
-    'The node cannot pull the container image. Check the image name, the image pull Secret, and that the registry is reachable.',
+    'The node cannot pull the container image. Check that the image name and the image pull Secret are correct, and that the node can reach the registry.',
   commands: [describeObjectCommand],
 };
 const outOfMemory: RunbookEntry = {
   description:
-    'The container was killed because it ran out of memory. Raise its memory limit in the `resources` field of the spec.',
+    'The container was killed because it ran out of memory. Raise its memory limit in the `resources` field of the custom resource.',
   commands: [describeObjectCommand, editSpecCommand],
 };
 
@@ -37,7 +37,7 @@ export const podRunbook: Readonly<Record<string, RunbookEntry>> = {
   ImagePullBackOff: imagePullFailure,
   InvalidImageName: {
     requiresUserAction: true,
-    description: 'The container image name is not valid. Correct the image in the spec.',
+    description: 'The container image name is not valid. Correct the `image` field of the custom resource.',
     commands: [editSpecCommand],
   },
   CreateContainerConfigError: {

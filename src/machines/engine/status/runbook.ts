@@ -12,7 +12,7 @@ import {
 const certificateRenewal: RunbookEntry = {
   requiresUserAction: true,
   description:
-    'A certificate has expired or its renewal is overdue. If the message names a Pod, resume or repair the custom resource that owns the Pod, so that the CA rotation can continue. Otherwise, check why the issuer does not renew the certificate, or store a new CA in the Secret of the issuer.',
+    'A certificate has expired or its renewal is overdue. If the condition message names a Pod, the renewal is waiting for that Pod to be replaced with one that trusts the new CA. In that case, unpause or repair the custom resource that owns the Pod. Otherwise, check why the issuer does not renew the certificate. If the CA of the issuer has expired, store a new CA in the Secret of the issuer.',
   commands: [listCertificatesCommand, editSpecCommand],
   docsPage: 'secure/tls.md',
 };
@@ -48,27 +48,27 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   NetworkLabelMissing: {
     requiresUserAction: true,
     description:
-      'A compute node does not run the OVN agents, so its instances cannot get a network port. Label the node with the network label that the condition message shows.',
+      'A compute node does not run the OVN agents, so its instances cannot get a network port. To start the agents, add the `openstack.k8s.io/network` label to the node. The condition message shows the value of the label.',
     commands: ['kubectl get nodes -L openstack.k8s.io/compute,openstack.k8s.io/network'],
     docsPage: 'configure/nodes.md',
   },
   RolloutBlocked: {
     description:
-      'A requested credential rotation has not started, because some Pods cannot be updated with the new credential. The rotation starts automatically when the custom resources that use the credential are Ready. To start the rotation now, repeat the rotate command with --force.',
+      'A requested credential rotation has not started, because some Pods cannot be updated with the new credential. The rotation starts automatically when the custom resources that use the credential are Ready. To start the rotation now, run `kubectl openstack rotate` again with `--force`.',
     commands: ['kubectl openstack why -n $NS'],
     docsPage: 'secure/rotate-credentials.md',
   },
   TooManyUnreachableNodes: {
     requiresUserAction: true,
     description:
-      'More than half of the nodes are unreachable, so the rollout has stopped. Check whether the rollout itself made them unreachable. Restore or delete those nodes, or set nodeRollout.maxUnavailable higher than the number of unreachable nodes.',
+      'More than half of the nodes are unreachable, so the rollout has stopped. Check whether the rollout itself made them unreachable. Restore or delete those nodes. To continue the rollout without them, set `nodeRollout.maxUnavailable` in the custom resource higher than the number of unreachable nodes.',
     commands: ['kubectl get nodes', editSpecCommand],
     docsPage: 'operate/node-maintenance.md',
   },
   MemberMissing: {
     requiresUserAction: true,
     description:
-      'A member of a database or message broker cluster is unreachable. Restore its node. If the node is permanently lost, delete the Node, and then the PersistentVolumeClaim and Pod of the member. Data that only this member held is lost. Make sure that the node is powered off first, because an unreachable member may still accept writes.',
+      'A member of a database or message broker cluster is unreachable. Bring its node back online. If the node is permanently lost, first make sure that it is powered off, because an unreachable member may still accept writes. Then delete the Node, followed by the PersistentVolumeClaim and the Pod of the member. This deletes any data that only this member held.',
     commands: ['kubectl get nodes', describeObjectCommand],
     docsPage: 'troubleshooting/clusters.md',
   },
@@ -93,7 +93,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   },
   RouteNotAccepted: {
     description:
-      'The Gateway has not accepted the HTTPRoute, so the public endpoint is unreachable. Check that the Gateway exists and has a running controller. It also needs a listener that matches the hostnames and allows routes from this namespace.',
+      'The Gateway has not accepted the HTTPRoute, so the public endpoint is unreachable. Check that the Gateway exists and has a running controller. The Gateway also needs a listener that matches the hostnames and allows routes from this namespace.',
     commands: [describeObjectCommand, 'kubectl get gateways -A', editSpecCommand],
     docsPage: 'configure/expose-apis.md',
   },
@@ -148,7 +148,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   // Jobs
   JobFailed: {
     description:
-      'A Job failed. The operator retries it with increasing delays. Check the logs of the Job and fix the cause. Then run the retry command to skip the delay.',
+      'A Job failed. The operator retries it with increasing delays. Check the logs of the Job and fix the cause. To retry the Job immediately, run `kubectl openstack retry`.',
     commands: [logsCommand, retryJobCommand],
   },
   JobDeadlineExceeded: {
@@ -171,7 +171,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   InvalidSpec: {
     requiresUserAction: true,
     description:
-      'The spec is invalid. Correct the field that the condition message names. The operator makes no changes to the resource until the spec is valid.',
+      'The spec is invalid. Correct the field that the condition message names. The operator does not reconcile the custom resource until the spec is valid.',
     commands: [editSpecCommand],
   },
   ImageNotAllowed: {
@@ -209,7 +209,8 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   },
   Paused: {
     requiresUserAction: true,
-    description: 'Reconciliation of the resource is paused. The operator makes no changes to it until you resume it.',
+    description:
+      'Reconciliation of the custom resource is paused. The operator makes no changes to it until you resume it.',
     commands: ['kubectl openstack resume -n $NS $RESOURCE'],
   },
   SecretNotFound: {
@@ -236,7 +237,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   },
   SecretLost: {
     description:
-      'A Secret with a key or password for existing data was deleted. Restore it from a backup. Without a backup, create the Secret with the keys that the condition message lists, and run the adopt command. You can choose new passwords, because the operator updates the accounts to match. To generate a Keystone credential key, run `openssl rand -base64 32 | tr -- +/ -_`. Data that was encrypted with a lost Barbican key or Keystone credential key cannot be recovered.',
+      'A Secret was deleted that held an encryption key or a password that existing data depends on. Restore the Secret from a backup. If you have no backup, create the Secret with the entries that the condition message lists, and then run `kubectl openstack adopt`. You can choose new passwords, because the operator updates the accounts to match. To generate a new key for Keystone credential encryption, run `openssl rand -base64 32 | tr -- +/ -_`. Data that Barbican or Keystone encrypted with a lost key cannot be recovered.',
     commands: ['kubectl -n $NS get secrets', 'kubectl openstack adopt -n $NS $RESOURCE'],
   },
   KeyReplaced: {
@@ -248,7 +249,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   KeyMissing: {
     requiresUserAction: true,
     description:
-      'A key is missing from a generated Secret. Restore the key from a backup. If you delete the Secret instead, its values are replaced, and data that was encrypted with the old values cannot be recovered.',
+      'A key is missing from a Secret that the operator generated. Restore the key from a backup. If you delete the Secret instead, the operator generates new values, and data that was encrypted with the old values cannot be recovered.',
     commands: [describeObjectCommand],
   },
   StorageClassNotFound: {
@@ -282,14 +283,14 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   DataReplaced: {
     requiresUserAction: true,
     description:
-      'The database volume was replaced and may not contain the original data. Restore the data, and then set the `accept-data` annotation that the condition message shows. To start with an empty database and abandon the old data, set the annotation to the value that ends in `=empty`.',
+      'The database volume was replaced and may not contain the original data. The operator waits until you confirm the contents of the new volume. Restore a backup, and then set the annotation `openstack.k8s.io/accept-data` on the MariaDB custom resource to `ID=restored`. To abandon the old data and start with empty databases, use `ID=empty` instead. `ID` is the ID of the new volume, which the condition message shows.',
     commands: [describeResourceCommand],
     docsPage: 'operate/backup.md',
   },
   VolumeReplaced: {
     requiresUserAction: true,
     description:
-      'The volume was replaced and may not contain the original data. Restore the data, and then set the `accept-data` annotation that the condition message shows. To continue without the old data, set the annotation to the value that ends in `=empty`.',
+      'A volume was replaced and may not contain the original data. Restore the data, and then set the annotation `openstack.k8s.io/accept-data` on the custom resource to `ID=restored`. To continue without the old data, use `ID=empty` instead. `ID` is the ID of the new volume, which the condition message shows.',
     commands: [describeResourceCommand],
   },
 
@@ -329,7 +330,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   Overridden: {
     requiresUserAction: true,
     description:
-      'Another controller or an admission policy keeps reverting a field that the operator sets. Change the spec to match the value that the condition message reports, or stop the other controller from changing the field.',
+      'Another controller or an admission policy keeps reverting a field that the operator sets. The condition message names the field. Stop the other controller or the policy from changing the field, or change the spec of the custom resource so that the operator sets the same value.',
     commands: ['kubectl -n $NS get $OBJECT -o yaml --show-managed-fields'],
     docsPage: 'installation/air-gapped.md',
   },

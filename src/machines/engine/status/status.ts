@@ -263,7 +263,12 @@ function buildConditions(
 function stepCondition(kind: KindDefinition, name: string, observed: ObservedState): ConditionInput {
   const step = observed.machineInput.steps[name];
   if (step === undefined)
-    return { type: name, status: 'Unknown', reason: 'Unknown', message: 'This step has not been evaluated yet' };
+    return {
+      type: name,
+      status: 'Unknown',
+      reason: 'Unknown',
+      message: 'The operator has not evaluated this condition yet',
+    };
   if (step.progress === 'done' && step.healthy)
     return { type: name, status: 'True', reason: 'Done', message: step.message };
   const incomplete = kind.stepNames.find((other) => observed.machineInput.steps[other]?.progress !== 'done');

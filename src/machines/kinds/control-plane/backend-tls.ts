@@ -65,7 +65,9 @@ export function backendTlsResources(apis: readonly PublicApi[]): readonly Manage
       (isBackendTlsEnabled(scope) &&
         filterExposedApis([api], scope.cr.spec).length > 0 &&
         shouldClientsUseTls(getTlsSpec(getApiResource(scope, api))));
-    return candidates.some(isUsed) ? undefined : { ...unneeded, message: 'No Gateway connects to the APIs over TLS' };
+    return candidates.some(isUsed)
+      ? undefined
+      : { ...unneeded, message: 'A BackendTLSPolicy is not needed, because no Gateway connects to the APIs over TLS' };
   };
   const caConfigMap = serverSideAppliedResource<ControlPlaneTlsSpec>({
     id: caBundleId,

@@ -44,7 +44,9 @@ export function publicEndpointResources(apis: readonly PublicApi[]): readonly Ma
       id: method.id,
       type: method.type,
       desired: () => {
-        throw new Error(`${method.id} is a group of objects and has no desired object itself`);
+        throw new Error(
+          `${method.id} represents a group of Kubernetes objects, so it cannot be rendered as a single object`,
+        );
       },
     }),
     instances: (scope) =>

@@ -37,7 +37,9 @@ function sortTopologically(
 ): readonly OpenStackService[] {
   if (services.length === 0) return [];
   const next = services.find((service) => !services.some((other) => other !== service && mustPrecede(other, service)));
-  if (next === undefined)
-    throw new Error(`the order of ${services.map(({ type }) => type.kind).join(', ')} contains a cycle`);
+  if (next === undefined) {
+    const kinds = services.map(({ type }) => type.kind).join(', ');
+    throw new Error(`the services ${kinds} cannot be sorted, because their dependency order contains a cycle`);
+  }
   return [next, ...sortTopologically(services.toSpliced(services.indexOf(next), 1), mustPrecede)];
 }

@@ -30,10 +30,10 @@ export function upgradeGate(
     (other) => specRelease(other) !== targetRelease || isResourceNotReady(other),
   );
   if (blockingService === undefined) return undefined;
-  const name = `${blockingService.kind}/${blockingService.metadata.name}`;
+  const otherService = `${blockingService.kind}/${blockingService.metadata.name}`;
   return {
     currentRelease,
-    message: `${service.kind}/${service.metadata.name} stays at release ${currentRelease} until ${name} has reached release ${targetRelease} and is Ready`,
+    message: `${service.kind}/${service.metadata.name} stays at release ${currentRelease} until ${otherService} has reached release ${targetRelease} and is Ready`,
   };
 }
 
@@ -62,20 +62,20 @@ export function upgradeStatus(
   return { release, rollback: describeRollback(known, from, target) };
 }
 
-function describeRollback(services: readonly ServiceRelease[], from: string, target: string): string {
-  const action = `spec.release to "${from}"`;
+function describeRollback(services: readonly ServiceRelease[], oldRelease: string, newRelease: string): string {
   const pointOfNoReturn = services.find(({ rollback }) => rollback === 'until-first-pod');
   // The services after that point cannot prevent a rollback, because it is already impossible when they are upgraded.
   const incompatibleKinds = services
     .slice(0, pointOfNoReturn && services.indexOf(pointOfNoReturn) + 1)
-    .filter(({ rollback }) => !isSchemaCompatible(rollback, from, target))
-    .map(({ kind }) => kind);
-  if (incompatibleKinds.length > 0)
-    return `${incompatibleKinds.join(', ')} cannot be rolled back to release ${from} after being upgraded to release ${target}. Before that upgrade, you can roll back by setting ${action}`;
-  if (pointOfNoReturn === undefined) return `To roll back without data loss, set ${action}`;
+    .filter(({ rollback }) => !isSchemaCompatible(rollback, oldRelease, newRelease))
+    .map(({ kind }) => kind)
+    .join(', ');
+  if (incompatibleKinds !== '')
+    return `${incompatibleKinds} cannot be rolled back to release ${oldRelease} after being upgraded to release ${newRelease}. Before that upgrade, you can roll back by setting spec.release to "${oldRelease}"`;
+  if (pointOfNoReturn === undefined) return `To roll back without data loss, set spec.release to "${oldRelease}"`;
   const { kind, release } = pointOfNoReturn;
-  if (release === target)
-    return `Rollback is impossible after the first ${kind} Pod is upgraded. Until then, you can roll back by setting ${action}`;
-  const position = pointOfNoReturn === services.at(-1) ? ', the last service,' : '';
-  return `To roll back without data loss, set ${action}. This is possible until the first Pod of ${kind}${position} is upgraded`;
+  if (release === newRelease)
+    return `Rollback is impossible after the first ${kind} Pod is upgraded. Until then, you can roll back by setting spec.release to "${oldRelease}"`;
+  const service = pointOfNoReturn === services.at(-1) ? `${kind}, the last service,` : kind;
+  return `To roll back without data loss, set spec.release to "${oldRelease}". This is possible until the first Pod of ${service} is upgraded`;
 }

@@ -13,6 +13,7 @@ import {
 import type { ServiceSpec } from '../../openstack/define-service-kind.ts';
 import { defineOpenStackService } from '../../openstack/define-service.ts';
 import { extraConfigRule } from '../../openstack/extra-config.ts';
+import { optionName } from '../../openstack/forbidden-options.ts';
 import {
   identityCatalogType,
   keystoneAdminPasswordRef,
@@ -94,7 +95,7 @@ export const keystone = defineOpenStackService({
     extraConfigRules: [
       extraConfigRule(
         "!(self.key in ['expiration', 'allow_expired_window'] && self.section.matches('(?i)^token$')) || !has(self.value) || self.value.matches('^[0-9]{1,7}$')",
-        'must be an integer number of seconds, at most 9999999, because it determines how long Fernet keys are retained',
+        `${optionName} must be an integer number of seconds, at most 9999999, because it determines how long Fernet keys are retained`,
       ),
     ],
   },

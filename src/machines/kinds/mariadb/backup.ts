@@ -30,9 +30,10 @@ export function backedUpCondition({
   if (Number.isNaN(time)) {
     return { type, status: 'Unknown', reason: 'NoBackupRecorded', message: `No backup is recorded. ${advice}` };
   }
-  const latest = `The latest recorded backup is dated ${new Date(time).toISOString().slice(0, 16)}Z`;
+  const backupTime = `${new Date(time).toISOString().slice(0, 16)}Z`;
+  const latest = `The latest recorded backup is dated ${backupTime}`;
   if (time > now + clockSkewMs) {
-    const message = `${latest}, which is in the future. Correct the clock of the machine that ran the backup command. ${advice}`;
+    const message = `The latest recorded backup is dated ${backupTime}, which is in the future. Correct the clock of the machine that ran the backup command. ${advice}`;
     return { type, status: 'Unknown', reason: 'BackupTimeInvalid', message };
   }
   const expiresAt = time + cr.spec.backupMaxAgeHours * hourMs;

@@ -241,7 +241,7 @@ function describeRetainedHosts<Spec>(
       : [
           `Cannot deregister compute hosts that have no Pod but are still up in Nova: ${stillUp}. Stop nova-compute on these hosts`,
         ]),
-    `To retry the deregistration afterward, run 'kubectl openstack retry nova/${scope.name}'`,
+    `After you fix the cause, retry the deregistration of the compute hosts with 'kubectl openstack retry nova/${scope.name}'`,
   ].join('. ');
   return { message, events: [{ type: 'Warning', reason: 'ComputeRemovalBlocked', message }] };
 }
