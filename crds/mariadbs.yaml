@@ -55,10 +55,10 @@ spec:
           properties:
             apiVersion:
               type: string
-              description: API group and version of this resource.
+              description: API group and version of this custom resource.
             kind:
               type: string
-              description: Kind of this resource.
+              description: Kind of this custom resource.
             metadata:
               type: object
               properties:
@@ -74,7 +74,7 @@ spec:
                   minimum: 0
                   maximum: 5
                 image:
-                  description: Container image to run. The image must be on the operator's list of allowed images. Defaults to the Kolla image for the selected OpenStack release, pulled from the registry that the operator's --image-prefix flag specifies.
+                  description: Container image to run. The image must match the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                   type: string
                   maxLength: 255
                   pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -139,7 +139,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                       message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                  description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to the DaemonSets on compute and network nodes.
+                  description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to DaemonSet Pods, such as nova-compute and ovn-controller.
                   type: object
                   additionalProperties:
                     type: string
@@ -205,7 +205,7 @@ spec:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                       message: the name of a PriorityClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                 topologyKey:
-                  description: Node label that identifies a failure domain, such as topology.kubernetes.io/zone. Replicas are spread across these domains as well as across nodes.
+                  description: Node label that identifies a failure domain, such as topology.kubernetes.io/zone. Replicas are spread across failure domains as well as across nodes.
                   type: string
                   maxLength: 253
                   pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
@@ -238,7 +238,7 @@ spec:
                   description: Whether to run MariaDB as a Galera cluster. A cluster of 3 members tolerates the loss of one member. Cannot be disabled after it is enabled. Defaults to false.
                   type: boolean
                 spread:
-                  description: Pod anti-affinity between the Pods of this cluster. Required schedules each Pod on a different node. Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.
+                  description: Whether the replicas must run on different nodes (Pod anti-affinity). The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.
                   type: string
                   enum:
                     - Required
@@ -294,13 +294,13 @@ spec:
                   message: storage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
             status:
               type: object
-              description: "Observed state of the resource. Read-only: only the operator updates it."
+              description: Observed state of the custom resource. Only the operator updates the status.
               default:
                 observedGeneration: -1
               properties:
                 conditions:
                   type: array
-                  description: Conditions that describe the current state of the resource, such as Ready, Available and Stalled.
+                  description: Conditions that describe the current state of the custom resource, such as Ready, Available and Stalled.
                   maxItems: 32
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -351,11 +351,11 @@ spec:
                 state:
                   type: string
                   maxLength: 1024
-                  description: Current state of the state machine that reconciles this resource, such as Pending, Ready or Degraded.
+                  description: Current state of the state machine that reconciles this custom resource, such as Pending, Ready or Degraded.
                 waitingFor:
                   type: string
                   maxLength: 32768
-                  description: Message that describes the first problem or pending operation that prevents the resource from being Ready.
+                  description: Message that describes the first problem or pending operation that prevents the custom resource from being Ready.
                 cause:
                   type: object
                   properties:
@@ -370,7 +370,7 @@ spec:
                     reason:
                       type: string
                       maxLength: 1024
-                      description: Machine-readable reason why this resource is not Ready, such as JobFailed.
+                      description: Machine-readable reason why this custom resource is not Ready, such as JobFailed.
                     since:
                       type: string
                       maxLength: 64
@@ -382,8 +382,8 @@ spec:
                         - Dependency
                         - Retry
                         - UserAction
-                      description: "Indicates what must happen before reconciliation can continue. Wait: an operation is in progress. Dependency: another custom resource must change first. Retry: an operation failed and is retried automatically. UserAction: an administrator must intervene."
-                  description: Identifies the Kubernetes object that prevents this custom resource from being Ready, and the reason. This is the machine-readable form of status.waitingFor.
+                      description: Indicates what must happen before reconciliation can continue. Wait means that a running operation must finish. Dependency means that another custom resource must change. Retry means that the operator must retry a failed operation, which it does automatically. UserAction means that an administrator must intervene.
+                  description: Machine-readable explanation of why this custom resource is not Ready, including the Kubernetes object that blocks it. The field status.waitingFor reports the same information as a message.
                 outages:
                   type: array
                   maxItems: 20
@@ -402,11 +402,11 @@ spec:
                       kind:
                         type: string
                         maxLength: 1024
-                        description: Kind of the object that caused the outage.
+                        description: Kind of the Kubernetes object that caused the outage, such as Deployment.
                       name:
                         type: string
                         maxLength: 1024
-                        description: Name of the object that caused the outage.
+                        description: Name of the Kubernetes object that caused the outage.
                       reason:
                         type: string
                         maxLength: 1024
@@ -418,16 +418,16 @@ spec:
                       count:
                         type: integer
                         format: int32
-                        description: Number of outages that this entry represents. Outages that the same object causes again within 10 minutes are merged into one entry.
+                        description: Number of outages that this entry represents. If the same Kubernetes object causes another outage within 10 minutes, both outages are merged into one entry.
                       remainedAvailable:
                         type: boolean
-                        description: Whether the service continued to serve requests throughout the outage.
+                        description: Whether the service kept serving requests during the whole period in which the custom resource was not Ready.
                 dataID:
                   description: Identifier of the stored data, derived from the UID of the PersistentVolumeClaim. Dependent services use this identifier to detect that the data was replaced.
                   type: string
                   maxLength: 64
                 acceptedData:
-                  description: Most recent value of the openstack.k8s.io/accept-data annotation that the operator processed. An administrator sets this annotation to confirm replaced or restored data.
+                  description: Most recent value of the openstack.k8s.io/accept-data annotation that the operator processed. After the database volume is replaced or restored, an administrator sets this annotation to confirm that the services may use the data on it.
                   type: string
                   maxLength: 128
                 replicas:
@@ -444,15 +444,15 @@ spec:
                     version:
                       type: integer
                       format: int32
-                      description: Internal. Version of the state machine definition that wrote this status.
+                      description: Internal. Version of the reconciliation logic (the state machine) with which the operator wrote this status.
                     state:
                       type: string
                       maxLength: 1024
-                      description: Internal. Current state of the state machine.
+                      description: Internal. Current reconciliation state of this custom resource, such as Ready.
                     since:
                       type: string
                       maxLength: 1024
-                      description: Internal. Time at which the state machine entered its current state.
+                      description: Internal. Time at which this custom resource entered its current reconciliation state.
                     servingSince:
                       type: string
                       maxLength: 1024
@@ -460,7 +460,7 @@ spec:
                     retryAt:
                       type: string
                       maxLength: 1024
-                      description: Internal. Time at which the operator retries the failed step.
+                      description: Internal. Time at which the operator next retries a failed operation, such as a Job.
                     attempts:
                       type: object
                       maxProperties: 256
@@ -475,18 +475,18 @@ spec:
                             type: integer
                             format: int32
                             description: Internal. Number of times that the Job has failed since its image or configuration last changed.
-                      description: Internal. Failed attempts of each Job. Used to calculate the retry delay.
+                      description: Internal. Failed attempts of each Job. The operator uses them to calculate the delay before the next retry.
                     checkpoint:
                       type: object
                       properties:
                         owner:
                           type: string
                           maxLength: 1024
-                          description: Internal. UID of the custom resource for which this checkpoint (the record of completed work) was last written.
+                          description: Internal. UID of the custom resource that this record of completed work belongs to.
                         dataID:
                           type: string
                           maxLength: 1024
-                          description: Internal. Identifier of the stored data that this custom resource uses. Used to detect a replaced volume.
+                          description: Internal. Identifier of the data that this custom resource keeps on a volume or in a database. If the identifier changes, the operator treats the data as replaced.
                         release:
                           type: string
                           maxLength: 1024
@@ -500,47 +500,47 @@ spec:
                             additionalProperties:
                               type: string
                               maxLength: 65536
-                          description: Internal. Inputs with which each Job last succeeded. A Job reruns when its inputs change.
+                          description: Internal. Record of the inputs, such as the image, of the last successful run of each Job. The operator runs a Job again if its inputs differ from this record.
                         completed:
                           type: object
                           maxProperties: 256
                           additionalProperties:
                             type: string
                             maxLength: 1024
-                          description: Internal. Workloads and child resources that have completed a rollout, with the image of each workload.
+                          description: Internal. List of the workloads and child custom resources that have completed a rollout. Each workload entry includes the image that was rolled out.
                         digests:
                           type: object
                           maxProperties: 256
                           additionalProperties:
                             type: string
                             maxLength: 1024
-                          description: Internal. Digests of the generated Secret values. Used to detect lost or modified values.
+                          description: Internal. Hashes of the passwords and keys that the operator generated. The operator uses the hashes to detect a lost or modified Secret value.
                         volumes:
                           type: object
                           maxProperties: 256
                           additionalProperties:
                             type: string
                             maxLength: 1024
-                          description: Internal. UID of each PersistentVolumeClaim. Used to detect replaced volumes.
+                          description: Internal. UID of each PersistentVolumeClaim. The operator uses the UIDs to detect that a volume was replaced.
                         jobOutputs:
                           type: object
                           maxProperties: 256
                           additionalProperties:
                             type: string
                             maxLength: 32768
-                          description: Internal. Results of completed Jobs, and the software versions that have written to each volume.
+                          description: Internal. Results that completed Jobs reported. This field also records which software versions have written data to each volume.
                         handledRequests:
                           type: object
                           maxProperties: 256
                           additionalProperties:
                             type: string
                             maxLength: 32768
-                          description: Internal. Last processed value of each annotation that requests an action, such as a password rotation.
+                          description: Internal. Requests, such as a password rotation, that users made through annotations and that the operator has processed. The last value of each annotation is stored, so that no request runs twice.
                       description: Internal. Record of completed work, which prevents Jobs such as database migrations from running twice.
                     signature:
                       type: string
                       maxLength: 1024
-                      description: Internal. Cryptographic signature that proves that the operator, and not another client, wrote the image names in the checkpoint (the record of completed work).
+                      description: Internal. Cryptographic signature of the image names in status.machine.checkpoint. The operator uses the signature to detect whether another client changed those names.
                     history:
                       type: array
                       maxItems: 20
@@ -554,17 +554,17 @@ spec:
                           from:
                             type: string
                             maxLength: 1024
-                            description: Internal. State before the transition.
+                            description: Internal. Reconciliation state of the custom resource before this transition.
                           to:
                             type: string
                             maxLength: 1024
-                            description: Internal. State after the transition.
+                            description: Internal. Reconciliation state of the custom resource after this transition.
                           why:
                             type: string
                             maxLength: 32768
                             description: Internal. Cause of the state transition.
-                      description: Internal. Most recent transitions of the state machine.
-                  description: Internal. Persisted state of the state machine. If this field is removed, the operator reconstructs it.
+                      description: Internal. Most recent changes of the reconciliation state, such as from Ready to Degraded.
+                  description: Internal. Reconciliation progress that the operator saves for this custom resource. If this field is removed, the operator reconstructs it.
           x-kubernetes-validations:
             - rule: self.metadata.name.size() <= 32 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: metadata.name must start with a lowercase letter, end with a letter or digit, contain only a-z, 0-9 and hyphens, and have at most 32 characters

@@ -60,7 +60,10 @@ export const allNamespacesOption = new Option(
 export const yesOption = new Option('-y, --yes', 'Do not prompt for confirmation').default(false, 'prompt');
 
 /** The `--timeout` option. Its parsed value is in milliseconds. */
-export const timeoutOption = new Option('--timeout <duration>', 'Maximum time to wait, such as 90s or 30m')
+export const timeoutOption = new Option(
+  '--timeout <duration>',
+  'Maximum time to wait for the command to finish, such as 90s or 30m',
+)
   .argParser(parseDurationMs)
   .default(15 * 60_000, '15m');
 
@@ -85,7 +88,7 @@ export function toJson(value: unknown): string {
 export async function requireConfirmation(cli: CliEnvironment, isConfirmed: boolean, question: string): Promise<void> {
   if (isConfirmed || (await cli.prompt(question))) return;
   throw new CommandError(
-    'Canceled without making changes. To skip the confirmation prompt, use --yes.',
+    'The command made no changes, because you did not confirm it. To skip the confirmation prompt, use --yes.',
     ExitCode.incomplete,
   );
 }

@@ -58,19 +58,19 @@ function formatHeadline(entries: readonly ResourceEntry[]): string {
   const known = summaries.filter(({ health }) => health !== 'unknown');
   const [ready, total] = [countReadyResources(known), summaries.length];
   if (total === 0) return 'No OpenStack resources exist yet.';
+  const lastReady = countReadyResources(summaries);
   if (known.length === 0)
-    return `The current status is unknown. At the last update, ${countReadyResources(summaries)} of ${total} resources were Ready.`;
+    return `The current status of the custom resources is unknown. When the operator last reported, ${lastReady} of ${total} were Ready.`;
   const serving = known.filter((summary) => summary.ready !== 'True' && summary.available === 'True').length;
   const scaledDown = known.filter(({ available }) => available === 'False').length;
-  const verb = (count: number): string => (count === 1 ? 'is' : 'are');
   return [
     ready === total && total > 1
       ? `All ${total} resources are Ready.`
-      : `${ready} of ${pluralize(total, 'resource')} ${verb(total)} Ready.`,
-    ...(serving > 0 ? [`${serving} ${verb(serving)} not Ready but can still serve requests.`] : []),
+      : `${ready} of ${pluralize(total, 'resource')} ${total === 1 ? 'is' : 'are'} Ready.`,
+    ...(serving > 0 ? [`${pluralize(serving, 'resource')} can still serve requests despite not being Ready.`] : []),
     ...(known.length < total ? [`The status of ${pluralize(total - known.length, 'resource')} is unknown.`] : []),
     ...(ready === total && scaledDown > 0
-      ? [`${scaledDown} ${verb(scaledDown)} unavailable because a component is scaled to zero.`]
+      ? [`Components that are scaled to zero make ${pluralize(scaledDown, 'resource')} unavailable.`]
       : []),
   ].join(' ');
 }
@@ -127,8 +127,9 @@ function formatDiagnosisHeader(
 }
 
 const recoveryMessages = {
-  Wait: 'The operator continues automatically. No action is required.',
-  Dependency: 'The operator continues automatically after the problem with the dependency is resolved.',
+  Wait: 'An operation is in progress, and reconciliation continues automatically when it finishes. No action is required.',
+  Dependency:
+    'This custom resource is blocked by a dependency. Reconciliation continues automatically after that dependency recovers.',
   Retry: 'The operator keeps retrying the failed operation until the cause is fixed.',
   UserAction: 'Manual action is required.',
 } as const;
@@ -197,9 +198,10 @@ function podDetailRows(pod: NonNullable<ResourceDiagnosis['pod']>, now: number):
 
 function formatGracePeriod(at: string, now: number): string {
   const hasExpired = Date.parse(at) <= now;
+  const endTime = hasExpired ? formatTimeWithAge(at, now) : at.slice(11);
   return hasExpired
-    ? `The termination grace period ended at ${formatTimeWithAge(at, now)}, but the Pod still exists.`
-    : `The termination grace period of the Pod ends at ${at.slice(11)}.`;
+    ? `The Pod still exists, although its termination grace period ended at ${endTime}.`
+    : `The Pod is terminating, and its grace period expires at ${endTime}.`;
 }
 
 /** Describes whether a recent change preceded the failure, which distinguishes a faulty change from an outage. */
@@ -210,7 +212,7 @@ function formatRecentChange(
   if (wasReadyUntil === undefined) return undefined;
   const leadTimeMs = changed === undefined ? Infinity : Date.parse(wasReadyUntil) - Date.parse(changed.at);
   if (changed === undefined || leadTimeMs > recentChangeWindowMs)
-    return `No recent spec change. The custom resource was Ready until ${formatTimeWithAge(wasReadyUntil, now)}.`;
+    return `The spec was not changed shortly before the failure. The custom resource was Ready until ${formatTimeWithAge(wasReadyUntil, now)}.`;
   const timing =
     leadTimeMs < 0
       ? `at ${formatTimeWithAge(changed.at, now)}`
@@ -249,8 +251,8 @@ export function formatOperatorDownWarning(
 ): string {
   const warning =
     operatorHealth.state === 'unresponsive' && operatorHealth.since !== undefined
-      ? `The last heartbeat of the operator was at ${formatTimeWithAge(operatorHealth.since, now)}. The status below may be out of date.`
-      : 'No operator has run in this cluster, so the status below is not being updated.';
+      ? `The last heartbeat of the operator was at ${formatTimeWithAge(operatorHealth.since, now)}. The status of the custom resources may be out of date.`
+      : 'The operator has never run in this cluster, so the status of the custom resources is not being updated.';
   return sanitizeForTerminal(
     [
       `Warning: ${warning}`,

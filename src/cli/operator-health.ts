@@ -81,12 +81,18 @@ export async function diagnoseOperatorDeployment(
     const { spec, status } = await client.get(Builtin.Deployment, { namespace, name: operatorName });
     if (spec?.replicas === 0) {
       const scaleCommand = `kubectl -n ${namespace} scale deployment/${operatorName} --replicas=2`;
-      return { description: 'The operator is scaled to zero. Scale it up.', commands: [scaleCommand] };
+      return {
+        description: 'The Deployment of the operator is scaled to zero replicas. Scale it up.',
+        commands: [scaleCommand],
+      };
     }
     const hasReadyPod = (status?.readyReplicas ?? 0) > 0;
     return hasReadyPod
       ? undefined
-      : { description: 'No operator Pod is ready. Inspect the Pods.', commands: inspectCommands };
+      : {
+          description: 'No operator Pod is ready. Check the status and Events of the operator Pods.',
+          commands: inspectCommands,
+        };
   } catch (error) {
     if (isApiError(error, 'NotFound')) {
       const description = `Deployment/${operatorName} does not exist in namespace ${namespace}. Install the operator.`;

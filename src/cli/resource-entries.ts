@@ -100,7 +100,7 @@ export function selectResourceOfKind(
   const found = entriesOfKind.find((candidate) => candidate === entry || isControlledBy(candidate.cr, entry.cr));
   if (found !== undefined) return found;
   throw new UsageError(
-    `This command cannot be used with ${entry.summary.kind}/${entry.summary.name}. Specify a ${kind} resource, or an OpenStackControlPlane that has already created its ${kind} resource.`,
+    `This command cannot be used with ${entry.summary.kind}/${entry.summary.name}. Specify a ${kind} resource. You can also specify an OpenStackControlPlane after it has created its ${kind} resource.`,
   );
 }
 

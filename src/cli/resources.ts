@@ -7,7 +7,7 @@ import { explainEmptyResult } from './empty-result.ts';
 import { listWithStaleness } from './staleness.ts';
 
 const resourceHelp =
-  'Custom resource to select, as KIND/NAME or KIND NAME. You can omit the kind if the name is unique.';
+  'Kind and name of a custom resource, such as keystone/cloud-keystone. A space can replace the slash. You can omit the kind if the name is unique.';
 export const resourceArgument = new Argument('<resource...>', resourceHelp);
 export const optionalResourceArgument = new Argument(
   '[resource...]',

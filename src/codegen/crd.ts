@@ -56,8 +56,8 @@ export function buildCrd(kind: KindDefinition): KubeObject {
               type: 'object',
               description: declaration.description,
               properties: {
-                apiVersion: { type: 'string', description: 'API group and version of this resource.' },
-                kind: { type: 'string', description: 'Kind of this resource.' },
+                apiVersion: { type: 'string', description: 'API group and version of this custom resource.' },
+                kind: { type: 'string', description: 'Kind of this custom resource.' },
                 // The API server rejects a description on `metadata`, and publishes the standard one.
                 metadata: { type: 'object', properties: { name: { type: 'string' } } },
                 spec: {

@@ -42,29 +42,30 @@ const condition = {
 const cause = object({
   kind: text(MAX_NAME_LENGTH, 'Kind of the Kubernetes object that prevents this custom resource from being Ready.'),
   name: text(MAX_NAME_LENGTH, 'Name of the Kubernetes object that prevents this custom resource from being Ready.'),
-  reason: text(MAX_NAME_LENGTH, 'Machine-readable reason why this resource is not Ready, such as JobFailed.'),
+  reason: text(MAX_NAME_LENGTH, 'Machine-readable reason why this custom resource is not Ready, such as JobFailed.'),
   since: text(64, 'Time at which the reported problem began to block this custom resource, in RFC 3339 format.'),
   needs: {
     type: 'string',
     enum: [...blockerCategories],
     description:
-      'Indicates what must happen before reconciliation can continue. Wait: an operation is in progress. Dependency: another custom resource must change first. Retry: an operation failed and is retried automatically. UserAction: an administrator must intervene.',
+      'Indicates what must happen before reconciliation can continue. Wait means that a running operation must finish. Dependency means that another custom resource must change. Retry means that the operator must retry a failed operation, which it does automatically. UserAction means that an administrator must intervene.',
   },
 });
 
 const outage = object({
   startTime: text(64, 'Time at which the outage started. Omitted if the start time is unknown.'),
   endTime: text(64, 'Time at which the outage ended. Omitted while the outage is ongoing.'),
-  kind: text(MAX_NAME_LENGTH, 'Kind of the object that caused the outage.'),
-  name: text(MAX_NAME_LENGTH, 'Name of the object that caused the outage.'),
+  kind: text(MAX_NAME_LENGTH, 'Kind of the Kubernetes object that caused the outage, such as Deployment.'),
+  name: text(MAX_NAME_LENGTH, 'Name of the Kubernetes object that caused the outage.'),
   reason: text(MAX_NAME_LENGTH, 'Machine-readable reason for the outage, in CamelCase.'),
   message: text(MAX_MESSAGE_LENGTH, 'Human-readable explanation of the outage.'),
   count: integer(
-    'Number of outages that this entry represents. Outages that the same object causes again within 10 minutes are merged into one entry.',
+    'Number of outages that this entry represents. If the same Kubernetes object causes another outage within 10 minutes, both outages are merged into one entry.',
   ),
   remainedAvailable: {
     type: 'boolean',
-    description: 'Whether the service continued to serve requests throughout the outage.',
+    description:
+      'Whether the service kept serving requests during the whole period in which the custom resource was not Ready.',
   },
 });
 
@@ -77,13 +78,10 @@ const attempt = object({
 });
 
 const checkpoint = object({
-  owner: internal(
-    string(MAX_NAME_LENGTH),
-    'UID of the custom resource for which this checkpoint (the record of completed work) was last written.',
-  ),
+  owner: internal(string(MAX_NAME_LENGTH), 'UID of the custom resource that this record of completed work belongs to.'),
   dataID: internal(
     string(MAX_NAME_LENGTH),
-    'Identifier of the stored data that this custom resource uses. Used to detect a replaced volume.',
+    'Identifier of the data that this custom resource keeps on a volume or in a database. If the identifier changes, the operator treats the data as replaced.',
   ),
   release: internal(
     string(MAX_NAME_LENGTH),
@@ -91,58 +89,69 @@ const checkpoint = object({
   ),
   jobs: internal(
     map(map(string(MAX_JOB_INPUT_LENGTH))),
-    'Inputs with which each Job last succeeded. A Job reruns when its inputs change.',
+    'Record of the inputs, such as the image, of the last successful run of each Job. The operator runs a Job again if its inputs differ from this record.',
   ),
   completed: internal(
     map(string(MAX_NAME_LENGTH)),
-    'Workloads and child resources that have completed a rollout, with the image of each workload.',
+    'List of the workloads and child custom resources that have completed a rollout. Each workload entry includes the image that was rolled out.',
   ),
   digests: internal(
     map(string(MAX_NAME_LENGTH)),
-    'Digests of the generated Secret values. Used to detect lost or modified values.',
+    'Hashes of the passwords and keys that the operator generated. The operator uses the hashes to detect a lost or modified Secret value.',
   ),
   volumes: internal(
     map(string(MAX_NAME_LENGTH)),
-    'UID of each PersistentVolumeClaim. Used to detect replaced volumes.',
+    'UID of each PersistentVolumeClaim. The operator uses the UIDs to detect that a volume was replaced.',
   ),
   jobOutputs: internal(
     map(string(MAX_MESSAGE_LENGTH)),
-    'Results of completed Jobs, and the software versions that have written to each volume.',
+    'Results that completed Jobs reported. This field also records which software versions have written data to each volume.',
   ),
   handledRequests: internal(
     map(string(MAX_MESSAGE_LENGTH)),
-    'Last processed value of each annotation that requests an action, such as a password rotation.',
+    'Requests, such as a password rotation, that users made through annotations and that the operator has processed. The last value of each annotation is stored, so that no request runs twice.',
   ),
 });
 
 const transition = object({
   at: internal(string(MAX_NAME_LENGTH), 'Time of the state transition.'),
-  from: internal(string(MAX_NAME_LENGTH), 'State before the transition.'),
-  to: internal(string(MAX_NAME_LENGTH), 'State after the transition.'),
+  from: internal(string(MAX_NAME_LENGTH), 'Reconciliation state of the custom resource before this transition.'),
+  to: internal(string(MAX_NAME_LENGTH), 'Reconciliation state of the custom resource after this transition.'),
   why: internal(string(MAX_MESSAGE_LENGTH), 'Cause of the state transition.'),
 });
 
 const machine = object({
-  version: integer('Internal. Version of the state machine definition that wrote this status.'),
-  state: internal(string(MAX_NAME_LENGTH), 'Current state of the state machine.'),
-  since: internal(string(MAX_NAME_LENGTH), 'Time at which the state machine entered its current state.'),
+  version: integer(
+    'Internal. Version of the reconciliation logic (the state machine) with which the operator wrote this status.',
+  ),
+  state: internal(string(MAX_NAME_LENGTH), 'Current reconciliation state of this custom resource, such as Ready.'),
+  since: internal(
+    string(MAX_NAME_LENGTH),
+    'Time at which this custom resource entered its current reconciliation state.',
+  ),
   servingSince: internal(
     string(MAX_NAME_LENGTH),
     'Time since which the service has been available without interruption.',
   ),
-  retryAt: internal(string(MAX_NAME_LENGTH), 'Time at which the operator retries the failed step.'),
-  attempts: internal(map(attempt), 'Failed attempts of each Job. Used to calculate the retry delay.'),
+  retryAt: internal(
+    string(MAX_NAME_LENGTH),
+    'Time at which the operator next retries a failed operation, such as a Job.',
+  ),
+  attempts: internal(
+    map(attempt),
+    'Failed attempts of each Job. The operator uses them to calculate the delay before the next retry.',
+  ),
   checkpoint: internal(
     checkpoint,
     'Record of completed work, which prevents Jobs such as database migrations from running twice.',
   ),
   signature: internal(
     string(MAX_NAME_LENGTH),
-    'Cryptographic signature that proves that the operator, and not another client, wrote the image names in the checkpoint (the record of completed work).',
+    'Cryptographic signature of the image names in status.machine.checkpoint. The operator uses the signature to detect whether another client changed those names.',
   ),
   history: internal(
     { type: 'array', maxItems: 20, items: transition },
-    'Most recent transitions of the state machine.',
+    'Most recent changes of the reconciliation state, such as from Ready to Degraded.',
   ),
 });
 
@@ -150,14 +159,14 @@ const machine = object({
 export function buildStatusSchema(kindFields: Properties): Schema {
   return {
     type: 'object',
-    description: 'Observed state of the resource. Read-only: only the operator updates it.',
+    description: 'Observed state of the custom resource. Only the operator updates the status.',
     // Tools that wait for a resource consider it ready if it has no status.
     default: { observedGeneration: -1 },
     properties: {
       conditions: {
         type: 'array',
         description:
-          'Conditions that describe the current state of the resource, such as Ready, Available and Stalled.',
+          'Conditions that describe the current state of the custom resource, such as Ready, Available and Stalled.',
         maxItems: 32,
         'x-kubernetes-list-type': 'map',
         'x-kubernetes-list-map-keys': ['type'],
@@ -169,16 +178,16 @@ export function buildStatusSchema(kindFields: Properties): Schema {
       ),
       state: text(
         MAX_NAME_LENGTH,
-        'Current state of the state machine that reconciles this resource, such as Pending, Ready or Degraded.',
+        'Current state of the state machine that reconciles this custom resource, such as Pending, Ready or Degraded.',
       ),
       waitingFor: text(
         MAX_MESSAGE_LENGTH,
-        'Message that describes the first problem or pending operation that prevents the resource from being Ready.',
+        'Message that describes the first problem or pending operation that prevents the custom resource from being Ready.',
       ),
       cause: {
         ...cause,
         description:
-          'Identifies the Kubernetes object that prevents this custom resource from being Ready, and the reason. This is the machine-readable form of status.waitingFor.',
+          'Machine-readable explanation of why this custom resource is not Ready, including the Kubernetes object that blocks it. The field status.waitingFor reports the same information as a message.',
       },
       outages: {
         type: 'array',
@@ -190,7 +199,7 @@ export function buildStatusSchema(kindFields: Properties): Schema {
       ...kindFields,
       machine: internal(
         machine,
-        'Persisted state of the state machine. If this field is removed, the operator reconstructs it.',
+        'Reconciliation progress that the operator saves for this custom resource. If this field is removed, the operator reconstructs it.',
       ),
     },
   };

@@ -18,7 +18,7 @@ export async function applyObject(action: Extract<Action, { verb: 'apply' }>, ct
     if (isApiError(error, 'Invalid') && error.causes.some((cause) => cause.field === 'metadata.uid')) {
       throw new ApiError(
         'Conflict',
-        `${object.kind}/${object.metadata.name} was replaced by another object with the same name`,
+        `${object.kind}/${object.metadata.name} was deleted and recreated while the operator was updating it`,
         { cause: error },
       );
     }

@@ -108,11 +108,11 @@ function validateIssuerKey({ certificate, key }: CertificateAuthority): KeyObjec
   const [ca, caKey] = [new X509Certificate(certificate), createPrivateKey(key)];
   if (!ca.ca)
     throw new TerminalError(
-      'The issuer certificate is not a CA certificate. Use a certificate that has the basic constraint CA:TRUE',
+      'The certificate that is configured to sign TLS certificates is not a CA certificate. Use a certificate that has the basic constraint CA:TRUE',
     );
   if (!ca.checkPrivateKey(caKey))
     throw new TerminalError(
-      "The private key of the issuer does not match its certificate. Store a matching certificate and key in the issuer's Secret",
+      "The private key of the CA does not match the CA certificate. Store a matching certificate and key in the CA's Secret",
     );
   return caKey;
 }

@@ -17,7 +17,10 @@ export async function rotateSecret(
   const { client, updateCache, random, signal } = ctx;
   const live = await client.get(Builtin.Secret, action.ref, { signal });
   if (live.metadata.uid !== action.uid) {
-    throw new ApiError('Conflict', `Secret/${action.ref.name} was replaced by another object with the same name`);
+    throw new ApiError(
+      'Conflict',
+      `Secret/${action.ref.name} was deleted and recreated while the operator was updating it`,
+    );
   }
   // Timestamps are compared for equality only: the stored one may come from a clock that is ahead.
   if (live.metadata.annotations?.[Annotation.rotatedAt] !== action.previous) {

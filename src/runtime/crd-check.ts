@@ -45,6 +45,6 @@ export function logUnavailableCrds(log: Logger, { missing, terminating }: Unavai
   if (terminating.length > 0)
     log.error(
       `CRDs are being deleted, which also deletes all of their custom resources: ${terminating.join(', ')}. ` +
-        `Workloads and data are kept. To re-adopt them, run ${installCrdsCommand}, and then reapply your resources`,
+        `The OpenStack workloads and data are kept. To let the operator manage them again, run ${installCrdsCommand}, and then reapply your custom resources`,
     );
 }

@@ -34,9 +34,10 @@ export class LeaderElector {
     this.#timing = { ...DEFAULT_TIMING, ...options.timing };
     this.#ref = { namespace: options.namespace, name: options.name };
     const { durationMs, renewDeadlineMs, retryMs } = this.#timing;
-    if (durationMs <= renewDeadlineMs || renewDeadlineMs <= retryMs * (1 + JITTER)) {
+    const minRatio = 1 + JITTER;
+    if (durationMs <= renewDeadlineMs || renewDeadlineMs <= retryMs * minRatio) {
       throw new RangeError(
-        `Lease ${this.#name}: the timing must satisfy duration > renew deadline > retry period × ${1 + JITTER}`,
+        `The duration of Lease ${this.#name} must exceed its renew deadline. The renew deadline must exceed ${minRatio} times the retry period`,
       );
     }
   }
@@ -94,7 +95,7 @@ export class LeaderElector {
       const request = this.#acquireOrRenew(attempt.signal);
       const timeout = sleep(this.#options.clock, limitMs, attempt.signal).then(() => {
         if (signal.aborted) return false;
-        throw new ApiError('Timeout', `Lease ${this.#name}: the request timed out`);
+        throw new ApiError('Timeout', `The request to acquire or renew Lease ${this.#name} timed out`);
       });
       // Ignore the rejection of the promise that loses the race.
       for (const promise of [request, timeout]) promise.catch(() => undefined);

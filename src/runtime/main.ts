@@ -88,7 +88,7 @@ export async function runOperatorProcess(options: RunOperatorOptions): Promise<n
       resolveLeadership();
     },
     onStoppedLeading: () => {
-      log.error('Lost the leader lease. Exiting');
+      log.error('This operator replica lost the leader lease and is exiting');
       exitCode = 1;
       stopped.abort();
     },
@@ -123,7 +123,7 @@ export async function runOperatorProcess(options: RunOperatorOptions): Promise<n
     onError: (error) =>
       log.warn(
         errorLogFields(error),
-        'Failed to watch or restore the Secret that holds the digest key, which the operator uses to sign its objects',
+        'Failed to watch or restore the Secret that contains the signing key of the operator',
       ),
   });
   metrics.watchQueue('operator', operator.queue);

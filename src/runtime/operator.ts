@@ -93,7 +93,10 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
   const onError = (error: unknown): void => {
     // An Event cannot be recorded in a terminating namespace, and it would be deleted anyway.
     if (watching.signal.aborted || isNamespaceTerminatingError(error)) return;
-    log.warn(errorLogFields(error), 'Failed to watch objects or to record an Event. Continuing');
+    log.warn(
+      errorLogFields(error),
+      'Failed to watch Kubernetes objects or to record an Event. The operator keeps running',
+    );
   };
   const reportTransition =
     options.onTransition ??
@@ -149,7 +152,7 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
       onTerminating: (name) => {
         log.info(
           { namespace: name, reason: 'NamespaceTerminating' },
-          `Namespace/${name} is being deleted. The operator creates no more objects in it`,
+          `Namespace/${name} is being deleted. The operator no longer creates objects in that namespace`,
         );
         for (const { declaration, type } of kinds)
           for (const cr of caches.inNamespace(type, name)) queue.add(reconcileKey(declaration.kind, cr));

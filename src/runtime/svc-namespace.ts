@@ -12,8 +12,8 @@ export async function warnIfSvcNamespaceExists(client: KubeClient, log: Logger):
   const found = await client.get(Builtin.Namespace, { name: 'svc' }).catch(() => undefined);
   if (found === undefined) return;
   log.warn(
-    'A namespace named svc exists. DNS names such as mariadb.a.svc resolve to that namespace first, so any user who can ' +
-      'create Services and Pods in it can intercept the passwords of every control plane. Delete the namespace, or restrict ' +
+    'A namespace named svc exists, which is a security risk. Cluster DNS looks up names of the form SERVICE.NAMESPACE.svc in that namespace first. Any user who can ' +
+      'create Services and Pods there can therefore intercept the passwords of every control plane. Delete the namespace, or restrict ' +
       'access to it. To inspect it, run: kubectl get all,rolebindings -n svc',
   );
 }

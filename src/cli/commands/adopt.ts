@@ -22,7 +22,7 @@ export const adoptCommand: CommandDefinition<{ yes: boolean }> = {
   name: 'adopt',
   summary: 'Let a custom resource adopt existing Secrets, volumes and other objects',
   description:
-    'Resolve a NameConflict. This conflict occurs when a Kubernetes object, such as a Secret, already exists under a name that the operator needs, and the operator cannot verify that it created the object. The command lists the conflicting objects and lets the custom resource adopt them with their data. Objects that are created later are not adopted.\n\n' +
+    'Let a custom resource adopt existing Kubernetes objects, such as restored Secrets, with their data. Use this command if the custom resource reports NameConflict. That reason means that an object has a name that the operator needs, but the operator cannot verify that it created the object. The command lists the conflicting objects and adopts only the listed ones.\n\n' +
     'Requires permission to list and patch the custom resources and the objects to adopt.',
   arguments: [resourceArgument],
   options: [yesOption],
@@ -40,7 +40,7 @@ async function adopt(entry: ResourceEntry, { cli, client }: CommandContext, isCo
   cli.print(formatConflictTable(conflicts, cli.clock.now()));
   const adoptable = conflicts.filter((object) => getControllerName(object) === undefined);
   if (adoptable.length === 0) {
-    const message = `The listed objects cannot be adopted, because another controller owns them. Delete the objects, or recreate ${kind}/${name} with a different name.`;
+    const message = `The objects that conflict with ${kind}/${name} cannot be adopted, because another controller owns them. Delete those objects, or recreate ${kind}/${name} with a different name.`;
     throw new CommandError(message, ExitCode.incomplete);
   }
   await requireConfirmation(

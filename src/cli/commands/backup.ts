@@ -45,7 +45,8 @@ export const backupCommand: CommandDefinition<{ file?: string }> = {
 
 async function backup(context: CommandContext, { file }: { file?: string }): Promise<number> {
   const { cli, client, kubectlFlags } = context;
-  if (file === undefined && cli.isTerminal) throw new UsageError('Specify an output file, such as --file cloud.sql.');
+  if (file === undefined && cli.isTerminal)
+    throw new UsageError('Specify a file for the SQL dump, such as --file cloud.sql.');
   const { all } = await loadResources(context, 'file');
   const { cr, kind, summary } = selectResourceOfKind(context, all, 'MariaDB');
   const { namespace, name } = summary;
@@ -64,15 +65,15 @@ async function backup(context: CommandContext, { file }: { file?: string }): Pro
   const saved = file === undefined ? cli.download(args).then(findDumpProblem) : saveToFile(cli, args, file);
   const problem = await saved.catch((error: Error) => error.message);
   if (problem !== undefined) {
-    const result = file === undefined ? 'Discard the output' : `${file} is unchanged. Fix the cause`;
-    const message = `The backup failed (${problem}). ${result} and run the command again.`;
+    const outputNote = file === undefined ? 'Discard the incomplete output.' : `The file ${file} was not changed.`;
+    const message = `The backup failed (${problem}). ${outputNote} Fix the cause and run the command again.`;
     throw new CommandError(message, ExitCode.incomplete);
   }
   await client.mergePatch(kind.type, refOf(cr), { metadata: { annotations: { [Annotation.backedUpAt]: backupTime } } });
   cli.printError(
     sanitizeForTerminal(
       `Backed up all databases of MariaDB/${name} as of ${backupTime}.\n` +
-        `The dump does not contain encryption keys. Also back up the Secrets in namespace ${namespace}. See docs/operate/backup.md.\n`,
+        `The dump does not contain encryption keys, so also back up the Secrets in namespace ${namespace}, which store those keys. See docs/operate/backup.md.\n`,
     ),
   );
   return ExitCode.success;

@@ -23,7 +23,7 @@ export const cloudsYamlCommand: CommandDefinition<{ internal?: true }> = {
   arguments: [
     new Argument(
       '[resource...]',
-      'OpenStackControlPlane or Keystone resource that identifies the cloud, as KIND/NAME. You can omit this argument if the namespace contains exactly one Keystone resource.',
+      'Cloud to connect to. Specify its OpenStackControlPlane or Keystone resource as KIND/NAME. You can omit this argument if the namespace contains exactly one Keystone resource.',
     ),
   ],
   options: [
@@ -72,7 +72,7 @@ async function printCloudsYaml(context: CommandContext, isInternal: boolean): Pr
   if (needsCaBundle)
     cli.printError(
       sanitizeForTerminal(
-        `This clouds.yaml needs a CA certificate file. To create that file, run: kubectl get -n ${namespace} keystone/${name} -o jsonpath='{.status.certificate.caBundle}' >${cloud}.crt\n`,
+        `The generated clouds.yaml refers to a CA certificate file. To create that file, run: kubectl get -n ${namespace} keystone/${name} -o jsonpath='{.status.certificate.caBundle}' >${cloud}.crt\n`,
       ),
     );
   if (publicUrl === undefined)

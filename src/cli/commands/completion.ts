@@ -25,7 +25,7 @@ export function addCompletionCommands(program: Command, cli: CliEnvironment): vo
     .command('completion')
     .summary('Print the shell completion script')
     .description(
-      'Print the script that kubectl runs to complete the arguments of this plugin. The script works in any shell in which kubectl completion is enabled.',
+      'Print the script that provides tab completion for kubectl openstack. The script works in any shell in which kubectl completion is enabled.',
     )
     .addHelpText('after', installationHelp)
     .action(() => cli.print(completionScript));

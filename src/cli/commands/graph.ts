@@ -16,7 +16,8 @@ export const graphCommand: CommandDefinition<{ output: 'mermaid' | 'svg' | 'json
   async run(context, { output }) {
     const { summary, cr } = (await loadResource(context, 'file')).entry;
     const geometry = context.cli.diagrams.get(summary.kind);
-    if (geometry === undefined) throw new CommandError(`This plugin has no diagram for the kind ${summary.kind}.`);
+    if (geometry === undefined)
+      throw new CommandError(`This plugin has no state machine diagram for the kind ${summary.kind}.`);
     const overlay = { ...buildResourceOverlay(geometry, summary, [], getTransitionHistory(cr)), isStandalone: true };
     const renderers = {
       mermaid: () => renderMermaid(geometry, [summary.state]),

@@ -18,7 +18,7 @@ export const historyCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json
     outputOption('text', 'wide', 'json'),
     new Option(
       '--since <duration>',
-      'List only the transitions and outages within this period before now, such as 30m or 2d',
+      'List only the state transitions and outages that are newer than a duration, such as 30m or 2d',
     ).argParser(parseDurationMs),
   ],
   examples: { 'Show what happened overnight': 'history -n openstack --since 12h' },

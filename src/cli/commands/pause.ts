@@ -14,7 +14,7 @@ export const pauseCommand: CommandDefinition = {
     const { entry } = await loadResource(context, 'text');
     await annotateResource(context, entry, { [Annotation.paused]: 'true' });
     context.cli.print(
-      `${resourceDisplayName(entry)} paused. The operator does not change the Kubernetes objects of this custom resource until you run kubectl openstack resume.\n`,
+      `${resourceDisplayName(entry)} is now paused. The operator does not change the Kubernetes objects of this custom resource until you run kubectl openstack resume.\n`,
     );
     return ExitCode.success;
   },

@@ -9,16 +9,18 @@ export const retryCommand: CommandDefinition = {
     'Retry the failed Jobs of a custom resource immediately, without waiting for the back-off delay.' +
     '\n\nRequires permission to list and patch the custom resources.',
   arguments: [resourceArgument],
-  examples: { 'Retry after you fix the cause of a failure': 'retry -n openstack nova/cloud-nova' },
+  examples: { 'Retry a failed Nova Job after you fix the cause': 'retry -n openstack nova/cloud-nova' },
   async run(context) {
     const { entry } = await loadResource(context, 'text');
     const { kind, namespace, name, ready, paused } = entry.summary;
     if (paused) {
       const resume = `kubectl openstack resume -n ${namespace} ${kind.toLowerCase()}/${name}`;
-      throw new CommandError(`${resourceDisplayName(entry)} is paused. Resume it first: ${resume}`);
+      throw new CommandError(
+        `${resourceDisplayName(entry)} is paused, so its Jobs cannot be retried. To resume it, run: ${resume}`,
+      );
     }
     if (ready === 'True') {
-      context.cli.print(`${resourceDisplayName(entry)} is Ready. There is nothing to retry.\n`);
+      context.cli.print(`${resourceDisplayName(entry)} is Ready, so it has no failed Jobs to retry.\n`);
       return ExitCode.success;
     }
     await annotateResource(context, entry, { [Annotation.retry]: new Date(context.cli.clock.now()).toISOString() });

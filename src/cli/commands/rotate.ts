@@ -12,7 +12,7 @@ export const rotateCommand: CommandDefinition<{ force?: true }> = {
   name: 'rotate',
   summary: 'Rotate a password, key or certificate',
   description:
-    'Request the rotation of a credential. The operator generates a new value and restarts the Pods that use it. ' +
+    'Request the rotation of a credential. The operator generates a new value and restarts the Pods that use the credential. ' +
     'To list the credentials that you can rotate, omit the credential argument.\n\n' +
     'Requires permission to list and patch the custom resources.',
   arguments: [
@@ -20,7 +20,7 @@ export const rotateCommand: CommandDefinition<{ force?: true }> = {
       '<resource>',
       'Custom resource that owns the credential, such as keystone/cloud-keystone. You can omit the kind if the name is unique.',
     ),
-    new Argument('[credential]', 'Name of the credential, such as db-password'),
+    new Argument('[credential]', 'Name of the credential to rotate, such as db-password'),
   ],
   options: [
     new Option(
@@ -29,7 +29,7 @@ export const rotateCommand: CommandDefinition<{ force?: true }> = {
     ),
   ],
   examples: {
-    'List the credentials of Keystone': 'rotate -n openstack keystone/cloud-keystone',
+    'List the Keystone credentials that you can rotate': 'rotate -n openstack keystone/cloud-keystone',
     'Rotate the database password of Keystone': 'rotate -n openstack keystone/cloud-keystone db-password',
   },
   async run(context, { force }) {

@@ -12,9 +12,9 @@ export const supportBundleCommand: CommandDefinition = {
   name: 'support-bundle',
   summary: 'Print a support bundle for a bug report',
   description:
-    'Print the custom resources, workloads, Events and Pod logs of a namespace, and the logs of the operator. Tokens and the values of the ' +
+    'Print the custom resources, workloads, Events and Pod logs of a namespace, and the logs of the operator. Authentication tokens and the values of the ' +
     "namespace's Secrets are redacted.\n\n" +
-    'Requires read access to the namespace. This includes its Secrets, because the command must know which values to redact.',
+    'Requires read access to the namespace, including its Secrets. The command reads the Secrets to find the values to redact.',
   examples: { 'Save a support bundle': 'support-bundle -n openstack > bundle.txt' },
   run: printBundle,
 };
@@ -53,7 +53,7 @@ async function printBundle({ cli, client, namespace = '', kubectlFlags, capture 
     if (hasRestarted(pod)) await printKubectl(...logs, '--previous');
   }
   cli.printError(
-    `Review the bundle before you share it. Only tokens and the values of Secrets in namespace ${namespace} are redacted.\n`,
+    `Review the support bundle for sensitive data before you share it. Only authentication tokens and the values of Secrets in namespace ${namespace} are redacted.\n`,
   );
   return ExitCode.success;
 }

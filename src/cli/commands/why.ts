@@ -25,7 +25,7 @@ export const whyCommand: CommandDefinition<{ output: 'text' | 'json' }> = {
   options: [allNamespacesOption, outputOption('text', 'json')],
   examples: {
     'Find the root cause of an outage': 'why -n openstack',
-    'Show which reconciliation steps of one custom resource are complete': 'why -n openstack keystone/cloud-keystone',
+    'Show the progress of one custom resource and what it is waiting for': 'why -n openstack keystone/cloud-keystone',
   },
   async run(context, { output }) {
     const { cli, client, args } = context;

@@ -8,7 +8,7 @@ export const availabilityField = z
   .enum(['Single', 'HA'])
   .optional()
   .describe(
-    'Whether the service is tuned for high availability. HA raises the CPU request of the API Pods and shortens timeouts, so that the service quickly fails over when a database or RabbitMQ cluster member stops responding. Single keeps the standard settings. If omitted, the service is tuned for high availability when its dependencies, such as MariaDB, run as clusters.',
+    'Whether the service is tuned for high availability. The value HA raises the CPU request of the API Pods. It also shortens timeouts, so that the service fails over quickly when a MariaDB or RabbitMQ member stops responding. The value Single keeps the standard settings. If omitted, the HA settings apply when dependencies such as MariaDB run as clusters.',
   );
 
 /** Maps each dependency to the boolean spec field that makes it run as a cluster. */

@@ -69,7 +69,7 @@ export const imageField = patternStringField(
 )
   .optional()
   .describe(
-    "Container image to run. The image must be on the operator's list of allowed images. Defaults to the Kolla image for the selected OpenStack release, pulled from the registry that the operator's --image-prefix flag specifies.",
+    "Container image to run. The image must match the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.",
   );
 
 /** Rejects tolerations that the API server would later reject in a Pod. */
@@ -125,7 +125,7 @@ export const schedulingFields = {
       }),
     })
     .describe(
-      'Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to the DaemonSets on compute and network nodes.',
+      'Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to DaemonSet Pods, such as nova-compute and ovn-controller.',
     ),
   tolerations: z
     .array(
@@ -169,7 +169,7 @@ export const schedulingFields = {
   topologyKey: labelKey
     .optional()
     .describe(
-      'Node label that identifies a failure domain, such as topology.kubernetes.io/zone. Replicas are spread across these domains as well as across nodes.',
+      'Node label that identifies a failure domain, such as topology.kubernetes.io/zone. Replicas are spread across failure domains as well as across nodes.',
     ),
 };
 
@@ -201,7 +201,7 @@ export const spreadField = z
   .enum(['Required', 'Preferred'])
   .optional()
   .describe(
-    'Pod anti-affinity between the Pods of this cluster. Required schedules each Pod on a different node. Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.',
+    'Whether the replicas must run on different nodes (Pod anti-affinity). The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.',
   );
 
 export const deletionPolicyField = z

@@ -56,7 +56,7 @@ export const certificateOptionsField = z
       .enum(apiCertificateKeyTypes)
       .optional()
       .describe(
-        "Algorithm and size of the certificate's private key. Defaults to ECDSA-P256. If issuerRef is set, the cert-manager default is used instead.",
+        "Algorithm and size of the certificate's private key. Defaults to ECDSA-P256, or to the cert-manager default if tls.issuerRef is set.",
       ),
   })
   .meta(

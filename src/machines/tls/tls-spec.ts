@@ -25,7 +25,7 @@ export const issuerRefField = z
 export const caSecretNameField = objectNameField('a Secret in this namespace')
   .optional()
   .describe(
-    'Name of a Secret with the CA certificate and key (`tls.crt`, `tls.key`) that the operator uses to sign the API certificates. If issuerRef is also set, cert-manager signs the certificates instead, and the operator reads only `ca.crt` from this Secret. Set both fields if your issuer does not publish its CA certificate.',
+    'Name of a Secret with the CA certificate and key (`tls.crt`, `tls.key`) that the operator uses to sign the API certificates. If issuerRef is also set, cert-manager signs the certificates, and this Secret needs only the CA certificate of the issuer, in `ca.crt`. Use that combination if the issuer does not add `ca.crt` to the Secrets that it issues.',
   );
 
 const pemBundleField = patternStringField(
@@ -44,7 +44,7 @@ export const apiTlsField = z
       'PEM-encoded CA certificates that this service and its clients trust. A new API certificate is used only if one of these CAs signed it. If omitted, the CA that signed the API certificate is trusted.',
     ),
     nextCABundle: pemBundleField.describe(
-      'Additional PEM-encoded CA certificates for this service to trust during a CA rotation. This field holds a new CA until all other services also trust that CA.',
+      'Additional PEM-encoded CA certificates for this service to trust during a CA rotation. Add the new CA here first. After all services trust the new CA, move it to tls.caBundle so that API certificates signed by it can be used.',
     ),
     mode: z
       .enum(tlsModes)

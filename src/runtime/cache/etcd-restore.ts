@@ -48,8 +48,8 @@ export class EtcdRestoreDetector {
   get problem(): string | undefined {
     if (this.#reason === undefined) return undefined;
     const detail = this.#isServerCacheStale
-      ? 'The API server still serves cached objects from before the restore. Restart every kube-apiserver'
-      : 'The operator is relisting all objects';
+      ? 'The API server still serves objects that it cached before etcd was restored. Restart every kube-apiserver'
+      : 'The operator is reloading all Kubernetes objects from the API server';
     return `etcd was restored to an earlier state (${this.#reason}). ${detail}`;
   }
 

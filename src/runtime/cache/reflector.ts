@@ -248,9 +248,10 @@ export class Reflector<T extends KubeObject = KubeObject> {
         this.#applyEvent(event);
       }
       if (watchdog.hasTimedOut()) {
+        const idleSeconds = IDLE_LIMIT_MS / 1000;
         throw new ApiError(
           'Network',
-          `watch ${qualifiedResourceName(this.type)}: no data received for ${IDLE_LIMIT_MS / 1000} s`,
+          `the watch on ${qualifiedResourceName(this.type)} received no data for ${idleSeconds} seconds`,
         );
       }
       if (!signal.aborted) this.#recordActivity();

@@ -30,7 +30,9 @@ export function apiErrorFromStatus(
   const seconds = status.details?.retryAfterSeconds ?? Number(retryAfter ?? Number.NaN);
   const causes = (status.details?.causes ?? []).map(({ field, message, reason }) => ({
     field: field ?? '',
-    message: subject.isSecret ? 'details are omitted because the object is a Secret' : (message ?? ''),
+    message: subject.isSecret
+      ? 'the error details are omitted because they could reveal the contents of a Secret'
+      : (message ?? ''),
     // The reason is an enum value, so it cannot reveal Secret data.
     ...(reason === undefined ? {} : { reason }),
   }));

@@ -20,6 +20,9 @@ export function withWriteFence(client: KubeClient, canWrite: () => boolean): Kub
 
   function requireWriteAccess(): KubeClient {
     if (canWrite()) return client;
-    throw new ApiError('Forbidden', 'The write was blocked because this operator replica is not the leader');
+    throw new ApiError(
+      'Forbidden',
+      'This operator replica did not send a write request to the API server, because it is not the leader',
+    );
   }
 }

@@ -147,11 +147,11 @@ function dedupeKeyFor(action: Action): string | undefined {
 
 function eventFor(action: Action): PlannedAction['event'] {
   if (action.verb === 'create' && action.isRecreation === true) {
-    const message = `${action.type.kind}/${action.object.metadata.name} was deleted and has been recreated`;
+    const message = `${action.type.kind}/${action.object.metadata.name} was deleted, so the operator recreated it`;
     return { type: 'Normal', reason: 'Repaired', message };
   }
   if (action.verb === 'generate' && action.isRecreation) {
-    const message = `Secret/${action.object.metadata.name} was deleted and has been regenerated with new values`;
+    const message = `Secret/${action.object.metadata.name} was deleted, so the operator recreated it with newly generated values`;
     return { type: 'Warning', reason: 'SecretRegenerated', message };
   }
   if (action.verb === 'create' || action.verb === 'generate' || action.verb === 'reclaim') return undefined;

@@ -100,7 +100,7 @@ export class PodLogRedactor {
       const change = changes.find(({ at }) => runs.every((run) => mayHaveReadOldValue(at, run)));
       return change === undefined
         ? text
-        : `the log is omitted because it may contain a previous value of Secret/${change.name}, which the operator cannot redact. Use kubectl logs to read it`;
+        : `the Pod log is omitted because it may contain a previous value of Secret/${change.name}, which the operator cannot redact. Use kubectl logs to read the log`;
     };
     return pods.map((pod) => (containerMessages(pod).length === 0 ? pod : replaceMessages(pod, redactMessage)));
   }
@@ -163,9 +163,9 @@ function mayHaveReadOldValue(time: number, { image, podCreatedAt = '', startedAt
 }
 
 const disallowedImageMessage =
-  'the log is omitted because the Pod runs an image that is not in --allowed-images. Use kubectl logs to read it';
+  'the Pod log is omitted because the --allowed-images flag of the operator does not allow the image of the Pod. Use kubectl logs to read the log';
 const secretsTooLargeMessage =
-  "the log is omitted because the Pod's Secrets are too large for the operator to redact their values from the log. Use kubectl logs to read it";
+  "the Pod log is omitted because the Pod's Secrets are too large for the operator to redact their values. Use kubectl logs to read the log";
 
 /** Returns the messages that a status would quote. They come from at most one failed Pod per component. */
 function quotedMessages(pods: readonly CachedPod[]): ContainerMessage[] {

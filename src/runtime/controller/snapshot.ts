@@ -193,7 +193,7 @@ function isComponent({ managedResources }: KindDefinition, name: string): boolea
 }
 
 function invalidSignatureEvent(kind: KindDefinition, cr: KubeObject): EventSpec {
-  const message = `The checkpoint annotation on Secret/${managedResourceName(cr.metadata, kind.plan.checkpointSecret ?? '')} is ignored because it has no valid signature from this operator. The annotation records completed Jobs, and the signature proves that the operator wrote it`;
+  const message = `The operator ignores the list of completed Jobs in the checkpoint annotation of Secret/${managedResourceName(cr.metadata, kind.plan.checkpointSecret ?? '')}. The annotation has no valid signature, so the operator cannot verify that it wrote the list`;
   return { type: 'Warning', reason: 'RecordSignatureInvalid', message };
 }
 
@@ -309,7 +309,7 @@ export function findParentRef(kinds: readonly KindDefinition[], cr: KubeObject) 
 function specSizeError({ unreadBytes }: Partial<OversizedObject>): string | undefined {
   if (unreadBytes === undefined) return undefined;
   const [sizeKiB, limitKiB] = [unreadBytes, maxSpecBytes].map((bytes) => Math.ceil(bytes / 1024));
-  return `The spec is too large (${sizeKiB} KiB, but the limit is ${limitKiB} KiB). Remove options from extraConfig`;
+  return `The spec is too large (${sizeKiB} KiB, but the limit is ${limitKiB} KiB). Reduce its size, for example by removing entries from extraConfig`;
 }
 
 /**

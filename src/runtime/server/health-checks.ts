@@ -25,7 +25,9 @@ export function cacheSyncCheck(reflectors: () => readonly WatchState[]): HealthC
     const unserved = reflectors().filter(({ isServed, type }) => !isServed && type.isOptional !== true);
     if (unserved.length > 0) return `CRDs are not installed: ${resourceNames(unserved)}. Run ${installCrdsCommand}`;
     const unsynced = reflectors().filter((reflector) => !reflector.isSynced);
-    return unsynced.length === 0 ? undefined : `caches are not synced yet: ${resourceNames(unsynced)}`;
+    return unsynced.length === 0
+      ? undefined
+      : `the operator has not finished loading these resource types into its cache: ${resourceNames(unsynced)}`;
   };
 }
 
@@ -37,7 +39,8 @@ export function leaseRenewalCheck(elector: { sinceRenewalMs(): number | undefine
   return () => {
     const since = elector.sinceRenewalMs();
     if (since === undefined || since <= limitMs) return undefined;
-    return `this replica is the leader, but last renewed its lease ${Math.round(since / 1_000)} s ago`;
+    const seconds = Math.round(since / 1_000);
+    return `this operator replica is the leader, but it has not renewed its Lease for ${seconds} seconds`;
   };
 }
 

@@ -37,7 +37,7 @@ export function createMetrics(options: { readonly clock: Clock }) {
       gauge(
         registers,
         'leader_election_master_status',
-        'Whether this replica is the leader (1) or a standby (0).',
+        'Whether this operator replica is the leader (1) or a standby (0).',
         ['name'],
         collect,
       );
@@ -142,7 +142,7 @@ function queueMetrics(registers: Registers, clock: Clock) {
   const retries = counter(
     registers,
     'workqueue_retries_total',
-    'Total number of items requeued after a failure.',
+    'Total number of items that were added to the work queue again after a failure.',
     name,
   );
   const queueDuration = histogram(
@@ -156,12 +156,12 @@ function queueMetrics(registers: Registers, clock: Clock) {
   queueGauge('workqueue_depth', 'Number of items waiting in the work queue.', (queue) => queue.length);
   queueGauge(
     'workqueue_unfinished_work_seconds',
-    'Total time spent so far on the items in progress, in seconds.',
+    'Total time that workers have spent on the work queue items that are still being processed, in seconds.',
     (queue) => secondsOfWork(queue).reduce((sum, seconds) => sum + seconds, 0),
   );
   queueGauge(
     'workqueue_longest_running_processor_seconds',
-    'Time spent so far on the oldest item in progress, in seconds.',
+    'Time that a worker has spent on the oldest work queue item that is still being processed, in seconds.',
     (queue) => Math.max(0, ...secondsOfWork(queue)),
   );
   return {

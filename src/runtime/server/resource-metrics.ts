@@ -40,7 +40,7 @@ export const resourceMetricDefinitions = {
     labelNames: resourceLabels,
   },
   openstack_operator_node_unreachable: {
-    help: 'One series for each unreachable compute or network node of a custom resource. The value is always 1.',
+    help: 'Identifies the unreachable compute or network nodes of a custom resource. Each unreachable node has one series with the value 1.',
     labelNames: [...resourceLabels, 'node'],
   },
 } as const;

@@ -41,7 +41,7 @@ export function formatRetainedObjectsTable(
 }
 
 export const retainedObjectsHint =
-  '\nIf you recreate a deleted custom resource with the same kind and name, it reuses its retained objects.\nTo delete the objects permanently, run: kubectl openstack retained --delete KIND/NAME\n';
+  '\nIf you recreate a deleted custom resource with the same kind and name, the operator reuses the retained Secrets and volumes.\nTo delete them permanently instead, run: kubectl openstack retained --delete KIND/NAME\n';
 
 /** Formats the warning that lists the volumes and keys that will be permanently deleted. */
 export function formatDataLossWarning(toDelete: readonly RetainedObject[]): string {
@@ -51,11 +51,11 @@ export function formatDataLossWarning(toDelete: readonly RetainedObject[]): stri
     );
   const [claims, secrets] = [describeKind('PersistentVolumeClaim'), describeKind('Secret')];
   const lines = [
-    ...(claims.length === 0 ? [] : [`Warning: This deletes all data on the volumes ${claims.join(', ')}.`]),
+    ...(claims.length === 0 ? [] : [`Warning: This command deletes all data on these volumes: ${claims.join(', ')}.`]),
     ...(secrets.length === 0
       ? []
       : [
-          `Warning: This deletes the passwords and keys in ${secrets.join(', ')}. Data that is encrypted with these keys becomes unreadable, even in backups.`,
+          `Warning: This command deletes the passwords and keys in these Secrets: ${secrets.join(', ')}. Data that is encrypted with these keys becomes unreadable, even in backups.`,
         ]),
   ];
   return sanitizeForTerminal(lines.map((line) => `${line}\n`).join(''));

@@ -43,7 +43,7 @@ export const retainedCommand: CommandDefinition<Flags> = {
   arguments: [
     new Argument(
       '[owner...]',
-      'Deleted custom resources whose retained Secrets and volumes you want to list or delete, such as glance/cloud-glance. If you use --delete, you must specify at least one.',
+      'KIND/NAME of a deleted custom resource, such as glance/cloud-glance. The command selects only the Secrets and volumes that this custom resource left behind. This argument is required with --delete.',
     ),
   ],
   options: [

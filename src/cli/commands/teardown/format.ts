@@ -16,6 +16,7 @@ export function formatTeardownPlan(
   ownerless: readonly KubeObject[] | undefined,
   namespace: string | undefined,
 ): string {
+  const serviceData = 'databases and Keystone catalog entries (if any)';
   const rows = groups.flatMap(({ members }) =>
     members.map((entry, index) => {
       const { kind, name, namespace: resourceNamespace } = entry.summary;
@@ -25,15 +26,15 @@ export function formatTeardownPlan(
         `${index === 0 ? '' : '  '}${kind}/${name}`,
         getDeletionPolicy(entry),
         ...(getDeletionPolicy(entry) === 'Delete'
-          ? [['workloads, any databases and catalog entries', ...dataObjects].join(', '), 'none']
-          : ['workloads', dataObjects.length === 0 ? 'any databases and catalog entries' : dataObjects.join(', ')]),
+          ? [['workloads', serviceData, ...dataObjects].join(', '), 'none']
+          : ['workloads', dataObjects.length === 0 ? serviceData : dataObjects.join(', ')]),
       ];
     }),
   );
   const header = [...(namespace === undefined ? ['NAMESPACE'] : []), 'RESOURCE', 'POLICY', 'DELETED', 'RETAINED'];
   const permissionNote =
     ownerless === undefined
-      ? 'This table omits Secrets and PersistentVolumeClaims, because you do not have permission to list them.\n'
+      ? 'The list of objects to delete and retain omits Secrets and PersistentVolumeClaims, because you do not have permission to list them.\n'
       : '';
   return `${formatTable([header, ...rows])}${formatDatabaseLossWarning(groups.flatMap(({ members }) => members))}${permissionNote}`;
 }
@@ -51,8 +52,8 @@ function formatDatabaseLossWarning(entries: readonly ResourceEntry[]): string {
         entry.summary.namespace === namespace &&
         listDependencyRefs(entry).some((dependency) => dependency.kind === 'MariaDB' && dependency.name === name),
     );
-    const names = dependents.map(({ summary }) => `${summary.kind}/${summary.name}`).join(', ');
-    const warning = `Warning: MariaDB/${name} in namespace ${namespace} has deletionPolicy: Delete, so the databases of ${names} are also deleted.\n`;
+    const dependentNames = dependents.map(({ summary }) => `${summary.kind}/${summary.name}`).join(', ');
+    const warning = `Warning: MariaDB/${name} in namespace ${namespace} has deletionPolicy: Delete, so deleting it also deletes the databases of these services: ${dependentNames}.\n`;
     return dependents.length === 0 ? [] : [sanitizeForTerminal(warning)];
   });
   return lines.join('');
@@ -65,12 +66,12 @@ export function formatBlockedDeletion({ summary, cr }: ResourceEntry): string {
   const isDeletionObserved = summary.state.startsWith('Deleting');
   const reason =
     deletionTimestamp === undefined
-      ? 'Other custom resources depend on this one and must be deleted first.'
+      ? 'This custom resource cannot be deleted until the custom resources that depend on it are deleted.'
       : foreignFinalizers.length > 0 && !finalizers.includes(FINALIZER)
-        ? `The finalizer ${foreignFinalizers.join(', ')} blocks the deletion. Another controller must remove this finalizer.`
+        ? `The finalizer ${foreignFinalizers.join(', ')} blocks the deletion. This finalizer belongs to another controller, which must remove it.`
         : isDeletionObserved
           ? getStatusMessage(summary)
-          : `The operator has not observed the deletion. Check that the operator is running: kubectl get pods -n ${getOperatorNamespace(cr)}`;
+          : `The operator has not started to delete this custom resource. To check that the operator is running, run: kubectl get pods -n ${getOperatorNamespace(cr)}`;
   return sanitizeForTerminal(
     `${healthGlyphs[summary.health]} ${summary.kind}/${summary.name} still exists. ${reason}\n`,
   );
@@ -82,7 +83,7 @@ export function formatRetainedAfterTeardown(
   namespace: string | undefined,
 ): string {
   if (retained === undefined)
-    return 'Could not check for retained Secrets and PersistentVolumeClaims: permission denied.\n';
+    return 'Could not check whether any Secrets or PersistentVolumeClaims were retained, because you do not have permission to list them.\n';
   if (retained.length === 0) return 'No operator-managed objects remain.\n';
   const rows = retained.map((object) => [
     ...(namespace === undefined ? [object.metadata.namespace ?? ''] : []),
@@ -104,10 +105,10 @@ export function formatUninstallInstructions(remainingResources: readonly string[
     return `Do not uninstall the operator or its CRDs. These custom resources still need the operator: ${listed}${more}.\n`;
   }
   return (
-    'You can now uninstall the operator and its CRDs. In a checkout of the installed version, run:\n' +
+    'You can now uninstall the operator and its CRDs. In a Git checkout of the installed operator version, run:\n' +
     '  helm uninstall openstack-operator -n openstack-operator    # without Helm: kubectl delete -k config/\n' +
     '  kubectl delete -k crds/\n' +
-    'Keep Namespace/openstack-operator if you plan to reuse retained Secrets or volumes. That namespace contains the key that the operator needs to recognize them.\n'
+    'Do not delete the namespace openstack-operator if you plan to reuse retained Secrets or volumes. It contains the signing key with which the operator verifies that it created those objects.\n'
   );
 }
 

@@ -25,14 +25,15 @@ interface Flags {
 
 export const teardownCommand: CommandDefinition<Flags> = {
   name: 'teardown',
-  summary: 'Delete all OpenStack resources in dependency order',
+  summary: 'Delete all OpenStack custom resources in dependency order',
   description:
     'Delete all OpenStack custom resources in dependency order. The command first shows which data will be deleted and which will be retained, and prompts for confirmation. The operator and the CRDs are not deleted. You can interrupt the command and run it again. To delete a single custom resource, use kubectl delete.\n\n' +
     'Requires permission to list and delete the custom resources.',
   options: [allNamespacesOption, yesOption, timeoutOption],
   examples: {
     'Delete the OpenStack custom resources in one namespace': 'teardown -n openstack',
-    'Prepare to uninstall the operator': 'teardown --all-namespaces',
+    'Delete the OpenStack custom resources in all namespaces before you uninstall the operator':
+      'teardown --all-namespaces',
   },
   run: tearDown,
 };

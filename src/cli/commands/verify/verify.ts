@@ -41,7 +41,7 @@ export const verifyCommand: CommandDefinition<Flags> = {
   arguments: [
     new Argument(
       '[resource...]',
-      'OpenStackControlPlane or Keystone resource that identifies the cloud, as KIND/NAME. You can omit this argument if the namespace contains exactly one Keystone resource.',
+      'Cloud to connect to. Specify its OpenStackControlPlane or Keystone resource as KIND/NAME. You can omit this argument if the namespace contains exactly one Keystone resource.',
     ),
   ],
   options: [outputOption('text', 'json'), timeoutOption],
@@ -134,12 +134,12 @@ function describeFailedStep({ step }: StepResult, all: readonly ResourceEntry[],
   const service = listServices(all).find(({ catalogType }) => catalogType === catalogTypeByStep[step]);
   return service === undefined
     ? ''
-    : `To read the log of the failed service, run: kubectl logs -n ${namespace} -l app.kubernetes.io/name=${service.name} --prefix --tail=50\n`;
+    : `To read the log of the OpenStack service that failed the smoke test, run: kubectl logs -n ${namespace} -l app.kubernetes.io/name=${service.name} --prefix --tail=50\n`;
 }
 
 function describeEarlyExit({ metadata: { namespace, name } }: KubeObject, log: string): string {
   const lastLine = sanitizeForTerminal(log.trim().split('\n').at(-1) ?? '') || '<none>';
-  return `Error: The Job exited before it reported all results. Last log line: ${lastLine}\nTo read the full log, run: kubectl logs -n ${namespace} job/${name}\n`;
+  return `Error: The smoke test Job exited before it reported all results. Last log line: ${lastLine}\nTo read the full log, run: kubectl logs -n ${namespace} job/${name}\n`;
 }
 
 function listServices(entries: readonly ResourceEntry[]) {
@@ -149,7 +149,7 @@ function listServices(entries: readonly ResourceEntry[]) {
 /** Prints and returns the reason why the Job cannot start, if there is one. */
 async function reportStartBlocker({ cli, client }: CommandContext, job: KubeObject): Promise<string | undefined> {
   const blocker = await findStartBlocker(client, job);
-  if (blocker !== undefined) cli.printError(`The Job cannot start yet: ${sanitizeForTerminal(blocker)}\n`);
+  if (blocker !== undefined) cli.printError(`The smoke test Job cannot start yet: ${sanitizeForTerminal(blocker)}\n`);
   return blocker;
 }
 

@@ -6,16 +6,22 @@ export const MAX_LISTED_NODES = 64;
 /** The field `status.nodes` of each kind that runs Pods on labeled nodes. The metrics are derived from it. */
 export const nodesStatusSchema = z
   .object({
-    ready: z.int().describe('Number of compute or network nodes of this custom resource that are reachable and ready.'),
+    ready: z
+      .int()
+      .describe('Number of reachable compute or network nodes on which the Pods of this custom resource are ready.'),
     total: z
       .int()
-      .describe('Total number of compute or network nodes of this custom resource, including unreachable nodes.'),
+      .describe(
+        'Total number of compute or network nodes that are labeled to run Pods of this custom resource, including unreachable nodes.',
+      ),
     unreachable: z
       .array(z.string().max(253))
       .max(MAX_LISTED_NODES)
       .optional()
       .describe(`Names of the unreachable nodes. The list contains at most ${MAX_LISTED_NODES} names.`),
   })
-  .describe('Readiness of the compute or network nodes that a node label assigns to this custom resource.');
+  .describe(
+    'Readiness of the compute or network nodes that run Pods of this custom resource. Node labels select these nodes.',
+  );
 
 export type NodesStatus = z.output<typeof nodesStatusSchema>;

@@ -167,7 +167,7 @@ export function getComponentStatus<Spec>(
 export const componentStatusSchema = z.object({
   kind: z.string().max(64).describe("Kind of the component's custom resource, such as Keystone."),
   name: z.string().max(64).describe("Name of the component's custom resource."),
-  ready: z.boolean().describe('Whether the component is Ready with its latest spec.'),
+  ready: z.boolean().describe('Whether the component has applied its latest spec and is Ready.'),
   state: z
     .string()
     .max(64)

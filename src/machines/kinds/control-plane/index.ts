@@ -36,7 +36,7 @@ const statusSchema = z.object({
     .enum(['Infrastructure', 'Identity', 'CoreServices', 'Ready'])
     .optional()
     .describe(
-      'Progress of the initial deployment: Infrastructure (databases and messaging), Identity (Keystone), CoreServices (the other services), then Ready. The phase stays Ready even if a component fails later. To check current health, use the Ready condition.',
+      'Progress of the initial deployment. The phases, in order, are Infrastructure (databases and messaging), Identity (Keystone), CoreServices (the other services) and Ready. The phase stays Ready even if a component fails later. To check current health, use the Ready condition.',
     ),
   publicEndpoint: z.string().max(300).optional().describe('URL of the Keystone API for clients outside the cluster.'),
   release: z

@@ -116,7 +116,7 @@ export function publicEndpointsSchema(services: readonly OpenStackService[]) {
         .optional()
         .meta({ maxProperties: apiNames.length + 1 })
         .describe(
-          'Hostnames for individual APIs, keyed by API name, such as keystone. These hostnames take precedence over the hostnames that are derived from the `domains` field.',
+          'Hostnames for individual APIs, keyed by API name, such as keystone. An API that is listed here uses this hostname instead of a subdomain of endpoints.public.domains.',
         ),
       scheme: z
         .enum(['https', 'http'])
@@ -136,7 +136,7 @@ export function publicEndpointsSchema(services: readonly OpenStackService[]) {
         .boolean()
         .optional()
         .describe(
-          'Whether to expose the noVNC proxy, which provides instance consoles in the browser. The proxy uses the subdomain novnc. To choose a different hostname, set hosts.novnc. Defaults to false.',
+          'Whether to expose the noVNC proxy, which provides instance consoles in the browser. The hostname of the proxy is novnc.DOMAIN, where DOMAIN comes from endpoints.public.domains. To choose a different hostname, set endpoints.public.hosts.novnc. Defaults to false.',
         ),
       gateway: gateway
         .optional()

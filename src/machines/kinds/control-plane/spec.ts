@@ -61,7 +61,7 @@ const cloudFields = (services: readonly OpenStackService[]) => ({
     .enum(['Single', 'HA'])
     .optional()
     .describe(
-      `Whether the control plane is highly available. By default, Single runs 1 replica of each component. HA runs ${describeHaReplicas(services)}. You cannot change HA back to Single. Defaults to Single.`,
+      `Whether the control plane is highly available. The value Single runs 1 replica of each component. HA runs ${describeHaReplicas(services)}. These replica counts are defaults. You cannot change the value from HA to Single. Defaults to Single.`,
     ),
   storageBackend: z
     .enum(['pvc', 'ceph', 'lvm'])
@@ -121,7 +121,7 @@ function withoutDefault(field: z.ZodType, description: string | undefined): z.Zo
 }
 
 const optionalServiceDeletionPolicy =
-  'Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If omitted, they are kept when you remove this section, and spec.deletionPolicy applies when you delete the control plane.';
+  'Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane spec keeps its data, and deleting the whole control plane follows spec.deletionPolicy.';
 
 const ovnReplicasDescription =
   'Number of members of this OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.';
@@ -132,7 +132,7 @@ const describeFieldsWithoutDefault = (services: readonly OpenStackService[]) => 
     'Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.',
   release:
     'OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.',
-  replicas: `Number of Pods for this component. If spec.availability is HA, the default is 3 for ${joinWithAnd(['MariaDB', 'RabbitMQ', ...kindsWithHaReplicas(services, 3)])}, and 2 for ${joinWithAnd(kindsWithHaReplicas(services, 2))}. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.`,
+  replicas: `Number of Pods for this component. If spec.availability is HA, the default is 3 for ${joinWithAnd(['MariaDB', 'RabbitMQ', ...kindsWithHaReplicas(services, 3)])}, and 2 for ${joinWithAnd(kindsWithHaReplicas(services, 2))}. Otherwise, if this field is omitted, the component starts with 1 Pod, and you can scale its custom resource directly, for example with kubectl scale.`,
   northboundDBReplicas: ovnReplicasDescription,
   southboundDBReplicas: ovnReplicasDescription,
   northdReplicas:

@@ -93,7 +93,7 @@ export const mariadb = defineKind(
         .max(128)
         .optional()
         .describe(
-          'Most recent value of the openstack.k8s.io/accept-data annotation that the operator processed. An administrator sets this annotation to confirm replaced or restored data.',
+          'Most recent value of the openstack.k8s.io/accept-data annotation that the operator processed. After the database volume is replaced or restored, an administrator sets this annotation to confirm that the services may use the data on it.',
         ),
     }),
     rules: clusterableServerRules('galeraEnabled', 'a Galera cluster'),

@@ -18,7 +18,7 @@ export const novaFields = {
     .enum(['kvm', 'qemu', 'fake'])
     .default('kvm')
     .describe(
-      "Virtualization type for instances. kvm uses hardware virtualization, and qemu uses software emulation. fake uses Nova's fake driver, which runs no virtual machines and is intended for testing. Defaults to kvm.",
+      "Virtualization type for instances. The value kvm uses hardware virtualization, and qemu uses software emulation. The value fake uses Nova's fake driver, which runs no virtual machines and is intended for testing. Defaults to kvm.",
     ),
   cellName: patternStringField(
     32,

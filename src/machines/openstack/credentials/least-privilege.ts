@@ -5,7 +5,7 @@ export const leastPrivilegeField = z
   .boolean()
   .optional()
   .describe(
-    'Whether services authenticate to Keystone with application credentials and to RabbitMQ with dedicated users. These credentials can be rotated without downtime. If false, services use their Keystone password and the RabbitMQ administrator account. Defaults to false.',
+    'Whether each OpenStack service uses restricted credentials, which can be rotated without downtime. If true, each service uses a Keystone application credential and its own RabbitMQ user. If false, services use their Keystone password and the RabbitMQ administrator account. Defaults to false.',
   );
 
 export interface LeastPrivilegeSpec {
