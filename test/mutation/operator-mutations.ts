@@ -125,7 +125,7 @@ export const operatorMutations: readonly Mutation[] = [
   {
     id: 'keystone-without-database',
     description: 'keystone.conf has no [database] section.',
-    edits: [{ code: 'database: $SECTION($$$),', after: "token: { provider: 'fernet'" }],
+    edits: [{ after: "token: { provider: 'fernet'", replacement: 'database: {}, ' }],
   },
   {
     id: 'catalog-entries-duplicated',
