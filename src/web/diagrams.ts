@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { KindDefinition } from '../machines/engine/kind.ts';
@@ -18,6 +19,8 @@ export function loadDiagrams(kinds: readonly KindDefinition[], directory: string
 
 /** The transitions of one state machine that the model-based tests cover. The tests write this to `coverage.json`. */
 export interface TransitionCoverage {
+  /** The result of `hashTransitions` for the state machine that was tested. */
+  readonly transitionsHash: string;
   /** Hash of the state machine that was tested. */
   readonly hash: string;
   readonly arrows: number;
@@ -27,13 +30,28 @@ export interface TransitionCoverage {
   readonly restored: readonly string[];
 }
 
-/** Loads coverage by kind name. Entries recorded for a different version of the state machine are dropped. */
+/** Returns a hash of the states and guards that the transitions connect. Managed resources do not affect it. */
+export function hashTransitions({ edges }: { edges: readonly Record<'from' | 'to' | 'label', string>[] }): string {
+  const lines = edges.map(({ from, to, label }) => `${from}>${to} ${label}`).toSorted();
+  return createHash('sha256').update(lines.join('\n')).digest('hex').slice(0, 12);
+}
+
+/**
+ * Loads coverage by kind name. A kind without a current entry gets the entry of a state machine with the same
+ * transitions, if one exists. A new standard service therefore needs no new recording.
+ */
 export function loadTransitionCoverage(
   diagrams: ReadonlyMap<string, DiagramLayout>,
   directory: string,
 ): ReadonlyMap<string, TransitionCoverage> {
   const all = JSON.parse(readFileSync(join(directory, 'coverage.json'), 'utf8')) as Record<string, TransitionCoverage>;
-  return new Map(Object.entries(all).filter(([kind, { hash }]) => diagrams.get(kind)?.hash === hash));
+  const entries = [...diagrams].flatMap(([kind, diagram]) => {
+    const entry =
+      Object.values(all).find(({ hash }) => hash === diagram.hash) ??
+      Object.values(all).find(({ transitionsHash }) => transitionsHash === hashTransitions(diagram));
+    return entry === undefined ? [] : [[kind, entry] as const];
+  });
+  return new Map(entries);
 }
 
 /**

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { kinds } from '../../src/machines/index.ts';
 import { buildStateMachineGraph } from '../../src/web/diagram/graph.ts';
-import { findDiagramDirectory, type TransitionCoverage } from '../../src/web/diagrams.ts';
+import { findDiagramDirectory, hashTransitions, type TransitionCoverage } from '../../src/web/diagrams.ts';
 import { clusteredSpecByKind } from '../support/clustered-specs.ts';
 import { startRealCluster } from '../support/real-cluster.ts';
 import { openSandboxCluster } from './cluster.ts';
@@ -69,8 +69,13 @@ for (const kind of selected) {
   if (values.verbose) printList('unsupported fault', report.unsupportedFaults);
   printList('NOT COVERED', report.coverageErrors);
   printList('FAILED', report.failures);
-  const { hash } = buildStateMachineGraph(kind);
-  coverage[report.kind] = { hash, arrows: report.transitions, ...report.coverage };
+  const graph = buildStateMachineGraph(kind);
+  coverage[report.kind] = {
+    hash: graph.hash,
+    transitionsHash: hashTransitions(graph),
+    arrows: report.transitions,
+    ...report.coverage,
+  };
   passed += report.paths - report.failures.length;
   failed += report.failures.length + report.coverageErrors.length;
 }
