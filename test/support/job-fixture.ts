@@ -13,7 +13,7 @@ export const syncJobFixture = jobResource<JobFixtureSpec>({
   inputs: (scope) => ({ image: scope.cr.spec.image, password: scope.digest('password') }),
   container: (scope) => ({ name: 'sync', image: scope.cr.spec.image, user: 42425, command: ['sync'], mounts: [] }),
   checkpointOnSuccess: () => ({ release: '2025.1' }),
-  output: { description: 'a word', pattern: /^[a-z]+$/ },
+  output: { missingMessage: 'the Job did not report a word', pattern: /^[a-z]+$/ },
 });
 
 export type JobFixtureOverrides = Parameters<typeof createRenderContext<JobFixtureSpec>>[0];

@@ -55,7 +55,7 @@ export function configSecret<Spec>(options: {
       const message = `Secret/${name} contains the configuration files`;
       const drift = isSameInputValue(recordedDigest, liveDigest)
         ? {}
-        : { hiddenDrift: 'another client modified the configuration files' };
+        : { hiddenDrift: `the configuration files in Secret/${name} were edited outside the operator` };
       const additions = {
         descriptions: extraEntries.map(([key]) => `the key '${key}' was added`),
         fields: extraEntries.map(([key]) => `data.${key}`),

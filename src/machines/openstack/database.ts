@@ -120,7 +120,7 @@ export function verifyDatabaseDataID<Spec>(scope: RenderContext<Spec>): string |
  */
 export function describeExistingDatabase<Spec>(scope: RenderContext<Spec>): string | undefined {
   if (Object.keys(scope.checkpoint.jobs).length > 0)
-    return 'the existing database depends on the original contents of the Secret';
+    return 'the existing database may contain data that only the original keys can decrypt';
   const consumers = [
     [Builtin.Job, 'db-sync'],
     [Builtin.Job, 'bootstrap'],
@@ -130,7 +130,7 @@ export function describeExistingDatabase<Spec>(scope: RenderContext<Spec>): stri
     const name = managedResourceName(scope, suffix);
     // An object that this resource does not own has not used the key.
     if (ownedObjectExists(scope, { id: suffix, type, retain: false, name })) {
-      return `${type.kind}/${name} has already used the Secret`;
+      return `${type.kind}/${name} may already have encrypted data with the original keys`;
     }
   }
   return undefined;

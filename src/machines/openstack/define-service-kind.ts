@@ -150,7 +150,9 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
   const { workload = 'api', port, hasLongTransfers, wsgi } = options.api;
   const name = kind.toLowerCase();
   if (name.length > MAX_SERVICE_NAME_LENGTH)
-    throw new Error(`${kind}: the kind of a service must have at most ${MAX_SERVICE_NAME_LENGTH} characters`);
+    throw new Error(
+      `Invalid kind definition in the operator's source code: the kind name '${kind}' must have at most ${MAX_SERVICE_NAME_LENGTH} characters`,
+    );
   const url = (scope: RenderContext<BaseServiceSpec>) => ownServiceUrl(scope, workload, port) + (catalog.path ?? '');
   const entry = { name, type: catalog.type, roles: catalog.roles ?? ['service'], url };
   const isKeystoneClient = catalog.type !== identityCatalogType;

@@ -111,7 +111,10 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
 ): TypedService<Fields, Status> {
   const options = definition as unknown as Options;
   const [mainFile, ...otherFiles] = Object.keys(options.config).map(fileNameOf);
-  if (mainFile === undefined) throw new Error(`${options.kind}: config must contain at least one file`);
+  if (mainFile === undefined)
+    throw new Error(
+      `Invalid kind definition in the operator's source code: the 'config' option of ${options.kind} must list at least one configuration file`,
+    );
   const migration = schemaMigration(options);
   const files = (scope: Scope) => renderConfigFiles(scope, options);
   const workloads = [...apiResources(options, files), ...workerDeployments(options, files)];

@@ -54,7 +54,7 @@ export function imageTagRequiredRules(base: string): readonly CelValidationRule[
   return [
     {
       rule: `!has(self.image) || !self.image.matches('(^|/)${base}(:[^/@]*)?@')`,
-      message: `image must use a tag instead of a digest, because the operator derives the names of related images from the ${base} image`,
+      message: `image must use a tag instead of a digest, because the operator pulls several images with the same tag, and a digest identifies only the ${base} image`,
     },
   ];
 }

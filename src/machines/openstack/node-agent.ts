@@ -57,7 +57,7 @@ export function nodeAgentsStep<Spec, DependencyName extends string = never>(
 ): ReconcileStep<Spec, DependencyName> {
   return {
     description:
-      'The DaemonSet Pods of this component run on the nodes that are labeled for it. This step is skipped if privileged Pods are not allowed.',
+      'The node agents (DaemonSet Pods) run on the labeled network nodes. They are not deployed if privileged Pods are not allowed.',
     order: 'sticky',
     ...(dependencies.length === 0 ? {} : { dependsOn: dependencies }),
     resources: agents,

@@ -80,7 +80,7 @@ function liveObject<Spec>(scope: RenderContext<Spec>, resource: ManagedResource<
 /** Withholds the update, and reports the state of the blocking workload as the cause. */
 function waitingFor(blocker: Observation, { action: _, ...observation }: Observation, name: string): Observation {
   const { reason, involvedObject, stalled = false, warning = false } = blocker;
-  const message = `${name} keeps its current image, because another workload must finish its upgrade first: ${blocker.message}`;
+  const message = `${name} keeps its current image until the workloads before it in the upgrade order are rolled out. Waiting for: ${blocker.message}`;
   return {
     ...observation,
     health: 'progressing',

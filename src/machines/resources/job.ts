@@ -57,8 +57,9 @@ interface JobOptions<Spec> {
   readonly checkpointOnSuccess?: (scope: RenderContext<Spec>) => CheckpointPatch;
   /**
    * The expected termination message of a successful run. A run with any other message counts as failed and is retried.
+   * `missingMessage` is the cause that is reported for such a run.
    */
-  readonly output?: { readonly description: string; readonly pattern: RegExp };
+  readonly output?: { readonly missingMessage: string; readonly pattern: RegExp };
   /** A managed resource of the same step that must complete before this Job starts. */
   readonly after?: ManagedResource<Spec>;
   /** The name of a lock. Of the Jobs of a custom resource that share a lock, only one runs at a time. */
@@ -309,7 +310,7 @@ function checkMissingOutput<Spec>(job: JobState<Spec>, live: CachedJob): Observa
   const notObservedMessage = `Job/${involvedObject.name} has completed, but the operator has not observed the result of its Pod yet`;
   if (!isPodExitObserved && scope.now < waitUntil)
     return { ...waitingObservation(involvedObject, notObservedMessage, 'PodNotSeen'), requeueAt: waitUntil };
-  const message = `the container exited successfully, but its termination message does not contain ${options.output?.description}`;
+  const message = `the container exited successfully, but its termination message is invalid: ${options.output?.missingMessage}`;
   return observeFailedJob(scope, live, { ...complete, reason: 'JobResultMissing', message }, pods, involvedObject);
 }
 

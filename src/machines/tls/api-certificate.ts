@@ -132,7 +132,7 @@ function watchedSecret(
       health: 'ready',
       completed: true,
       ...unneeded,
-      message: 'The operator reads this Secret but does not manage it',
+      message: `The operator reads certificates from Secret/${name}, but never modifies that Secret`,
       involvedObject: { kind, name },
     }),
   };

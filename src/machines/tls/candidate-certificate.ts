@@ -131,7 +131,7 @@ function candidateFromCertManager(scope: RenderContext<TlsSpec>, dnsNames: reado
     const actualNames = chain[0]?.dnsNames ?? [];
     const missingNames = dnsNames.filter((dnsName) => !actualNames.includes(dnsName));
     if (missingNames.length > 0)
-      return `the certificate is valid for ${actualNames.join(', ') || 'no DNS name'}, but not for ${missingNames.join(', ')}`;
+      return `the certificate lacks the required DNS names ${missingNames.join(', ')}. Its DNS names are: ${actualNames.join(', ') || 'none'}`;
     if (trusted.some(({ pem }) => pem === chain.at(-1)?.pem)) return validateCAChain(chain.slice(1));
     const issuer = chain.at(-1)?.issuer;
     return caSecretName === name

@@ -45,7 +45,7 @@ export function publicEndpointResources(apis: readonly PublicApi[]): readonly Ma
       type: method.type,
       desired: () => {
         throw new Error(
-          `${method.id} represents a group of Kubernetes objects, so it cannot be rendered as a single object`,
+          `Bug in the operator's source code: desired() must not be called for the exposure method '${method.id}', which creates several Kubernetes objects instead of one`,
         );
       },
     }),

@@ -39,7 +39,9 @@ function sortTopologically(
   const next = services.find((service) => !services.some((other) => other !== service && mustPrecede(other, service)));
   if (next === undefined) {
     const kinds = services.map(({ type }) => type.kind).join(', ');
-    throw new Error(`the services ${kinds} cannot be sorted, because their dependency order contains a cycle`);
+    throw new Error(
+      `Invalid kind definition in the operator's source code: the dependencies among the services ${kinds} form a cycle`,
+    );
   }
   return [next, ...sortTopologically(services.toSpliced(services.indexOf(next), 1), mustPrecede)];
 }

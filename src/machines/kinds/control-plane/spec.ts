@@ -61,7 +61,7 @@ const cloudFields = (services: readonly OpenStackService[]) => ({
     .enum(['Single', 'HA'])
     .optional()
     .describe(
-      `Whether the control plane is highly available. The value Single runs 1 replica of each component. HA runs ${describeHaReplicas(services)}. These replica counts are defaults. You cannot change the value from HA to Single. Defaults to Single.`,
+      `Whether the control plane is highly available. The value Single runs 1 replica of each component. ${describeHaReplicas(services)} These replica counts are defaults. You cannot change the value from HA to Single. Defaults to Single.`,
     ),
   storageBackend: z
     .enum(['pvc', 'ceph', 'lvm'])
@@ -132,7 +132,7 @@ const describeFieldsWithoutDefault = (services: readonly OpenStackService[]) => 
     'Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.',
   release:
     'OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.',
-  replicas: `Number of Pods for this component. If spec.availability is HA, the default is 3 for ${joinWithAnd(['MariaDB', 'RabbitMQ', ...kindsWithHaReplicas(services, 3)])}, and 2 for ${joinWithAnd(kindsWithHaReplicas(services, 2))}. Otherwise, if this field is omitted, the component starts with 1 Pod, and you can scale its custom resource directly, for example with kubectl scale.`,
+  replicas: `Number of Pods for this component. If spec.availability is HA, the default is 3 for ${joinWithAnd(['MariaDB', 'RabbitMQ', ...kindsWithHaReplicas(services, 3)])}, and 2 for ${joinWithAnd(kindsWithHaReplicas(services, 2))}. If spec.availability is Single, the default is 1, and you can use kubectl scale on the component's own custom resource as long as this field is omitted.`,
   northboundDBReplicas: ovnReplicasDescription,
   southboundDBReplicas: ovnReplicasDescription,
   northdReplicas:
@@ -142,7 +142,7 @@ const describeFieldsWithoutDefault = (services: readonly OpenStackService[]) => 
 function describeHaReplicas(services: readonly OpenStackService[]): string {
   const three = joinWithAnd(['MariaDB', 'RabbitMQ', 'the OVN databases', ...kindsWithHaReplicas(services, 3)]);
   const one = joinWithAnd([...kindsWithHaReplicas(services, 1), 'Memcached']);
-  return `3 replicas of ${three}, 2 replicas of ${joinWithAnd(kindsWithHaReplicas(services, 2))}, and 1 replica of ${one}`;
+  return `If spec.availability is HA, the control plane runs 3 replicas of ${three}, 2 replicas of ${joinWithAnd(kindsWithHaReplicas(services, 2))}, and 1 replica of ${one}.`;
 }
 
 function kindsWithHaReplicas(services: readonly OpenStackService[], replicas: number): string[] {

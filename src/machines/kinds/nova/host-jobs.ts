@@ -164,7 +164,10 @@ function deregistrationJob<Spec>(
         ...(retry === undefined ? {} : { retry }),
       };
     },
-    output: { description: 'the list of compute services that could not be deleted', pattern: jobOutputPatterns.hosts },
+    output: {
+      missingMessage: 'the deregistration Job did not report whether it deleted the compute services from Nova',
+      pattern: jobOutputPatterns.hosts,
+    },
     container: (scope) => deregistrationContainer(scope, options, removedHosts(scope)),
   });
   const observeJob = (scope: RenderContext<Spec>): Observation => {

@@ -84,7 +84,10 @@ const cellSetupJob: ManagedResource<Spec> = jobResource<Spec>({
     const database = verifyDatabaseDataID(scope);
     return typeof database === 'string' ? { database, cell: scope.cr.spec.cellName } : database;
   },
-  output: { description: 'the UUID of the Nova cell', pattern: jobOutputPatterns.uuid },
+  output: {
+    missingMessage: 'the cell-setup Job did not report the UUID of the Nova cell',
+    pattern: jobOutputPatterns.uuid,
+  },
   container: (scope) => novaManageContainer(scope, 'cell-setup', 'create_cell.sh', { CELL: scope.cr.spec.cellName }),
 });
 

@@ -70,11 +70,12 @@ export const novaValidationRules: readonly CelValidationRule[] = [
   {
     rule: "self.virtType == 'fake' || !has(self.computeReplicas)",
     message:
-      'computeReplicas must not be set unless virtType is fake. Remove computeReplicas, and label the compute nodes instead',
+      'computeReplicas must not be set unless virtType is fake. Remove computeReplicas. With a real hypervisor, nova-compute runs on each node that has the label openstack.k8s.io/compute=NAMESPACE.NOVA_NAME',
   },
   {
     rule: "self.virtType != 'fake' || !has(self.nodeRollout)",
-    message: 'nodeRollout must not be set when virtType is fake, because no Pods run on labeled nodes',
+    message:
+      'nodeRollout must not be set when virtType is fake, because nodeRollout applies to DaemonSets, and simulated compute hosts do not run as a DaemonSet',
   },
   {
     rule: "self.ephemeralStorage == 'local'",

@@ -110,7 +110,7 @@ export const rabbitmq = defineKind(
               const claim = scope.lookup.get(Builtin.PersistentVolumeClaim, { namespace: scope.namespace, name });
               return claim === undefined
                 ? undefined
-                : `the RabbitMQ data on PersistentVolumeClaim/${name} was initialized with the credentials from that Secret`;
+                : `the RabbitMQ data on PersistentVolumeClaim/${name} was initialized with the original credentials`;
             },
             rotate: { target: 'password', restarts: 'dependents', keys: ['password'] },
           }),
