@@ -244,7 +244,7 @@ export function fakeViewWithMemcacheds(count: number): OperatorView {
     const state = states[index % 7 === 0 ? 1 + (index % 2) : 0] ?? 'Ready';
     const isReady = state === 'Ready';
     const message = isReady
-      ? 'All steps are complete and healthy'
+      ? 'All components are up to date and healthy'
       : `Deployment/cache-${index}: 0 of 1 replicas available`;
     return {
       apiVersion: `${API_GROUP}/${API_VERSION}`,

@@ -132,7 +132,7 @@ function planRecreation(kind: KindDefinition, scope: RenderContext<unknown>): De
   const owned = isForeground
     ? []
     : listRecreatableObjects(kind, scope).filter(({ object }) => getControllerRef(object) !== undefined);
-  const message = `${explanation} and keeps its data. To remove ${scope.kind}/${scope.name} permanently, change the spec of the control plane that owns it, or delete the control plane`;
+  const message = `${scope.kind}/${scope.name} was deleted, but ${parent?.kind}/${parent?.name} still needs it and recreates it with its existing data. To remove it permanently, change the spec of the control plane that owns it, or delete the control plane`;
   return {
     steps: skipRemovalSteps(
       owned.length === 0 ? createStepStatus('done', explanation) : createStepStatus('working', explanation),
@@ -198,7 +198,7 @@ function planCrdDeletion(
           involvedObject: { kind: first.object.kind, name: first.object.metadata.name },
         };
   const message =
-    `${explanation}. Deleting the CRD deletes every ${scope.kind} custom resource. The workloads and data of this custom resource are kept. ` +
+    `Kubernetes is deleting ${scope.kind}/${scope.name} because its CRD (${name}) is being deleted. Its workloads and data are kept. ` +
     'To manage them again, reapply the CRD and then the custom resource';
   return {
     steps: skipRemovalSteps(stopped, explanation),
@@ -324,7 +324,7 @@ function removalStatus(remaining: readonly OwnedObject[], stoppedOrRemoved: stri
   const stalled = remaining.find(hasStalledDeletion);
   const first = stalled ?? remaining[0];
   if (first === undefined)
-    return createStepStatus('done', `All objects that the deletion affects have been ${stoppedOrRemoved}`);
+    return createStepStatus('done', `No objects of this custom resource remain to be ${stoppedOrRemoved}`);
   const involvedObject = { kind: first.object.kind, name: first.object.metadata.name };
   const waitingFor = first.object.status?.waitingFor;
   const detail = first.type.group === API_GROUP && typeof waitingFor === 'string' ? `: ${waitingFor}` : '';

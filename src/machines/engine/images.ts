@@ -105,7 +105,7 @@ export function imageRewriteHint(
   const mirrorPrefix = rewrittenImage.slice(0, prefixEnd);
   return prefixEnd > 0
     ? `If a policy redirects images to a registry mirror, start the operator with --image-prefix ${mirrorPrefix} so that it uses the mirror directly`
-    : `To accept the image that the other client sets, set spec.image to ${rewrittenImage}`;
+    : `If a policy or controller replaces the image on purpose, set spec.image to the replacement, ${rewrittenImage}`;
 }
 
 /** Returns the images of all containers and init containers in an object's Pod template. */

@@ -172,21 +172,26 @@ export function defineKind<
   const ids = managedResources.map((managed) => managed.id);
   const duplicateId = ids.find((id, index) => ids.indexOf(id) !== index);
   if (duplicateId !== undefined)
-    throw new Error(`${declaration.kind} declares two managed resources with the ID '${duplicateId}'`);
+    throw new Error(
+      `Invalid kind definition in the operator's source code: ${declaration.kind} declares two objects with the ID '${duplicateId}'`,
+    );
   if (plan.checkpointSecret !== undefined && !ids.includes(plan.checkpointSecret)) {
     throw new Error(
-      `${declaration.kind}: checkpointSecret must be the ID of a managed resource, but is '${plan.checkpointSecret}'`,
+      `Invalid kind definition in the operator's source code: ${declaration.kind} sets checkpointSecret to '${plan.checkpointSecret}', but declares no object with that ID`,
     );
   }
   if (plan.scaleTarget !== undefined && !ids.includes(plan.scaleTarget)) {
     throw new Error(
-      `${declaration.kind}: scaleTarget must be the ID of a managed resource, but is '${plan.scaleTarget}'`,
+      `Invalid kind definition in the operator's source code: ${declaration.kind} sets scaleTarget to '${plan.scaleTarget}', but declares no object with that ID`,
     );
   }
   const names = Object.keys(plan.steps);
   for (const [name, { order }] of Object.entries<ReconcileStep<z.output<S>, DependencyName>>(plan.steps)) {
     const isEarlier = typeof order !== 'object' || names.slice(0, names.indexOf(name)).includes(order.after);
-    if (!isEarlier) throw new Error(`${declaration.kind}: order.after of step ${name} must name an earlier step`);
+    if (!isEarlier)
+      throw new Error(
+        `Invalid kind definition in the operator's source code: in ${declaration.kind}, steps.${name}.order.after must name a step that is declared before ${name}`,
+      );
   }
   const kind: KindDefinition<z.output<S>> = {
     declaration,

@@ -234,11 +234,13 @@ export function createRenderContext(
     dependency: (dependencyName) => {
       const dependency = kind.plan.dependencies?.[dependencyName];
       if (dependency === undefined)
-        throw new Error(`${kind.declaration.kind} does not declare the dependency '${dependencyName}'`);
+        throw new Error(
+          `Invalid kind definition in the operator's source code: ${kind.declaration.kind} uses the dependency '${dependencyName}' without declaring it`,
+        );
       const name = dependency.ref(cr.spec);
       if (name === undefined)
         throw new Error(
-          `${kind.declaration.kind}/${cr.metadata.name} has no reference for the optional dependency '${dependencyName}'`,
+          `Bug in the operator: it tried to use the optional dependency '${dependencyName}', which is not set in the spec of ${kind.declaration.kind}/${cr.metadata.name}`,
         );
       return { kind: dependency.kind, name, object: snapshot.getCustomResource(dependency.kind, name) };
     },

@@ -215,13 +215,13 @@ export function unownedObjectMessage(live: KubeObject, desired: KubeObject): str
   const consentAnnotation = `${Annotation.allowAdoptionBy}: ${desired.metadata.annotations?.[Annotation.owner] ?? ''}`;
   const advice =
     `To let the operator manage ${objectName}, run kubectl openstack adopt. ` +
-    `The command annotates this custom resource with ${adoptAnnotation} and ${objectName} with ${consentAnnotation}. ` +
+    `The command adds one annotation to this custom resource (${adoptAnnotation}) and one to the object (${consentAnnotation}). ` +
     'If you do not want to adopt the object, delete it, or use a different name for this custom resource';
   const signature = live.metadata.annotations?.[Annotation.signature];
   if (signature === undefined || isSignedForOtherObject(live, desired)) {
     return `${objectName} already exists and has no valid ownership signature (the annotation that proves that the operator created it for this custom resource). ${advice}`;
   }
-  return `${objectName} already exists, but its ownership signature (an annotation) was signed with a different key than this operator uses. Either another operator installation created the object, or the Secret with this operator's signing key (the digest key) was lost. ${advice}`;
+  return `${objectName} already exists, but the operator cannot verify that it created the object, because the object's signature annotation was signed with a different key. Either another installation of the operator created the object, or the Secret with this operator's signing key was lost. ${advice}`;
 }
 
 /** Returns the `apiVersion`, `kind` and `metadata` of a managed resource. The caller adds the spec. */

@@ -39,7 +39,7 @@ export function willBeRecreated(
 export function transferOwnershipToParent(cr: KubeObject, type: ResourceType, object: KubeObject): Action {
   const { apiVersion = '', kind = '', name = '', uid = '' } = getControllerRef(cr) ?? {};
   const others = ownersExcept(object, [cr.metadata.uid, uid]);
-  const why = `ownership transferred to ${kind}/${name} while ${cr.kind}/${cr.metadata.name} is recreated`;
+  const why = `making ${kind}/${name} the temporary owner of the object, so that the object is not garbage collected while ${cr.kind}/${cr.metadata.name} is recreated`;
   return setOwners(type, object, [...others, { apiVersion, kind, name, uid }], why);
 }
 

@@ -10,7 +10,7 @@ const annotationFormats: readonly (readonly [name: keyof typeof Annotation, patt
   [
     'acceptData',
     /^[^=:]{1,64}=(restored|empty)(:\S{1,32})?$/,
-    'Set the annotation to "ID=restored" if you restored the data, or to "ID=empty" to accept an empty volume. Replace ID with the ID of the volume, which is shown in status.dataID or in the DataReplaced or VolumeReplaced message',
+    'Set the annotation to "<volume ID>=restored" if you restored the data, or to "<volume ID>=empty" to accept an empty volume. Copy the volume ID from the status condition whose reason is DataReplaced or VolumeReplaced',
   ],
   [
     'discardClusterData',
@@ -60,12 +60,12 @@ function validateRotationRequest(
   const targets = listRotationTargets(kind);
   if (targets.includes(request.split('=')[0] ?? '') && !hasMultipleRotationTargets(request)) return undefined;
   const problem = hasMultipleRotationTargets(request)
-    ? `'${request}' requests more than one rotation`
+    ? `the value '${request}' names several credentials, and you can rotate only one at a time`
     : `'${request}' does not name a credential of this custom resource`;
-  const validValues = targets.map((name) => `${name}=<new value>`).join(', ');
+  const validValues = targets.map((name) => `${name}=<request ID>`).join(', ');
   const advice =
     targets.length === 0
       ? `${kind.type.kind} resources have no credentials to rotate. Annotate the custom resource that owns the password`
-      : `Set the annotation to one of ${validValues}. The text after "=" only identifies the request and is not the new credential`;
+      : `Set the annotation to one of ${validValues}. As the request ID, use any text that you have not used before, such as the current date. The operator generates the new credential itself`;
   return `The annotation ${Annotation.rotate} is ignored because ${problem}. ${advice}`;
 }

@@ -40,21 +40,30 @@ export function rotationPendingCondition(
   const dependents = managed.rotationRestarts === 'dependents' ? snapshot.dependents() : [];
   const paused = [cr, ...dependents].find(({ metadata }) => metadata.annotations?.[Annotation.paused] === 'true');
   const credential = cr.metadata.annotations?.[Annotation.rotate]?.split('=')[0];
-  const condition = (reason: string, cause: string, trigger: string): ConditionInput => ({
+  const condition = (reason: string, cause: string, nextStep: string): ConditionInput => ({
     type: ROTATION_PENDING,
     status: 'True',
     reason,
-    message: `The rotation of ${credential} is postponed until ${trigger}, because the operator must be able to restart every Pod that uses this credential. Blocked by: ${cause}`,
+    message: `The rotation of ${credential} is postponed, because the operator must be able to restart every Pod that uses this credential. ${nextStep}. Blocked by: ${cause}`,
     ...(dependents.length === 0 ? {} : { requeueAt: snapshot.now + DEPENDENT_POLL_MS }),
   });
   if (paused !== undefined)
-    return condition('Paused', `${paused.kind}/${paused.metadata.name} is paused`, 'reconciliation resumes');
+    return condition(
+      'Paused',
+      `${paused.kind}/${paused.metadata.name} is paused`,
+      'The rotation starts when you resume reconciliation',
+    );
   const blocker =
     steps.find((step) => step.progress !== 'done' || !step.healthy) ??
     dependents
       .map((object) => dependencyNotReady({ kind: object.kind, name: object.metadata.name, object }))
       .find((status) => status !== undefined);
   return (
-    blocker && condition('RolloutBlocked', blocker.message, 'the custom resources that use the credential are Ready')
+    blocker &&
+    condition(
+      'RolloutBlocked',
+      blocker.message,
+      'The rotation starts when all custom resources that use the credential are Ready',
+    )
   );
 }

@@ -123,7 +123,7 @@ function rolloutBudget({ nodeRollout }: DaemonSpec, pods: DaemonSetPods): number
 const BINDING_POLL_MS = 10_000;
 
 const NETWORK_POLICY_HINT =
-  'a NetworkPolicy may be blocking connections from the Pods on the nodes to the control plane. Check that spec.networkPolicy.nodeCIDRs includes the node addresses. On Cilium, also set policyCIDRMatchMode=nodes';
+  'a NetworkPolicy may be blocking connections from these host-network Pods to the OpenStack control plane. Check that spec.networkPolicy.nodeCIDRs includes the node addresses. On Cilium, also set policyCIDRMatchMode=nodes';
 
 /** Adds the causes and remedies that apply only to Pods on the host network of a fixed node. */
 function withNodeDiagnosis<Spec>(

@@ -248,7 +248,7 @@ function observeRecordedRun<Spec>(job: JobState<Spec>, recorded: JobInputs, live
   // Saving the inputs again refreshes digests that were computed with a previous digest key.
   if (live === undefined || !supersedesRecordedRun(job, live))
     return observeSuccess(job, live, { jobs: { [options.id]: desired } });
-  const message = `Job/${involvedObject.name} must run again, because it was started with different settings after its last successful run, which may have changed the result`;
+  const message = `Job/${involvedObject.name} must run again, because a run with different settings may have overwritten the changes of its last successful run`;
   const checkpointPatch = { jobs: { [options.id]: invalidateJobRun(recorded) } };
   return { health: 'lost', completed: false, reason: 'Superseded', message, involvedObject, checkpointPatch };
 }
@@ -387,7 +387,7 @@ function describeRunReason<Spec>({ recorded, desired }: JobState<Spec>): string 
   if (changed.length > 0) return `its inputs have changed (${changed.join(', ')})`;
   return isInvalidatedForNewData(recorded)
     ? 'the data was replaced or restored after the Job last ran'
-    : 'the Job was started again after its last successful run, which may have changed the result';
+    : 'a later run may have overwritten the changes of the last successful run';
 }
 
 function observeSuccess<Spec>(

@@ -59,7 +59,7 @@ function isLostWhileStopped<Spec>(scope: RenderContext<Spec>, options: Replicate
 }
 
 function observeLostWhileStopped<Spec>(scope: RenderContext<Spec>, volumes: ManagedResource<Spec>): Observation {
-  const message = `${scope.kind}/${scope.name} is stopped and all of its PVCs were deleted. Restore the PVCs, or increase the number of replicas and then restore a backup`;
+  const message = `${scope.kind}/${scope.name} has lost its data, because all of its PVCs were deleted while it was scaled to zero. Restore the PVCs. Alternatively, scale it up to create empty PVCs, and then restore a backup`;
   const involvedObject = { kind: 'PersistentVolumeClaim', name: volumes.name(scope) };
   return { health: 'failed', completed: true, stalled: true, reason: 'VolumeLost', message, involvedObject };
 }
@@ -76,7 +76,7 @@ export function rejectStandaloneOnClusterData<Spec>(
   // Without a checkpoint, the PVCs of the other members identify a cluster.
   const hasOtherClaims = listStatefulSetClaims(scope, options.statefulSetName(scope)).length > 1;
   if (scope.checkpoint.volumes[`${options.id}-0`] === undefined && !hasOtherClaims) return undefined;
-  const message = `${scope.kind}/${scope.name} has volumes that were written by a cluster, and a standalone server cannot use them. To enable clustering again, set spec.${clusterField}`;
+  const message = `${scope.kind}/${scope.name} cannot run as a standalone server, because its data was written while clustering was enabled. To enable clustering again, set spec.${clusterField}`;
   const involvedObject = { kind: scope.kind, name: scope.name };
   return { unknown: { stalled: true, reason: 'ClusteringRequired', message, involvedObject } };
 }

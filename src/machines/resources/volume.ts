@@ -304,7 +304,8 @@ function planClaimUpdate<Spec>(
     metadata: { uid: live.metadata.uid ?? '' },
     spec: { resources: { requests: { storage: String(size) } } },
   };
-  const why = `resizing the volume from ${requestedSize ?? 'an unknown size'} to ${size}`;
+  const oldSize = requestedSize ?? 'an unknown size';
+  const why = `resizing the volume from ${oldSize} to ${size}`;
   return { ...repair, action: { ...target, patch, why } };
 }
 
@@ -356,7 +357,7 @@ export function verifyVolumeDataID<Spec>(
   // and wait for the confirmation.
   if (isDataAccepted(accepted, uid)) {
     const restoredOrEmpty = accepted?.split(/[=:]/)[1];
-    const message = `The accept-data annotation confirmed that ${claimLabel} (${uid}) is ${restoredOrEmpty}. The operator now uses this volume`;
+    const message = `The operator now uses ${claimLabel} (${uid}), because a user marked the volume as ${restoredOrEmpty} with the annotation openstack.k8s.io/accept-data`;
     const event = { type: 'Warning', reason: 'DataAccepted', message } as const;
     return {
       ...observation,

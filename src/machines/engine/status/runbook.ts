@@ -237,7 +237,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   },
   SecretLost: {
     description:
-      'A Secret was deleted that held an encryption key or a password that existing data depends on. Restore the Secret from a backup. If you have no backup, create the Secret with the entries that the condition message lists, and then run `kubectl openstack adopt`. You can choose new passwords, because the operator updates the accounts to match. To generate a new key for Keystone credential encryption, run `openssl rand -base64 32 | tr -- +/ -_`. Data that Barbican or Keystone encrypted with a lost key cannot be recovered.',
+      'A Secret with a password or an encryption key was deleted, and the operator cannot safely regenerate it. Restore the Secret from a backup. Without a backup, any data that Barbican or Keystone encrypted with the deleted key is lost. In that case, create the Secret yourself, with new values for the entries that the condition message lists. For a Keystone encryption key, use the output of `openssl rand -base64 32 | tr -- +/ -_`. Then run `kubectl openstack adopt` so that the operator accepts your Secret and applies any new passwords.',
     commands: ['kubectl -n $NS get secrets', 'kubectl openstack adopt -n $NS $RESOURCE'],
   },
   KeyReplaced: {

@@ -207,7 +207,7 @@ function buildConditions(
           message: blocker?.message ?? 'The resource is being deleted',
         }
       : blocker === undefined
-        ? { type: 'Ready', status: 'True', reason: 'Ready', message: 'All steps are complete and healthy' }
+        ? { type: 'Ready', status: 'True', reason: 'Ready', message: 'All components are up to date and healthy' }
         : { type: 'Ready', status: 'False', reason: blocker.reason, message: blocker.message };
   const stalled: ConditionInput =
     stalledBy !== undefined
@@ -273,7 +273,12 @@ function stepCondition(kind: KindDefinition, name: string, observed: ObservedSta
     return { type: name, status: 'True', reason: 'Done', message: step.message };
   const incomplete = kind.stepNames.find((other) => observed.machineInput.steps[other]?.progress !== 'done');
   if (step.progress === 'todo' && incomplete !== undefined && incomplete !== name) {
-    return { type: name, status: 'False', reason: 'Waiting', message: `Waiting for step ${incomplete} to complete` };
+    return {
+      type: name,
+      status: 'False',
+      reason: 'Waiting',
+      message: `Waiting for the ${incomplete} condition to become True`,
+    };
   }
   return { type: name, status: 'False', reason: step.reason, message: step.message };
 }
@@ -310,7 +315,7 @@ export function buildTransitionRecords(
 function describeStepCause(step: string, status: StepStatus | undefined): string {
   if (status === undefined) return step;
   return status.progress === 'done' && !status.healthy
-    ? `Step ${step} completed earlier but is unhealthy now (${status.message})`
+    ? `The ${step} condition is no longer True (${status.message})`
     : status.message;
 }
 
