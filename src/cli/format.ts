@@ -212,12 +212,10 @@ function formatRecentChange(
   if (wasReadyUntil === undefined) return undefined;
   const leadTimeMs = changed === undefined ? Infinity : Date.parse(wasReadyUntil) - Date.parse(changed.at);
   if (changed === undefined || leadTimeMs > recentChangeWindowMs)
-    return `The spec was not changed shortly before the failure. The custom resource was Ready until ${formatTimeWithAge(wasReadyUntil, now)}.`;
-  const timing =
-    leadTimeMs < 0
-      ? `at ${formatTimeWithAge(changed.at, now)}`
-      : `${formatDuration(leadTimeMs)} before the resource became not Ready`;
-  return `${changed.type === 'spec' ? 'The spec was changed' : 'A rotation was requested'} by ${changed.by} ${timing}.`;
+    return `The custom resource stopped being Ready at ${formatTimeWithAge(wasReadyUntil, now)}. Its spec did not change in the ${recentChangeWindowMs / 60_000} minutes before that.`;
+  const change = `${changed.type === 'spec' ? 'The spec was changed' : 'A rotation was requested'} by ${changed.by}`;
+  if (leadTimeMs < 0) return `${change} at ${formatTimeWithAge(changed.at, now)}.`;
+  return `${change}. The custom resource stopped being Ready ${formatDuration(leadTimeMs)} later.`;
 }
 
 /** A change counts as a possible cause if it occurred at most this long before the resource became not Ready. */

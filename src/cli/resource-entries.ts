@@ -78,9 +78,11 @@ export function selectResourceByArgs(
     );
   if (matches.length > 1)
     throw new UsageError(`'${kindOrName}' matches several custom resources. Specify one of: ${formatNames(matches)}.`);
-  const subject = `${kind?.declaration.kind ?? 'resource'}${resourceName === '' ? '' : ` named '${resourceName}'`}`;
-  const existing = candidates.length === 0 ? '' : ` Found: ${formatNames(candidates)}.`;
-  throw new UsageError(`This namespace has no ${subject}.${existing} To select another namespace, use -n NAMESPACE.`);
+  const requestedResource = `${kind?.declaration.kind ?? 'resource'}${resourceName === '' ? '' : ` named '${resourceName}'`}`;
+  const hint = candidates.length === 0 ? '' : ` The namespace contains: ${formatNames(candidates)}.`;
+  throw new UsageError(
+    `This namespace has no ${requestedResource}. To select another namespace, use -n NAMESPACE.${hint}`,
+  );
 }
 
 /**

@@ -81,11 +81,11 @@ const checkpoint = object({
   owner: internal(string(MAX_NAME_LENGTH), 'UID of the custom resource that this record of completed work belongs to.'),
   dataID: internal(
     string(MAX_NAME_LENGTH),
-    'Identifier of the data that this custom resource keeps on a volume or in a database. If the identifier changes, the operator treats the data as replaced.',
+    'Identifier of the volume or database that stores the data of this custom resource. The operator uses the identifier to detect that the volume or database was replaced.',
   ),
   release: internal(
     string(MAX_NAME_LENGTH),
-    'OpenStack release that the operator has recorded for this custom resource.',
+    'OpenStack release that this custom resource uses. The operator keeps using this release if spec.release is omitted.',
   ),
   jobs: internal(
     map(map(string(MAX_JOB_INPUT_LENGTH))),
@@ -105,11 +105,11 @@ const checkpoint = object({
   ),
   jobOutputs: internal(
     map(string(MAX_MESSAGE_LENGTH)),
-    'Results that completed Jobs reported. This field also records which software versions have written data to each volume.',
+    'Values that the operator saves for later reconciles: the output of completed Jobs, and the software versions that have written to each volume.',
   ),
   handledRequests: internal(
     map(string(MAX_MESSAGE_LENGTH)),
-    'Requests, such as a password rotation, that users made through annotations and that the operator has processed. The last value of each annotation is stored, so that no request runs twice.',
+    'Last processed value of each annotation that requests an action, such as a password rotation. The operator stores these values so that it does not run the same request twice.',
   ),
 });
 
@@ -147,7 +147,7 @@ const machine = object({
   ),
   signature: internal(
     string(MAX_NAME_LENGTH),
-    'Cryptographic signature of the image names in status.machine.checkpoint. The operator uses the signature to detect whether another client changed those names.',
+    'Cryptographic signature that lets the operator detect tampering with the container image names in status.machine.checkpoint.',
   ),
   history: internal(
     { type: 'array', maxItems: 20, items: transition },

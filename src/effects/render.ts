@@ -53,7 +53,10 @@ async function readSecretValues(
       const observedDigest = reads[`${name}/${key}`];
       if (observedDigest !== undefined && observedDigest !== ctx.digest(value)) {
         ctx.updateCache(Builtin.Secret, secret);
-        throw new ApiError('Conflict', `The key '${key}' of Secret/${name} changed during reconciliation`);
+        throw new ApiError(
+          'Conflict',
+          `The key '${key}' of Secret/${name} changed during reconciliation. The operator retries with the new value`,
+        );
       }
       values.set(`${name}/${key}`, decodeUtf8(value, `Secret/${name}`, key));
     }

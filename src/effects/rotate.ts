@@ -19,7 +19,7 @@ export async function rotateSecret(
   if (live.metadata.uid !== action.uid) {
     throw new ApiError(
       'Conflict',
-      `Secret/${action.ref.name} was deleted and recreated while the operator was updating it`,
+      `Secret/${action.ref.name} was not updated, because it was deleted and recreated after the operator read it`,
     );
   }
   // Timestamps are compared for equality only: the stored one may come from a clock that is ahead.

@@ -44,7 +44,7 @@ export function logUnavailableCrds(log: Logger, { missing, terminating }: Unavai
     );
   if (terminating.length > 0)
     log.error(
-      `CRDs are being deleted, which also deletes all of their custom resources: ${terminating.join(', ')}. ` +
-        `The OpenStack workloads and data are kept. To let the operator manage them again, run ${installCrdsCommand}, and then reapply your custom resources`,
+      `These CRDs are being deleted: ${terminating.join(', ')}. Kubernetes also deletes their custom resources. ` +
+        `The OpenStack workloads and data are kept. To let the operator manage the workloads again, run ${installCrdsCommand}, and then reapply your custom resources`,
     );
 }

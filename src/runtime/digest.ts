@@ -34,7 +34,7 @@ export async function loadDigestFunction(
       const key = Buffer.from(secret.data?.['key'] ?? '', 'base64');
       if (key.length < 32)
         throw new Error(
-          `Secret ${namespace}/${digestKeySecretName} does not contain a signing key of at least 32 bytes. Restore the Secret from a backup, or delete the Secret to generate a new key`,
+          `Secret ${namespace}/${digestKeySecretName} does not contain a key of at least 32 bytes. The operator needs this key to recognize the objects that it created. Restore the Secret from a backup, or delete the Secret to generate a new key`,
         );
       return createDigestFunction(key);
     } catch (error) {
@@ -119,7 +119,9 @@ export async function watchAndRestoreDigestKey(options: {
     }
     original ??= live;
     if (!isDeepStrictEqual(live['data'], original['data']))
-      onWarning(`The signing key in ${secretLabel} has changed. Restart all operator replicas to use the new key`);
+      onWarning(
+        `The key in ${secretLabel} has changed. The operator uses this key to recognize the objects that it created. Restart all operator replicas to use the new key`,
+      );
   });
   const fieldSelector = `metadata.name=${digestKeySecretName}`;
   const reflector = new Reflector({ ...options, type: Builtin.Secret, fieldSelector, store });

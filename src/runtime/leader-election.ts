@@ -37,7 +37,7 @@ export class LeaderElector {
     const minRatio = 1 + JITTER;
     if (durationMs <= renewDeadlineMs || renewDeadlineMs <= retryMs * minRatio) {
       throw new RangeError(
-        `The duration of Lease ${this.#name} must exceed its renew deadline. The renew deadline must exceed ${minRatio} times the retry period`,
+        `Invalid leader election timing in the operator's source code: the duration of Lease ${this.#name} must exceed its renew deadline. The renew deadline must exceed ${minRatio} times the retry period`,
       );
     }
   }

@@ -12,7 +12,7 @@ export async function warnIfSvcNamespaceExists(client: KubeClient, log: Logger):
   const found = await client.get(Builtin.Namespace, { name: 'svc' }).catch(() => undefined);
   if (found === undefined) return;
   log.warn(
-    'A namespace named svc exists, which is a security risk. Cluster DNS looks up names of the form SERVICE.NAMESPACE.svc in that namespace first. Any user who can ' +
+    'A namespace named svc exists, which is a security risk. Because of the DNS search path of Pods, a hostname such as mariadb.openstack.svc can resolve to a Pod in the svc namespace. Any user who can ' +
       'create Services and Pods there can therefore intercept the passwords of every control plane. Delete the namespace, or restrict ' +
       'access to it. To inspect it, run: kubectl get all,rolebindings -n svc',
   );

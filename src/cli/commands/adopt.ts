@@ -34,13 +34,17 @@ async function adopt(entry: ResourceEntry, { cli, client }: CommandContext, isCo
   const { kind, name } = entry.summary;
   const conflicts = await findConflictingObjects(entry, cli, client);
   if (conflicts.length === 0) {
-    cli.print(sanitizeForTerminal(`${kind}/${name} has no name conflicts. There is nothing to adopt.\n`));
+    cli.print(
+      sanitizeForTerminal(
+        `There is nothing to adopt. No existing object blocks ${kind}/${name} from creating an object with the same name.\n`,
+      ),
+    );
     return ExitCode.success;
   }
   cli.print(formatConflictTable(conflicts, cli.clock.now()));
   const adoptable = conflicts.filter((object) => getControllerName(object) === undefined);
   if (adoptable.length === 0) {
-    const message = `The objects that conflict with ${kind}/${name} cannot be adopted, because another controller owns them. Delete those objects, or recreate ${kind}/${name} with a different name.`;
+    const message = `Existing objects have names that ${kind}/${name} needs. They cannot be adopted, because another controller owns them. Delete those objects, or recreate ${kind}/${name} with a different name.`;
     throw new CommandError(message, ExitCode.incomplete);
   }
   await requireConfirmation(

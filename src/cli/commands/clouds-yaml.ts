@@ -43,7 +43,7 @@ async function printCloudsYaml(context: CommandContext, isInternal: boolean): Pr
     );
   const { cr, summary } = selectResourceOfKind(context, all, 'Keystone');
   const { namespace, name, owner } = summary;
-  const hint = `To find the cause, run: kubectl openstack why -n ${namespace} keystone/${name}`;
+  const hint = `To diagnose Keystone, run: kubectl openstack why -n ${namespace} keystone/${name}`;
   const stored = readStoredStatus(cr);
   const unmetCondition = stored?.conditions.find(
     ({ type, status }) => requiredConditions.includes(type) && status !== 'True',

@@ -23,10 +23,7 @@ export const rotateCommand: CommandDefinition<{ force?: true }> = {
     new Argument('[credential]', 'Name of the credential to rotate, such as db-password'),
   ],
   options: [
-    new Option(
-      '--force',
-      'Start the rotation even if some Pods that use the credential cannot be updated with the new value',
-    ),
+    new Option('--force', 'Start the rotation without waiting for the services that use the credential to be Ready'),
   ],
   examples: {
     'List the Keystone credentials that you can rotate': 'rotate -n openstack keystone/cloud-keystone',
@@ -62,5 +59,7 @@ function describeChoices(entry: ResourceEntry, all: readonly ResourceEntry[]): s
   const others = all
     .filter((other) => listCredentials(other) !== '')
     .map((other) => `\n  ${resourceDisplayName(other)}: ${listCredentials(other)}`);
-  return `${resourceDisplayName(entry)} has no credentials to rotate.${others.length === 0 ? '' : ' These custom resources have credentials that you can rotate:'}${others.join('')}`;
+  const message = `${resourceDisplayName(entry)} has no credentials to rotate.`;
+  if (others.length === 0) return message;
+  return `${message} These custom resources have credentials that you can rotate:${others.join('')}`;
 }

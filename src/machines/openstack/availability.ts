@@ -8,7 +8,7 @@ export const availabilityField = z
   .enum(['Single', 'HA'])
   .optional()
   .describe(
-    'Whether the service is tuned for high availability. The value HA raises the CPU request of the API Pods. It also shortens timeouts, so that the service fails over quickly when a MariaDB or RabbitMQ member stops responding. The value Single keeps the standard settings. If omitted, the HA settings apply when dependencies such as MariaDB run as clusters.',
+    'Whether the service is tuned for high availability. The value HA raises the CPU request of the API Pods and shortens timeouts for faster MariaDB and RabbitMQ failover. The value Single disables this tuning. If omitted, the operator enables the tuning automatically when it detects a clustered dependency, such as a MariaDB Galera cluster.',
   );
 
 /** Maps each dependency to the boolean spec field that makes it run as a cluster. */

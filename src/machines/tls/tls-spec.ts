@@ -41,7 +41,7 @@ export const apiTlsField = z
     caSecretName: caSecretNameField,
     certificate: certificateOptionsField,
     caBundle: pemBundleField.describe(
-      'PEM-encoded CA certificates that this service and its clients trust. A new API certificate is used only if one of these CAs signed it. If omitted, the CA that signed the API certificate is trusted.',
+      'PEM-encoded CA certificates that this service and its clients trust. When the API certificate is reissued, the API switches to the new certificate only if one of these CAs signed it. Defaults to the CA that signed the API certificate.',
     ),
     nextCABundle: pemBundleField.describe(
       'Additional PEM-encoded CA certificates for this service to trust during a CA rotation. Add the new CA here first. After all services trust the new CA, move it to tls.caBundle so that API certificates signed by it can be used.',

@@ -265,5 +265,5 @@ function describeMissedVersion(
   type: ResourceType,
   { metadata: { namespace, name, resourceVersion } }: KubeObject,
 ): string {
-  return `${qualifiedResourceName(type)} ${namespace}/${name} has resourceVersion ${resourceVersion}, but the operator never received a watch event for that version, although its watch has advanced past it`;
+  return `${qualifiedResourceName(type)} ${namespace}/${name} has resourceVersion ${resourceVersion}, but the watch of the operator reached that resourceVersion without an event for this object`;
 }

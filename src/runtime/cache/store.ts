@@ -74,7 +74,7 @@ export class Store<T extends KubeObject = KubeObject> {
   /** Returns the objects for which the indexer `name` returns `value`, in no particular order. */
   byIndex(name: string, value: string): T[] {
     const index = this.#indexes.get(name);
-    if (index === undefined) throw new Error(`The store has no index named ${name}`);
+    if (index === undefined) throw new Error(`Bug in the operator: its object cache has no index named ${name}`);
     return index.get(value);
   }
 

@@ -18,7 +18,8 @@ export function loadKubeConfigFiles(files: readonly string[], options: KubeConfi
   };
   // As in kubectl, the first definition of a name takes precedence. `KubeConfig.mergeConfig` rejects duplicates.
   const find = <T>(kind: string, name: string, get: (config: KubeConfig) => T | null): T =>
-    configs.map(get).find(Boolean) ?? fail(`${kind} ${name} does not exist or is incomplete`);
+    configs.map(get).find(Boolean) ??
+    fail(`the ${kind} entry named ${name} is missing from the kubeconfig or is incomplete`);
   const current =
     options.context ?? configs.map((each) => each.currentContext).find(Boolean) ?? fail('current-context is not set');
   const context = find('context', current, (each) => each.getContextObject(current));

@@ -193,7 +193,7 @@ function isComponent({ managedResources }: KindDefinition, name: string): boolea
 }
 
 function invalidSignatureEvent(kind: KindDefinition, cr: KubeObject): EventSpec {
-  const message = `The operator ignores the list of completed Jobs in the checkpoint annotation of Secret/${managedResourceName(cr.metadata, kind.plan.checkpointSecret ?? '')}. The annotation has no valid signature, so the operator cannot verify that it wrote the list`;
+  const message = `The operator keeps a list of completed Jobs in an annotation of Secret/${managedResourceName(cr.metadata, kind.plan.checkpointSecret ?? '')}. The operator ignores the current list, because it cannot verify that it wrote the list itself`;
   return { type: 'Warning', reason: 'RecordSignatureInvalid', message };
 }
 

@@ -27,9 +27,9 @@ export function renderMetricsReference(clock: Clock): string {
     renderTable(
       Object.entries(resourceMetricDefinitions).map(([name, metric]) => ({ name, type: 'gauge', ...metric })),
     ),
-    `The \`condition\` label is one of ${[...conditionTypesInMetrics].map((type) => `\`${type}\``).join(', ')}.`,
+    `The \`condition\` label of \`openstack_operator_resource_condition\` is one of ${[...conditionTypesInMetrics].map((type) => `\`${type}\``).join(', ')}.`,
     '## Operator metrics',
-    'The operator metrics describe one operator process, so each replica reports its own values.',
+    'The following metrics describe the operator process itself. Each operator replica reports its own values.',
     renderTable(registered.filter(isOperatorMetric)),
     '## Standard controller metrics',
     'The standard controller metrics use the names from controller-runtime and client-go, so you can reuse existing dashboards and alerts. The `controller` label is the kind of the reconciled resource.',

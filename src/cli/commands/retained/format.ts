@@ -41,7 +41,7 @@ export function formatRetainedObjectsTable(
 }
 
 export const retainedObjectsHint =
-  '\nIf you recreate a deleted custom resource with the same kind and name, the operator reuses the retained Secrets and volumes.\nTo delete them permanently instead, run: kubectl openstack retained --delete KIND/NAME\n';
+  '\nIf you recreate a deleted custom resource under the same name, it reuses the Secrets and volumes that it left behind.\nTo permanently delete those Secrets and volumes, run: kubectl openstack retained --delete KIND/NAME\n';
 
 /** Formats the warning that lists the volumes and keys that will be permanently deleted. */
 export function formatDataLossWarning(toDelete: readonly RetainedObject[]): string {

@@ -16,7 +16,7 @@ export function formatTeardownPlan(
   ownerless: readonly KubeObject[] | undefined,
   namespace: string | undefined,
 ): string {
-  const serviceData = 'databases and Keystone catalog entries (if any)';
+  const serviceData = 'any databases and Keystone catalog entries of this resource';
   const rows = groups.flatMap(({ members }) =>
     members.map((entry, index) => {
       const { kind, name, namespace: resourceNamespace } = entry.summary;
@@ -108,7 +108,7 @@ export function formatUninstallInstructions(remainingResources: readonly string[
     'You can now uninstall the operator and its CRDs. In a Git checkout of the installed operator version, run:\n' +
     '  helm uninstall openstack-operator -n openstack-operator    # without Helm: kubectl delete -k config/\n' +
     '  kubectl delete -k crds/\n' +
-    'Do not delete the namespace openstack-operator if you plan to reuse retained Secrets or volumes. It contains the signing key with which the operator verifies that it created those objects.\n'
+    'Do not delete the namespace openstack-operator if you plan to reuse retained Secrets or volumes. The operator needs a key that is stored in that namespace to recognize them as its own.\n'
   );
 }
 

@@ -73,7 +73,7 @@ const fields = {
     .enum(['http', 'https'])
     .optional()
     .describe(
-      'Protocol with which the Neutron metadata agent calls the Nova metadata API. Set this field if Neutron and Nova have different TLS modes. Defaults to https if tls.mode is Preferred or Required, and to http otherwise.',
+      'Protocol with which the Neutron metadata agent calls the Nova metadata API. Defaults to https if spec.tls.mode of this Neutron resource is Preferred or Required, and to http otherwise. Set this field if Nova does not serve the default protocol.',
     ),
   nodeRollout: nodeRolloutField,
 };

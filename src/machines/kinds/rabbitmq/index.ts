@@ -50,7 +50,7 @@ const spec = z.strictObject({
   spread: spreadField,
   networkPolicy: networkPolicyField,
   leastPrivilege: leastPrivilegeField.describe(
-    'Whether each OpenStack service can have its own RabbitMQ user instead of sharing the administrator account. If true, the RabbitMQ management API accepts only TLS connections, on port 15671. If false, the management API also accepts plain HTTP on port 15672. Defaults to false.',
+    'Whether each OpenStack service can have its own RabbitMQ user instead of sharing the administrator account. These users are created through the RabbitMQ management API. To protect their passwords, the value true also restricts that API to TLS (port 15671) and disables plain HTTP (port 15672). Defaults to false.',
   ),
   deletionPolicy: deletionPolicyField,
 });
