@@ -13,7 +13,7 @@ export function renderPortReference(kinds: readonly KindDefinition[]): string {
     `| Kind | Port | Allowed clients |\n| --- | --- | --- |\n${rows}`,
     [
       '- **Any client**: the port is open to all sources.',
-      '- **A kind**, such as Nova: the Pods that belong to a custom resource of that kind can connect.',
+      '- **Nova**, or another custom resource kind: the Pods that the operator runs for that kind can connect to the port.',
       '- **Nodes**: the addresses in `spec.networkPolicy.nodeCIDRs` can connect. Pods on compute and network nodes use the host network, so a policy can match them only by address.',
     ].join('\n'),
     'Pods that belong to the same custom resource can connect to each other on any port. The policies do not restrict outgoing traffic.',

@@ -12,7 +12,7 @@ import {
 const certificateRenewal: RunbookEntry = {
   requiresUserAction: true,
   description:
-    'A certificate has expired or its renewal is overdue. If the condition message names a Pod, the renewal is waiting for that Pod to be replaced with one that trusts the new CA. In that case, unpause or repair the custom resource that owns the Pod. Otherwise, check why the issuer does not renew the certificate. If the CA of the issuer has expired, store a new CA in the Secret of the issuer.',
+    'A certificate has expired or its renewal is overdue. If the condition message names a Pod, that Pod blocks the renewal because it does not trust the new CA yet. Resume or repair the custom resource that owns the Pod, so that the operator can replace the Pod. If the message names no Pod, check the certificate issuer. For example, its CA may have expired and need to be replaced.',
   commands: [listCertificatesCommand, editSpecCommand],
   docsPage: 'secure/tls.md',
 };
@@ -48,7 +48,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   NetworkLabelMissing: {
     requiresUserAction: true,
     description:
-      'A compute node does not run the OVN agents, so its instances cannot get a network port. To start the agents, add the `openstack.k8s.io/network` label to the node. The condition message shows the value of the label.',
+      'A compute node does not run the OVN agents, so its instances cannot get a network port. To start the agents, add the `openstack.k8s.io/network` label to the node, with the value that the condition message shows.',
     commands: ['kubectl get nodes -L openstack.k8s.io/compute,openstack.k8s.io/network'],
     docsPage: 'configure/nodes.md',
   },
@@ -61,7 +61,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   TooManyUnreachableNodes: {
     requiresUserAction: true,
     description:
-      'More than half of the nodes are unreachable, so the rollout has stopped. Check whether the rollout itself made them unreachable. Restore or delete those nodes. To continue the rollout without them, set `nodeRollout.maxUnavailable` in the custom resource higher than the number of unreachable nodes.',
+      'The rollout has stopped because more than half of the nodes are unreachable. First check whether the update itself disconnected the nodes. Then bring the nodes back online, or delete their Node objects. To continue the rollout while the nodes are down, set `nodeRollout.maxUnavailable` in the custom resource to more than the number of unreachable nodes.',
     commands: ['kubectl get nodes', editSpecCommand],
     docsPage: 'operate/node-maintenance.md',
   },
@@ -243,7 +243,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   KeyReplaced: {
     requiresUserAction: true,
     description:
-      "An encryption key in a Secret was overwritten, but existing data is encrypted with the original key. The services keep using the original key, and rollouts are blocked. Restore the original key from a backup, or copy it from the service's configuration Secret, which still contains the original key.",
+      'An encryption key in a Secret was overwritten, and the new key cannot decrypt the existing data. The operator blocks rollouts so that the running Pods keep the original key. Restore the original key from a backup, or copy it from the Secret that holds the configuration files of the service.',
     commands: [describeObjectCommand],
   },
   KeyMissing: {
@@ -283,14 +283,14 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   DataReplaced: {
     requiresUserAction: true,
     description:
-      'The database volume was replaced and may not contain the original data. The operator waits until you confirm the contents of the new volume. Restore a backup, and then set the annotation `openstack.k8s.io/accept-data` on the MariaDB custom resource to `ID=restored`. To abandon the old data and start with empty databases, use `ID=empty` instead. `ID` is the ID of the new volume, which the condition message shows.',
+      'The database volume was replaced and may not contain the original data. Restore a backup. Then, to let the operator continue, annotate the MariaDB custom resource with `openstack.k8s.io/accept-data=ID=restored`. Replace `ID` with the volume ID from the condition message. To continue with empty databases instead, replace `restored` with `empty`.',
     commands: [describeResourceCommand],
     docsPage: 'operate/backup.md',
   },
   VolumeReplaced: {
     requiresUserAction: true,
     description:
-      'A volume was replaced and may not contain the original data. Restore the data, and then set the annotation `openstack.k8s.io/accept-data` on the custom resource to `ID=restored`. To continue without the old data, use `ID=empty` instead. `ID` is the ID of the new volume, which the condition message shows.',
+      'A volume was replaced and may not contain the original data. Restore the data. Then, to let the operator continue, annotate the custom resource with `openstack.k8s.io/accept-data=ID=restored`. Replace `ID` with the volume ID from the condition message. To continue without the old data instead, replace `restored` with `empty`.',
     commands: [describeResourceCommand],
   },
 
@@ -323,7 +323,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   NameConflict: {
     requiresUserAction: true,
     description:
-      'The operator cannot create a Kubernetes object, because an object with the same name exists and does not belong to this custom resource. Inspect the existing object. Then adopt or delete that object, or give the custom resource a different name.',
+      'The operator cannot create a Kubernetes object, because an object with the same name exists and does not belong to this custom resource. Inspect the existing object. To let the operator manage it, run `kubectl openstack adopt`. Otherwise, delete the object or give the custom resource a different name.',
     commands: ['kubectl openstack adopt -n $NS $RESOURCE'],
     docsPage: 'operate/adopt.md',
   },
@@ -342,7 +342,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   },
   StillReferenced: {
     description:
-      'The deletion of this custom resource is blocked because another custom resource refers to it. Delete the other custom resource or change its reference. A deletion cannot be canceled. To keep the workloads and data, repeat the delete command with `--cascade=orphan`, and then reapply the manifest.',
+      'The deletion of this custom resource is blocked because another custom resource refers to it. Delete the other custom resource or change its reference. If you started the deletion by mistake, repeat the delete command with `--cascade=orphan`, which keeps the workloads and data. Then reapply the manifest to recreate the custom resource.',
     commands: ['kubectl -n $NS get $OBJECT'],
     docsPage: 'concepts/deletion.md',
   },
