@@ -429,11 +429,11 @@ spec:
                         dataID:
                           type: string
                           maxLength: 1024
-                          description: Internal. Identifier of the data that this custom resource keeps on a volume or in a database. If the identifier changes, the operator treats the data as replaced.
+                          description: Internal. Identifier of the volume or database that stores the data of this custom resource. The operator uses the identifier to detect that the volume or database was replaced.
                         release:
                           type: string
                           maxLength: 1024
-                          description: Internal. OpenStack release that the operator has recorded for this custom resource.
+                          description: Internal. OpenStack release that this custom resource uses. The operator keeps using this release if spec.release is omitted.
                         jobs:
                           type: object
                           maxProperties: 256
@@ -471,19 +471,19 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 32768
-                          description: Internal. Results that completed Jobs reported. This field also records which software versions have written data to each volume.
+                          description: "Internal. Values that the operator saves for later reconciles: the output of completed Jobs, and the software versions that have written to each volume."
                         handledRequests:
                           type: object
                           maxProperties: 256
                           additionalProperties:
                             type: string
                             maxLength: 32768
-                          description: Internal. Requests, such as a password rotation, that users made through annotations and that the operator has processed. The last value of each annotation is stored, so that no request runs twice.
+                          description: Internal. Last processed value of each annotation that requests an action, such as a password rotation. The operator stores these values so that it does not run the same request twice.
                       description: Internal. Record of completed work, which prevents Jobs such as database migrations from running twice.
                     signature:
                       type: string
                       maxLength: 1024
-                      description: Internal. Cryptographic signature of the image names in status.machine.checkpoint. The operator uses the signature to detect whether another client changed those names.
+                      description: Internal. Cryptographic signature that lets the operator detect tampering with the container image names in status.machine.checkpoint.
                     history:
                       type: array
                       maxItems: 20

@@ -386,7 +386,7 @@ spec:
                             - RSA-3072
                             - RSA-4096
                     caBundle:
-                      description: PEM-encoded CA certificates that this service and its clients trust. A new API certificate is used only if one of these CAs signed it. If omitted, the CA that signed the API certificate is trusted.
+                      description: PEM-encoded CA certificates that this service and its clients trust. When the API certificate is reissued, the API switches to the new certificate only if one of these CAs signed it. Defaults to the CA that signed the API certificate.
                       type: string
                       maxLength: 32768
                       pattern: ^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$
@@ -428,7 +428,7 @@ spec:
                   description: Whether each OpenStack service uses restricted credentials, which can be rotated without downtime. If true, each service uses a Keystone application credential and its own RabbitMQ user. If false, services use their Keystone password and the RabbitMQ administrator account. Defaults to false.
                   type: boolean
                 availability:
-                  description: Whether the service is tuned for high availability. The value HA raises the CPU request of the API Pods. It also shortens timeouts, so that the service fails over quickly when a MariaDB or RabbitMQ member stops responding. The value Single keeps the standard settings. If omitted, the HA settings apply when dependencies such as MariaDB run as clusters.
+                  description: Whether the service is tuned for high availability. The value HA raises the CPU request of the API Pods and shortens timeouts for faster MariaDB and RabbitMQ failover. The value Single disables this tuning. If omitted, the operator enables the tuning automatically when it detects a clustered dependency, such as a MariaDB Galera cluster.
                   type: string
                   enum:
                     - Single
@@ -655,13 +655,13 @@ spec:
                 - rule: self.cellName != 'cell0'
                   message: cellName must not be cell0, which Nova reserves for instances that could not be scheduled. Use a different name, such as cell1
                 - rule: self.virtType == 'fake' || !has(self.computeReplicas)
-                  message: computeReplicas must not be set unless virtType is fake. Remove computeReplicas, and label the compute nodes instead
+                  message: computeReplicas must not be set unless virtType is fake. Remove computeReplicas. With a real hypervisor, nova-compute runs on each node that has the label openstack.k8s.io/compute=NAMESPACE.NOVA_NAME
                 - rule: self.virtType != 'fake' || !has(self.nodeRollout)
-                  message: nodeRollout must not be set when virtType is fake, because no Pods run on labeled nodes
+                  message: nodeRollout must not be set when virtType is fake, because nodeRollout applies to DaemonSets, and simulated compute hosts do not run as a DaemonSet
                 - rule: self.ephemeralStorage == 'local'
                   message: ephemeralStorage must be local, because ceph is not supported yet
                 - rule: "!has(self.image) || !self.image.matches('(^|/)nova-api(:[^/@]*)?@')"
-                  message: image must use a tag instead of a digest, because the operator derives the names of related images from the nova-api image
+                  message: image must use a tag instead of a digest, because the operator pulls several images with the same tag, and a digest identifies only the nova-api image
             status:
               type: object
               description: Observed state of the custom resource. Only the operator updates the status.
@@ -809,7 +809,7 @@ spec:
                       maxLength: 16384
                       description: PEM-encoded CA certificates that clients must trust to connect to the API.
                     nextCABundle:
-                      description: PEM-encoded certificate of the CA that will sign the next API certificate. The operator switches to the new API certificate after this CA is added to spec.tls.caBundle.
+                      description: PEM-encoded certificate of the new CA during a CA rotation. The API keeps its current certificate until spec.tls.caBundle includes the new CA. If an OpenStackControlPlane owns this custom resource, the operator updates that field for you.
                       type: string
                       maxLength: 16384
                     notAfter:
@@ -906,11 +906,11 @@ spec:
                         dataID:
                           type: string
                           maxLength: 1024
-                          description: Internal. Identifier of the data that this custom resource keeps on a volume or in a database. If the identifier changes, the operator treats the data as replaced.
+                          description: Internal. Identifier of the volume or database that stores the data of this custom resource. The operator uses the identifier to detect that the volume or database was replaced.
                         release:
                           type: string
                           maxLength: 1024
-                          description: Internal. OpenStack release that the operator has recorded for this custom resource.
+                          description: Internal. OpenStack release that this custom resource uses. The operator keeps using this release if spec.release is omitted.
                         jobs:
                           type: object
                           maxProperties: 256
@@ -948,19 +948,19 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 32768
-                          description: Internal. Results that completed Jobs reported. This field also records which software versions have written data to each volume.
+                          description: "Internal. Values that the operator saves for later reconciles: the output of completed Jobs, and the software versions that have written to each volume."
                         handledRequests:
                           type: object
                           maxProperties: 256
                           additionalProperties:
                             type: string
                             maxLength: 32768
-                          description: Internal. Requests, such as a password rotation, that users made through annotations and that the operator has processed. The last value of each annotation is stored, so that no request runs twice.
+                          description: Internal. Last processed value of each annotation that requests an action, such as a password rotation. The operator stores these values so that it does not run the same request twice.
                       description: Internal. Record of completed work, which prevents Jobs such as database migrations from running twice.
                     signature:
                       type: string
                       maxLength: 1024
-                      description: Internal. Cryptographic signature of the image names in status.machine.checkpoint. The operator uses the signature to detect whether another client changed those names.
+                      description: Internal. Cryptographic signature that lets the operator detect tampering with the container image names in status.machine.checkpoint.
                     history:
                       type: array
                       maxItems: 20

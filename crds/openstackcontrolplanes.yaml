@@ -95,7 +95,7 @@ spec:
                     - "2026.1"
                     - "2026.2"
                 availability:
-                  description: Whether the control plane is highly available. The value Single runs 1 replica of each component. HA runs 3 replicas of MariaDB, RabbitMQ, the OVN databases and Keystone, 2 replicas of Placement, Neutron, Nova and Barbican, and 1 replica of Glance and Memcached. These replica counts are defaults. You cannot change the value from HA to Single. Defaults to Single.
+                  description: Whether the control plane is highly available. The value Single runs 1 replica of each component. If spec.availability is HA, the control plane runs 3 replicas of MariaDB, RabbitMQ, the OVN databases and Keystone, 2 replicas of Placement, Neutron, Nova and Barbican, and 1 replica of Glance and Memcached. To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot change the value from HA to Single. Defaults to Single.
                   type: string
                   enum:
                     - Single
@@ -463,7 +463,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. Otherwise, if this field is omitted, the component starts with 1 Pod, and you can scale its custom resource directly, for example with kubectl scale.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1, and you can use kubectl scale on the component's own custom resource as long as this field is omitted.
                       type: integer
                       minimum: 0
                       maximum: 5
@@ -629,7 +629,7 @@ spec:
                               message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     galeraEnabled:
                       default: false
-                      description: Whether to run MariaDB as a Galera cluster. A cluster of 3 members tolerates the loss of one member. Cannot be disabled after it is enabled. Defaults to false.
+                      description: Whether to run MariaDB as a Galera cluster. A cluster of 3 members tolerates the loss of one member. After you enable clustering, you cannot disable it. Defaults to false.
                       type: boolean
                     spread:
                       description: Whether the replicas must run on different nodes (Pod anti-affinity). The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.
@@ -665,7 +665,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. Otherwise, if this field is omitted, the component starts with 1 Pod, and you can scale its custom resource directly, for example with kubectl scale.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1, and you can use kubectl scale on the component's own custom resource as long as this field is omitted.
                       type: integer
                       minimum: 0
                       maximum: 5
@@ -831,7 +831,7 @@ spec:
                               message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     clusterEnabled:
                       default: false
-                      description: Whether to run RabbitMQ as a cluster. A cluster of 3 members tolerates the loss of one member. Cannot be disabled after it is enabled. Defaults to false.
+                      description: Whether to run RabbitMQ as a cluster. A cluster of 3 members tolerates the loss of one member. After you enable clustering, you cannot disable it. Defaults to false.
                       type: boolean
                     spread:
                       description: Whether the replicas must run on different nodes (Pod anti-affinity). The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.
@@ -856,7 +856,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. Otherwise, if this field is omitted, the component starts with 1 Pod, and you can scale its custom resource directly, for example with kubectl scale.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1, and you can use kubectl scale on the component's own custom resource as long as this field is omitted.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -1016,7 +1016,7 @@ spec:
                     - rule: "!has(self.externalNorthboundDB)"
                       message: externalNorthboundDB must not be set, because external OVN databases are not supported yet
                     - rule: "!has(self.image) || !self.image.matches('(^|/)ovn-nb-db-server(:[^/@]*)?@')"
-                      message: image must use a tag instead of a digest, because the operator derives the names of related images from the ovn-nb-db-server image
+                      message: image must use a tag instead of a digest, because the operator pulls several images with the same tag, and a digest identifies only the ovn-nb-db-server image
                     - rule: "[string(oldSelf.dbStorage.size)].all(a, [string(self.dbStorage.size)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                       message: dbStorage.size must not be decreased. Specify the current size or a larger one
                     - rule: has(self.dbStorage.storageClassName) == has(oldSelf.dbStorage.storageClassName) && (!has(self.dbStorage.storageClassName) || self.dbStorage.storageClassName == oldSelf.dbStorage.storageClassName)
@@ -1201,7 +1201,7 @@ spec:
                               message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     enableRaftClustering:
                       default: false
-                      description: Whether to run the OVN databases as Raft clusters. A cluster of 3 members tolerates the loss of one member. Cannot be disabled after it is enabled. Defaults to false.
+                      description: Whether to run the OVN databases as Raft clusters. A cluster of 3 members tolerates the loss of one member. After you enable clustering, you cannot disable it. Defaults to false.
                       type: boolean
                     spread:
                       description: Whether the replicas must run on different nodes (Pod anti-affinity). The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.
@@ -1257,7 +1257,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. Otherwise, if this field is omitted, the component starts with 1 Pod, and you can scale its custom resource directly, for example with kubectl scale.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1, and you can use kubectl scale on the component's own custom resource as long as this field is omitted.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -1530,7 +1530,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. Otherwise, if this field is omitted, the component starts with 1 Pod, and you can scale its custom resource directly, for example with kubectl scale.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1, and you can use kubectl scale on the component's own custom resource as long as this field is omitted.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -1800,7 +1800,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. Otherwise, if this field is omitted, the component starts with 1 Pod, and you can scale its custom resource directly, for example with kubectl scale.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1, and you can use kubectl scale on the component's own custom resource as long as this field is omitted.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2051,12 +2051,12 @@ spec:
                     - rule: self.tunnelType == 'geneve'
                       message: tunnelType must be geneve, because vxlan and gre are not supported yet
                     - rule: "!has(self.image) || !self.image.matches('(^|/)neutron-server(:[^/@]*)?@')"
-                      message: image must use a tag instead of a digest, because the operator derives the names of related images from the neutron-server image
+                      message: image must use a tag instead of a digest, because the operator pulls several images with the same tag, and a digest identifies only the neutron-server image
                   description: Settings for the Neutron resource of the control plane. Neutron deploys the OpenStack Networking service, which manages networks, subnets, ports and routers with OVN.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. Otherwise, if this field is omitted, the component starts with 1 Pod, and you can scale its custom resource directly, for example with kubectl scale.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1, and you can use kubectl scale on the component's own custom resource as long as this field is omitted.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2363,16 +2363,16 @@ spec:
                     - rule: self.cellName != 'cell0'
                       message: cellName must not be cell0, which Nova reserves for instances that could not be scheduled. Use a different name, such as cell1
                     - rule: self.virtType == 'fake' || !has(self.computeReplicas)
-                      message: computeReplicas must not be set unless virtType is fake. Remove computeReplicas, and label the compute nodes instead
+                      message: computeReplicas must not be set unless virtType is fake. Remove computeReplicas. With a real hypervisor, nova-compute runs on each node that has the label openstack.k8s.io/compute=NAMESPACE.NOVA_NAME
                     - rule: self.virtType != 'fake' || !has(self.nodeRollout)
-                      message: nodeRollout must not be set when virtType is fake, because no Pods run on labeled nodes
+                      message: nodeRollout must not be set when virtType is fake, because nodeRollout applies to DaemonSets, and simulated compute hosts do not run as a DaemonSet
                     - rule: "!has(self.image) || !self.image.matches('(^|/)nova-api(:[^/@]*)?@')"
-                      message: image must use a tag instead of a digest, because the operator derives the names of related images from the nova-api image
+                      message: image must use a tag instead of a digest, because the operator pulls several images with the same tag, and a digest identifies only the nova-api image
                   description: Settings for the Nova resource of the control plane. Nova deploys the OpenStack Compute service, which schedules and runs instances on compute nodes.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. Otherwise, if this field is omitted, the component starts with 1 Pod, and you can scale its custom resource directly, for example with kubectl scale.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1, and you can use kubectl scale on the component's own custom resource as long as this field is omitted.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2666,7 +2666,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. Otherwise, if this field is omitted, the component starts with 1 Pod, and you can scale its custom resource directly, for example with kubectl scale.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1, and you can use kubectl scale on the component's own custom resource as long as this field is omitted.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -3174,11 +3174,11 @@ spec:
                         dataID:
                           type: string
                           maxLength: 1024
-                          description: Internal. Identifier of the data that this custom resource keeps on a volume or in a database. If the identifier changes, the operator treats the data as replaced.
+                          description: Internal. Identifier of the volume or database that stores the data of this custom resource. The operator uses the identifier to detect that the volume or database was replaced.
                         release:
                           type: string
                           maxLength: 1024
-                          description: Internal. OpenStack release that the operator has recorded for this custom resource.
+                          description: Internal. OpenStack release that this custom resource uses. The operator keeps using this release if spec.release is omitted.
                         jobs:
                           type: object
                           maxProperties: 256
@@ -3216,19 +3216,19 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 32768
-                          description: Internal. Results that completed Jobs reported. This field also records which software versions have written data to each volume.
+                          description: "Internal. Values that the operator saves for later reconciles: the output of completed Jobs, and the software versions that have written to each volume."
                         handledRequests:
                           type: object
                           maxProperties: 256
                           additionalProperties:
                             type: string
                             maxLength: 32768
-                          description: Internal. Requests, such as a password rotation, that users made through annotations and that the operator has processed. The last value of each annotation is stored, so that no request runs twice.
+                          description: Internal. Last processed value of each annotation that requests an action, such as a password rotation. The operator stores these values so that it does not run the same request twice.
                       description: Internal. Record of completed work, which prevents Jobs such as database migrations from running twice.
                     signature:
                       type: string
                       maxLength: 1024
-                      description: Internal. Cryptographic signature of the image names in status.machine.checkpoint. The operator uses the signature to detect whether another client changed those names.
+                      description: Internal. Cryptographic signature that lets the operator detect tampering with the container image names in status.machine.checkpoint.
                     history:
                       type: array
                       maxItems: 20

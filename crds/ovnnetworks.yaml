@@ -247,7 +247,7 @@ spec:
                           message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                 enableRaftClustering:
                   default: false
-                  description: Whether to run the OVN databases as Raft clusters. A cluster of 3 members tolerates the loss of one member. Cannot be disabled after it is enabled. Defaults to false.
+                  description: Whether to run the OVN databases as Raft clusters. A cluster of 3 members tolerates the loss of one member. After you enable clustering, you cannot disable it. Defaults to false.
                   type: boolean
                 spread:
                   description: Whether the replicas must run on different nodes (Pod anti-affinity). The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.
@@ -332,7 +332,7 @@ spec:
                 - rule: "!has(self.externalNorthboundDB)"
                   message: externalNorthboundDB must not be set, because external OVN databases are not supported yet
                 - rule: "!has(self.image) || !self.image.matches('(^|/)ovn-nb-db-server(:[^/@]*)?@')"
-                  message: image must use a tag instead of a digest, because the operator derives the names of related images from the ovn-nb-db-server image
+                  message: image must use a tag instead of a digest, because the operator pulls several images with the same tag, and a digest identifies only the ovn-nb-db-server image
                 - rule: "[string(oldSelf.dbStorage.size)].all(a, [string(self.dbStorage.size)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                   message: dbStorage.size must not be decreased. Specify the current size or a larger one
                 - rule: has(self.dbStorage.storageClassName) == has(oldSelf.dbStorage.storageClassName) && (!has(self.dbStorage.storageClassName) || self.dbStorage.storageClassName == oldSelf.dbStorage.storageClassName)
@@ -559,11 +559,11 @@ spec:
                         dataID:
                           type: string
                           maxLength: 1024
-                          description: Internal. Identifier of the data that this custom resource keeps on a volume or in a database. If the identifier changes, the operator treats the data as replaced.
+                          description: Internal. Identifier of the volume or database that stores the data of this custom resource. The operator uses the identifier to detect that the volume or database was replaced.
                         release:
                           type: string
                           maxLength: 1024
-                          description: Internal. OpenStack release that the operator has recorded for this custom resource.
+                          description: Internal. OpenStack release that this custom resource uses. The operator keeps using this release if spec.release is omitted.
                         jobs:
                           type: object
                           maxProperties: 256
@@ -601,19 +601,19 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 32768
-                          description: Internal. Results that completed Jobs reported. This field also records which software versions have written data to each volume.
+                          description: "Internal. Values that the operator saves for later reconciles: the output of completed Jobs, and the software versions that have written to each volume."
                         handledRequests:
                           type: object
                           maxProperties: 256
                           additionalProperties:
                             type: string
                             maxLength: 32768
-                          description: Internal. Requests, such as a password rotation, that users made through annotations and that the operator has processed. The last value of each annotation is stored, so that no request runs twice.
+                          description: Internal. Last processed value of each annotation that requests an action, such as a password rotation. The operator stores these values so that it does not run the same request twice.
                       description: Internal. Record of completed work, which prevents Jobs such as database migrations from running twice.
                     signature:
                       type: string
                       maxLength: 1024
-                      description: Internal. Cryptographic signature of the image names in status.machine.checkpoint. The operator uses the signature to detect whether another client changed those names.
+                      description: Internal. Cryptographic signature that lets the operator detect tampering with the container image names in status.machine.checkpoint.
                     history:
                       type: array
                       maxItems: 20

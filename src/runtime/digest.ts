@@ -137,6 +137,6 @@ export function createDigestFunction(key: Uint8Array): (text: string) => string 
   // Create the key object once, because that costs more than computing a digest.
   const secret = createSecretKey(key);
   const hmac = (text: string): string => createHmac('sha256', secret).update(text).digest('hex');
-  const id = hmac('the id of this key').slice(0, 8);
+  const id = hmac('key-id').slice(0, 8);
   return (text) => `${id}:${hmac(text).slice(0, 32)}`;
 }

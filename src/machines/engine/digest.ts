@@ -11,8 +11,8 @@ export type KeyedDigestFn = (text: string) => string;
  * test whether another namespace has the same value.
  */
 export function namespacedDigest(digest: KeyedDigestFn, namespace: string): KeyedDigestFn {
-  // This string is a hash input, not a message. Changing it changes the key ID in every stored digest.
-  const id = memoizedDigest(digest, `the id of digests in ${namespace}`).slice(9, 17);
+  // Changing this hash input changes the key ID in every stored digest.
+  const id = memoizedDigest(digest, `key-id:${namespace}`).slice(9, 17);
   return (text) => `${id}:${digest(`in ${namespace}: ${text}`).slice(9)}`;
 }
 
