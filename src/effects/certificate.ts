@@ -108,11 +108,11 @@ function validateIssuerKey({ certificate, key }: CertificateAuthority): KeyObjec
   const [ca, caKey] = [new X509Certificate(certificate), createPrivateKey(key)];
   if (!ca.ca)
     throw new TerminalError(
-      'The certificate that is configured to sign TLS certificates is not a CA certificate. Use a certificate that has the basic constraint CA:TRUE',
+      'The operator cannot issue TLS certificates, because the certificate in its CA Secret is not a CA certificate. Store a certificate with the basic constraint CA:TRUE in that Secret',
     );
   if (!ca.checkPrivateKey(caKey))
     throw new TerminalError(
-      "The private key of the CA does not match the CA certificate. Store a matching certificate and key in the CA's Secret",
+      'The operator cannot issue TLS certificates, because the private key in its CA Secret does not match the CA certificate. Store a matching certificate and key in that Secret',
     );
   return caKey;
 }

@@ -19,7 +19,7 @@ export async function rotateSecret(
   if (live.metadata.uid !== action.uid) {
     throw new ApiError(
       'Conflict',
-      `Secret/${action.ref.name} was not updated, because it was deleted and recreated after the operator read it`,
+      `The operator did not rotate the values in Secret/${action.ref.name}, because the Secret was deleted and recreated during reconciliation`,
     );
   }
   // Timestamps are compared for equality only: the stored one may come from a clock that is ahead.

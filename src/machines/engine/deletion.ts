@@ -54,7 +54,10 @@ export function planDeletion(
   const policy = scope.cr.spec.deletionPolicy;
   const resources = lastNestedResources(kind, findOwned);
   if (policy !== 'Delete') {
-    const kept = createStepStatus('done', 'Data is kept because deletionPolicy is Retain');
+    const kept = createStepStatus(
+      'done',
+      'The data of this custom resource is kept because spec.deletionPolicy is Retain',
+    );
     return {
       steps: {
         Unreferenced: unreferenced,
@@ -115,10 +118,14 @@ function unreferencedStatus(scope: RenderContext<unknown>, referrer: ReferringRe
   const { isTerminating, ...involvedObject } = referrer;
   const [self, other] = [`${scope.kind}/${scope.name}`, `${involvedObject.kind}/${involvedObject.name}`];
   const blocked = { progress: 'blocked', healthy: false, reason: 'StillReferenced', involvedObject } as const;
-  if (isTerminating) return { ...blocked, message: `The deletion of ${self} is waiting until ${other} is deleted` };
+  if (isTerminating)
+    return {
+      ...blocked,
+      message: `The deletion of ${self} is waiting until ${other} is deleted. ${other} refers to it and is already terminating`,
+    };
   const message =
     `The deletion of ${self} is blocked because ${other} refers to it. Delete ${other} or change its reference. ` +
-    `To keep the workloads and data of ${self} instead, delete it again with --cascade=orphan, and then reapply its manifest`;
+    `If you deleted ${self} by mistake, delete it again with --cascade=orphan, which keeps its workloads and data. Then reapply its manifest`;
   return { ...blocked, message, stalled: true };
 }
 
@@ -132,7 +139,7 @@ function planRecreation(kind: KindDefinition, scope: RenderContext<unknown>): De
   const owned = isForeground
     ? []
     : listRecreatableObjects(kind, scope).filter(({ object }) => getControllerRef(object) !== undefined);
-  const message = `${scope.kind}/${scope.name} was deleted, but ${parent?.kind}/${parent?.name} still needs it and recreates it with its existing data. To remove it permanently, change the spec of the control plane that owns it, or delete the control plane`;
+  const message = `${scope.kind}/${scope.name} was deleted, but ${parent?.kind}/${parent?.name} still needs it, so the operator recreates it with its existing data. To remove ${scope.kind}/${scope.name} permanently, change the spec of ${parent?.kind}/${parent?.name} so that it is no longer needed`;
   return {
     steps: skipRemovalSteps(
       owned.length === 0 ? createStepStatus('done', explanation) : createStepStatus('working', explanation),
@@ -163,7 +170,7 @@ function isOrphaned(kind: KindDefinition, scope: RenderContext<unknown>): boolea
 
 function planOrphanDeletion(scope: RenderContext<unknown>): DeletionPlan {
   const explanation = `${scope.kind}/${scope.name} is being deleted with --cascade=orphan`;
-  const message = `${explanation}. The workloads of this custom resource keep running, and its data is kept. If you create a new ${scope.kind} with the same name, it adopts the workloads and the data`;
+  const message = `${scope.kind}/${scope.name} is being deleted with --cascade=orphan, so its workloads keep running and its data is kept. If you create a new ${scope.kind} with the same name, it adopts the workloads and the data`;
   const event: EventSpec = { type: 'Normal', reason: 'Orphaned', message };
   return {
     steps: skipRemovalSteps(createStepStatus('done', explanation), explanation),
@@ -218,7 +225,7 @@ function removeOwnerReference({ type, object }: OwnedObject, why: string): Actio
     type,
     ref: refOf(object),
     patch,
-    why: `removing the owner reference so that Kubernetes does not garbage collect the object, because ${why}`,
+    why: `removing the owner reference to protect ${object.kind}/${object.metadata.name} from garbage collection, because ${why}`,
   };
 }
 
@@ -324,7 +331,10 @@ function removalStatus(remaining: readonly OwnedObject[], stoppedOrRemoved: stri
   const stalled = remaining.find(hasStalledDeletion);
   const first = stalled ?? remaining[0];
   if (first === undefined)
-    return createStepStatus('done', `No objects of this custom resource remain to be ${stoppedOrRemoved}`);
+    return createStepStatus(
+      'done',
+      `This custom resource owns no Kubernetes objects that still need to be ${stoppedOrRemoved}`,
+    );
   const involvedObject = { kind: first.object.kind, name: first.object.metadata.name };
   const waitingFor = first.object.status?.waitingFor;
   const detail = first.type.group === API_GROUP && typeof waitingFor === 'string' ? `: ${waitingFor}` : '';
@@ -343,7 +353,7 @@ function removalActions({ type, object, policy }: OwnedObject): Action[] {
   // The parent's policy may have changed while it was not propagated, or after the deletion started.
   if (policy !== undefined && object.spec?.deletionPolicy !== policy) {
     const patch = { metadata: { uid: object.metadata.uid }, spec: { deletionPolicy: policy } };
-    const why = `deletionPolicy set to ${policy} to match the parent custom resource, which is being deleted`;
+    const why = `copying spec.deletionPolicy (${policy}) to ${object.kind}/${object.metadata.name} from the custom resource that owns it, because that owner is being deleted`;
     return [{ verb: 'patch', type, ref: refOf(object), patch, why }];
   }
   if (object.metadata.deletionTimestamp !== undefined) return [];

@@ -45,10 +45,10 @@ export function describeToleratedImage(kind: KindDefinition, scope: RenderContex
       (each) => !isImageAllowed(each, scope.settings) && wasImageDeployed(kind, scope, each),
     );
     if (image === undefined) continue;
-    const summary = `${managed.type.kind}/${managed.name(scope)} uses the image ${image}, which is not in the operator's list of allowed images (--allowed-images: ${listAllowedImages(scope.settings)})`;
+    const imageNotAllowedMessage = `${managed.type.kind}/${managed.name(scope)} uses the image ${image}, which is not in the operator's list of allowed images (--allowed-images: ${listAllowedImages(scope.settings)})`;
     return managed.isPrivileged === true
-      ? `${summary}. The existing Pods keep running. Because the workload is privileged, the operator does not update or recreate it until its image is allowed`
-      : `${summary}. The operator tolerates this image because it was deployed earlier. After you switch to another image, you can switch back only if you add this image to --allowed-images`;
+      ? `${imageNotAllowedMessage}. The existing Pods keep running. Because they are privileged, the operator does not update or recreate their workload until you switch to an allowed image or add this image to --allowed-images`
+      : `${imageNotAllowedMessage}. The operator continues to use this image because it is already deployed. After you switch to another image, you can switch back only if you add this image to --allowed-images`;
   }
   return undefined;
 }
@@ -104,8 +104,8 @@ export function imageRewriteHint(
   const prefixEnd = image.startsWith(`${settings.imagePrefix}/`) ? rewrittenImage.indexOf(rest) : -1;
   const mirrorPrefix = rewrittenImage.slice(0, prefixEnd);
   return prefixEnd > 0
-    ? `If a policy redirects images to a registry mirror, start the operator with --image-prefix ${mirrorPrefix} so that it uses the mirror directly`
-    : `If a policy or controller replaces the image on purpose, set spec.image to the replacement, ${rewrittenImage}`;
+    ? `If an admission policy rewrites image names to point to a registry mirror, start the operator with --image-prefix ${mirrorPrefix} so that the operator uses the mirror directly`
+    : `If an admission policy or another controller is meant to replace the container image, set spec.image of the custom resource to ${rewrittenImage}`;
 }
 
 /** Returns the images of all containers and init containers in an object's Pod template. */

@@ -25,10 +25,11 @@ export class JobLocks {
     if (lock === undefined || action?.verb !== 'create') return observation;
     const waitFor = (other: ManagedResource<unknown>): Observation => {
       const [waitingJob, otherJob] = [managed, other].map((job) => `${job.type.kind}/${job.name(this.#scope)}`);
+      const sharedTarget = lock.name;
       return {
         ...rest,
         reason: 'Waiting',
-        message: `${waitingJob} is waiting for ${otherJob} to finish, because both Jobs modify the ${lock.name}`,
+        message: `${waitingJob} is waiting for ${otherJob} to finish, because only one Job at a time may modify the ${sharedTarget}`,
       };
     };
     let isLater = false;

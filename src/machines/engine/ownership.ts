@@ -167,7 +167,7 @@ export function findOwnershipConflict<Spec>(
     controller.name === scope.name &&
     live.metadata.annotations?.[Annotation.signature] === desired.metadata.annotations?.[Annotation.signature];
   if (belongsToPredecessor) {
-    const message = `${involvedObject.kind}/${involvedObject.name} belongs to a deleted ${scope.kind}/${scope.name}. Waiting for Kubernetes to garbage collect it`;
+    const message = `${involvedObject.kind}/${involvedObject.name} belongs to a deleted ${scope.kind} that was also named ${scope.name}. The operator recreates the object after Kubernetes has garbage collected it`;
     return { health: 'absent', completed: false, reason: 'Terminating', message, involvedObject };
   }
   const otherOwner = findOtherLiveOwner(scope, live);
@@ -187,7 +187,7 @@ function observeOversized(
   const size = Math.ceil(unreadBytes / 1024);
   const message =
     `${involvedObject.kind}/${involvedObject.name} is too large for the operator to read (${size} KiB). ` +
-    'Remove the content that another user or tool added to it, or delete the object so that the operator recreates it';
+    'Remove any large data or annotations that were added to the object, or delete the object so that the operator recreates it';
   return { health: 'failed', completed: true, stalled: true, reason: 'TooLarge', message, involvedObject };
 }
 
@@ -215,13 +215,13 @@ export function unownedObjectMessage(live: KubeObject, desired: KubeObject): str
   const consentAnnotation = `${Annotation.allowAdoptionBy}: ${desired.metadata.annotations?.[Annotation.owner] ?? ''}`;
   const advice =
     `To let the operator manage ${objectName}, run kubectl openstack adopt. ` +
-    `The command adds one annotation to this custom resource (${adoptAnnotation}) and one to the object (${consentAnnotation}). ` +
+    `The command annotates this custom resource with '${adoptAnnotation}' and ${objectName} with '${consentAnnotation}'. ` +
     'If you do not want to adopt the object, delete it, or use a different name for this custom resource';
   const signature = live.metadata.annotations?.[Annotation.signature];
   if (signature === undefined || isSignedForOtherObject(live, desired)) {
     return `${objectName} already exists and has no valid ownership signature (the annotation that proves that the operator created it for this custom resource). ${advice}`;
   }
-  return `${objectName} already exists, but the operator cannot verify that it created the object, because the object's signature annotation was signed with a different key. Either another installation of the operator created the object, or the Secret with this operator's signing key was lost. ${advice}`;
+  return `${objectName} already exists, but the annotation that proves its ownership was signed with a different key than the one that this operator uses. Either another installation of the operator created the object, or this operator's key (Secret/openstack-operator-digest-key) was lost. ${advice}`;
 }
 
 /** Returns the `apiVersion`, `kind` and `metadata` of a managed resource. The caller adds the spec. */

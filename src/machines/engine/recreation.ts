@@ -39,7 +39,7 @@ export function willBeRecreated(
 export function transferOwnershipToParent(cr: KubeObject, type: ResourceType, object: KubeObject): Action {
   const { apiVersion = '', kind = '', name = '', uid = '' } = getControllerRef(cr) ?? {};
   const others = ownersExcept(object, [cr.metadata.uid, uid]);
-  const why = `making ${kind}/${name} the temporary owner of the object, so that the object is not garbage collected while ${cr.kind}/${cr.metadata.name} is recreated`;
+  const why = `making ${kind}/${name} the temporary owner of ${object.kind}/${object.metadata.name}, to prevent garbage collection while the operator recreates the original owner, ${cr.kind}/${cr.metadata.name}`;
   return setOwners(type, object, [...others, { apiVersion, kind, name, uid }], why);
 }
 
@@ -57,7 +57,12 @@ export function completeOwnershipTransfer(
   if (owners.length === object.metadata.ownerReferences?.length) return observation;
   return {
     ...observation,
-    action: setOwners(managed.type, object, owners, `ownership returned to the recreated ${scope.kind}/${scope.name}`),
+    action: setOwners(
+      managed.type,
+      object,
+      owners,
+      `removing the temporary owner reference, because the recreated ${scope.kind}/${scope.name} owns ${object.kind}/${object.metadata.name} again`,
+    ),
   };
 }
 

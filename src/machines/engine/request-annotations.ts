@@ -6,21 +6,25 @@ import { hasMultipleRotationTargets } from './render-context.ts';
 
 /** The required format of each user-set annotation, and the advice that is shown for an invalid value. */
 const annotationFormats: readonly (readonly [name: keyof typeof Annotation, pattern: RegExp, advice: string])[] = [
-  ['paused', /^(true|false)$/, 'Set the annotation to "true" to pause reconciliation'],
+  [
+    'paused',
+    /^(true|false)$/,
+    `Set ${Annotation.paused} to "true" to pause reconciliation, or to "false" to resume it`,
+  ],
   [
     'acceptData',
     /^[^=:]{1,64}=(restored|empty)(:\S{1,32})?$/,
-    'Set the annotation to "<volume ID>=restored" if you restored the data, or to "<volume ID>=empty" to accept an empty volume. Copy the volume ID from the status condition whose reason is DataReplaced or VolumeReplaced',
+    `Set ${Annotation.acceptData} to "<volume ID>=restored" if you restored the data of the replaced volume, or to "<volume ID>=empty" to continue without that data. Copy the volume ID from the status condition whose reason is DataReplaced or VolumeReplaced`,
   ],
   [
     'discardClusterData',
     /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/,
-    'Set the annotation to the UUID of the Galera cluster whose data you want to discard. The affected MariaDB Pod reports this UUID',
+    `Set ${Annotation.discardClusterData} to the UUID of the Galera cluster whose data you want to discard. The MariaDB Pod that holds this data reports the UUID`,
   ],
   [
     'adopt',
     /^[A-Za-z]+\/[^/=,]+=[^/=,]+(,[A-Za-z]+\/[^/=,]+=[^/=,]+)*$/,
-    'Set the annotation to the kind, name and UID of the object to adopt, in the form <Kind>/<name>=<uid>, or run kubectl openstack adopt',
+    `Run kubectl openstack adopt, or set ${Annotation.adopt} to <Kind>/<name>=<uid> of the existing object that you want the operator to manage`,
   ],
 ];
 
@@ -61,11 +65,11 @@ function validateRotationRequest(
   if (targets.includes(request.split('=')[0] ?? '') && !hasMultipleRotationTargets(request)) return undefined;
   const problem = hasMultipleRotationTargets(request)
     ? `the value '${request}' names several credentials, and you can rotate only one at a time`
-    : `'${request}' does not name a credential of this custom resource`;
+    : `the value '${request}' does not name a credential that the operator can rotate for this custom resource`;
   const validValues = targets.map((name) => `${name}=<request ID>`).join(', ');
   const advice =
     targets.length === 0
-      ? `${kind.type.kind} resources have no credentials to rotate. Annotate the custom resource that owns the password`
-      : `Set the annotation to one of ${validValues}. As the request ID, use any text that you have not used before, such as the current date. The operator generates the new credential itself`;
+      ? `${kind.type.kind} resources have no credentials to rotate. Annotate the custom resource whose credential you want to rotate, such as a Keystone or Nova resource`
+      : `Set ${Annotation.rotate} to one of ${validValues}. After the '=', put any text that you have not used before, such as the current date. This text only identifies the request and is not the new credential`;
   return `The annotation ${Annotation.rotate} is ignored because ${problem}. ${advice}`;
 }

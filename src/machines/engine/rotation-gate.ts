@@ -40,18 +40,18 @@ export function rotationPendingCondition(
   const dependents = managed.rotationRestarts === 'dependents' ? snapshot.dependents() : [];
   const paused = [cr, ...dependents].find(({ metadata }) => metadata.annotations?.[Annotation.paused] === 'true');
   const credential = cr.metadata.annotations?.[Annotation.rotate]?.split('=')[0];
-  const condition = (reason: string, cause: string, nextStep: string): ConditionInput => ({
+  const condition = (reason: string, cause: string, startCondition: string): ConditionInput => ({
     type: ROTATION_PENDING,
     status: 'True',
     reason,
-    message: `The rotation of ${credential} is postponed, because the operator must be able to restart every Pod that uses this credential. ${nextStep}. Blocked by: ${cause}`,
+    message: `The rotation of ${credential} is postponed, because the operator cannot currently restart all Pods that use this credential. ${startCondition}. Blocked by: ${cause}`,
     ...(dependents.length === 0 ? {} : { requeueAt: snapshot.now + DEPENDENT_POLL_MS }),
   });
   if (paused !== undefined)
     return condition(
       'Paused',
       `${paused.kind}/${paused.metadata.name} is paused`,
-      'The rotation starts when you resume reconciliation',
+      'The rotation starts when you resume the paused custom resource with kubectl openstack resume',
     );
   const blocker =
     steps.find((step) => step.progress !== 'done' || !step.healthy) ??

@@ -93,7 +93,7 @@ function validateValue(value: string, encoding: SecretValueRef['encoding']): str
   if (encoding === 'pem')
     return isPem(value)
       ? undefined
-      : 'the value is not a PEM-encoded key or certificate. Restore the previous value, or delete the Secret';
+      : 'the value is not a PEM-encoded key or certificate. Restore the previous value. If the operator or cert-manager generated the Secret, you can instead delete the Secret to have it regenerated';
   if (/[\r\n\0]/.test(value))
     return 'the value contains a line break or a NUL character, which is not valid in a configuration file. Store the value on one line, for example with printf or echo -n';
   if (encoding === 'ini') return undefined;

@@ -36,7 +36,7 @@ export function computeAvailability(
   return {
     available: true,
     reason: 'Serving',
-    message: 'The service is available to its clients',
+    message: 'The service that this custom resource deploys is available',
     ...(latest === undefined ? {} : { involvedObject: latest.involvedObject, since: latest.since ?? 0 }),
     ...(latest?.interruptedAt === undefined ? {} : { interruptedAt: latest.interruptedAt }),
   };

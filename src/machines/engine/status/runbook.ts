@@ -12,7 +12,7 @@ import {
 const certificateRenewal: RunbookEntry = {
   requiresUserAction: true,
   description:
-    'A certificate has expired or its renewal is overdue. If the condition message names a Pod, that Pod blocks the renewal because it does not trust the new CA yet. Resume or repair the custom resource that owns the Pod, so that the operator can replace the Pod. If the message names no Pod, check the certificate issuer. For example, its CA may have expired and need to be replaced.',
+    'A certificate has expired or its renewal is overdue. If the condition message names a Pod, the renewal is waiting for the operator to restart that Pod with a new CA certificate. Make sure that the custom resource that owns the Pod is not paused or failing. If the message names no Pod, check the certificate issuer, and replace its CA if the CA has expired.',
   commands: [listCertificatesCommand, editSpecCommand],
   docsPage: 'secure/tls.md',
 };
@@ -34,7 +34,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   NodePodStuckTerminating: {
     requiresUserAction: true,
     description:
-      'A DaemonSet Pod does not terminate and blocks the rollout. Its replacement can start only on the same node. If the node is Ready, check the finalizers of the Pod and the kubelet log. If the node is permanently lost, evacuate its instances and delete the Node.',
+      'A DaemonSet rollout is blocked, because an old Pod is stuck in Terminating and the new Pod cannot start on that node until the old one is deleted. If the node is Ready, check the finalizers of the Pod and the kubelet log. If the node is permanently lost, evacuate its instances and delete the Node.',
     commands: ['kubectl get nodes', describeObjectCommand],
     docsPage: 'operate/node-maintenance.md',
   },
@@ -48,20 +48,20 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   NetworkLabelMissing: {
     requiresUserAction: true,
     description:
-      'A compute node does not run the OVN agents, so its instances cannot get a network port. To start the agents, add the `openstack.k8s.io/network` label to the node, with the value that the condition message shows.',
+      'Instances on a compute node cannot get a network port, because the node lacks the `openstack.k8s.io/network` label that schedules the OVN Pods on it. Add this label to the node, with the value that the condition message shows.',
     commands: ['kubectl get nodes -L openstack.k8s.io/compute,openstack.k8s.io/network'],
     docsPage: 'configure/nodes.md',
   },
   RolloutBlocked: {
     description:
-      'A requested credential rotation has not started, because some Pods cannot be updated with the new credential. The rotation starts automatically when the custom resources that use the credential are Ready. To start the rotation now, run `kubectl openstack rotate` again with `--force`.',
+      'A requested credential rotation has not started, because a custom resource that uses the credential is not Ready, so its Pods might not receive the new value. The rotation starts automatically when all custom resources that use the credential are Ready. To rotate without waiting, run `kubectl openstack rotate` again with `--force`.',
     commands: ['kubectl openstack why -n $NS'],
     docsPage: 'secure/rotate-credentials.md',
   },
   TooManyUnreachableNodes: {
     requiresUserAction: true,
     description:
-      'The rollout has stopped because more than half of the nodes are unreachable. First check whether the update itself disconnected the nodes. Then bring the nodes back online, or delete their Node objects. To continue the rollout while the nodes are down, set `nodeRollout.maxUnavailable` in the custom resource to more than the number of unreachable nodes.',
+      'The operator has stopped a DaemonSet rollout, because more than half of the nodes that run the DaemonSet are unreachable. First check whether the updated Pods broke the network connection of these nodes. Then bring the nodes back online, or delete their Node objects. To continue the rollout while the nodes are down, set `nodeRollout.maxUnavailable` in the custom resource to more than the number of unreachable nodes.',
     commands: ['kubectl get nodes', editSpecCommand],
     docsPage: 'operate/node-maintenance.md',
   },
@@ -105,7 +105,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   },
   BackendUnavailable: {
     description:
-      'The public endpoint cannot forward requests to the OpenStack API. This is expected while the API Pods start, or while TLS is being enabled or disabled.',
+      'Requests to the public URL of an OpenStack API cannot be forwarded to the API Pods. This is expected while the API Pods start, or while TLS is being enabled or disabled.',
     commands: [describeObjectCommand],
     docsPage: 'configure/expose-apis.md',
   },
@@ -124,7 +124,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   IPv6Unsupported: {
     requiresUserAction: true,
     description:
-      'The OpenStack services listen only on IPv4. Use a cluster whose primary Service CIDR is an IPv4 range.',
+      'Kubernetes assigned IPv6 as the primary IP family of a Service, but the operator supports only IPv4. Use a Kubernetes cluster whose primary Service CIDR is an IPv4 range.',
     commands: [describeObjectCommand, 'kubectl get servicecidrs'],
   },
 
@@ -138,7 +138,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   CertificateInvalid: {
     requiresUserAction: true,
     description:
-      'Clients would reject this certificate, so the operator does not deploy it. Fix the problem that the condition message describes, or use a different issuer.',
+      'The operator does not deploy a newly issued TLS certificate, because clients would reject it. Fix the problem that the condition message describes, or configure a different certificate issuer in the spec.',
     commands: [describeObjectCommand, editSpecCommand],
     docsPage: 'secure/tls.md',
   },
@@ -184,21 +184,21 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   ClusteringRequired: {
     requiresUserAction: true,
     description:
-      'The spec disables clustering, but the existing data was written in clustered mode. Clustering cannot be disabled after it has been enabled. Restore the previous clustering settings in the spec.',
+      'The spec requests a standalone server, but the existing data was written by a cluster of servers. A cluster cannot be converted back to a standalone server. To enable clustering again, set the spec field that the condition message names.',
     commands: [editSpecCommand],
     docsPage: 'configure/high-availability.md',
   },
   MigrationIncomplete: {
     requiresUserAction: true,
     description:
-      'An OpenStack upgrade was rolled back before its database migration completed, so the database schema may be partly upgraded. Complete the upgrade, or restore a backup.',
+      'An OpenStack upgrade was rolled back before its database migration completed, so the database schema may be partly upgraded. Either set `spec.release` to the newer release again to complete the upgrade, or restore a database backup from before the upgrade.',
     docsPage: 'operate/upgrade.md',
     commands: [editSpecCommand],
   },
   IncompatibleRelease: {
     requiresUserAction: true,
     description:
-      'The operator cannot deploy the requested OpenStack release. Either the release is unknown, the change is a downgrade or skips too many releases, or the previous upgrade has not completed. In the spec, set the release that the condition message names.',
+      'The operator cannot deploy the requested OpenStack release. It rejects unknown releases, downgrades, and upgrades that skip too many releases. It also rejects a new upgrade until the previous one has completed. Set `spec.release` to the release that the condition message recommends.',
     docsPage: 'operate/upgrade.md',
     commands: [editSpecCommand],
   },
