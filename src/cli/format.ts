@@ -23,7 +23,7 @@ function formatMessageTable(rows: readonly (readonly string[])[], isWide: boolea
   if (isWide || !rows.some(isTooLong)) return formatTable(rows);
   const truncate = (row: readonly string[]): readonly string[] =>
     isTooLong(row) ? [...row.slice(0, -1), `${row.at(-1)?.slice(0, maxMessageLength - 1)}…`] : row;
-  return `${formatTable(rows.map(truncate))}\nTo show the full messages, use -o wide.\n`;
+  return formatTable(rows.map(truncate)) + '\nTo show the full messages, use -o wide.\n';
 }
 
 /** Returns `1 object` or `2 objects`. */
@@ -60,7 +60,7 @@ function formatHeadline(entries: readonly ResourceEntry[]): string {
   if (total === 0) return 'No OpenStack resources exist yet.';
   const lastReady = countReadyResources(summaries);
   if (known.length === 0)
-    return `The current status of the custom resources is unknown. When the operator last reported, ${lastReady} of ${total} were Ready.`;
+    return `The current status of the custom resources is unknown. At the last status update, ${lastReady} of ${total} were Ready.`;
   const serving = known.filter((summary) => summary.ready !== 'True' && summary.available === 'True').length;
   const scaledDown = known.filter(({ available }) => available === 'False').length;
   return [
@@ -70,7 +70,7 @@ function formatHeadline(entries: readonly ResourceEntry[]): string {
     ...(serving > 0 ? [`${pluralize(serving, 'resource')} can still serve requests despite not being Ready.`] : []),
     ...(known.length < total ? [`The status of ${pluralize(total - known.length, 'resource')} is unknown.`] : []),
     ...(ready === total && scaledDown > 0
-      ? [`Components that are scaled to zero make ${pluralize(scaledDown, 'resource')} unavailable.`]
+      ? [`${pluralize(scaledDown, 'resource')} cannot serve requests, because a workload is scaled to zero replicas.`]
       : []),
   ].join(' ');
 }
@@ -127,10 +127,10 @@ function formatDiagnosisHeader(
 }
 
 const recoveryMessages = {
-  Wait: 'An operation is in progress, and reconciliation continues automatically when it finishes. No action is required.',
+  Wait: 'The operator is waiting for an operation, such as a rollout or a Job, to finish and then continues automatically. No action is required.',
   Dependency:
-    'This custom resource is blocked by a dependency. Reconciliation continues automatically after that dependency recovers.',
-  Retry: 'The operator keeps retrying the failed operation until the cause is fixed.',
+    'This custom resource is waiting for another custom resource that it depends on. The operator continues automatically after that dependency recovers.',
+  Retry: 'The operator retries automatically. If the error persists, you must fix its cause.',
   UserAction: 'Manual action is required.',
 } as const;
 
@@ -211,11 +211,14 @@ function formatRecentChange(
 ): string | undefined {
   if (wasReadyUntil === undefined) return undefined;
   const leadTimeMs = changed === undefined ? Infinity : Date.parse(wasReadyUntil) - Date.parse(changed.at);
+  const failureTime = formatTimeWithAge(wasReadyUntil, now);
+  const windowMinutes = recentChangeWindowMs / 60_000;
   if (changed === undefined || leadTimeMs > recentChangeWindowMs)
-    return `The custom resource stopped being Ready at ${formatTimeWithAge(wasReadyUntil, now)}. Its spec did not change in the ${recentChangeWindowMs / 60_000} minutes before that.`;
+    return `The custom resource stopped being Ready at ${failureTime}. Its spec did not change in the ${windowMinutes} minutes before that.`;
   const change = `${changed.type === 'spec' ? 'The spec was changed' : 'A rotation was requested'} by ${changed.by}`;
   if (leadTimeMs < 0) return `${change} at ${formatTimeWithAge(changed.at, now)}.`;
-  return `${change}. The custom resource stopped being Ready ${formatDuration(leadTimeMs)} later.`;
+  const duration = formatDuration(leadTimeMs);
+  return `${change}. ` + `The custom resource stopped being Ready ${duration} after that change.`;
 }
 
 /** A change counts as a possible cause if it occurred at most this long before the resource became not Ready. */
@@ -232,9 +235,9 @@ export function formatTimeWithAge(at: string, now: number): string {
 
 /** Formats the age of the operator's last Lease renewal. Returns an empty string if the time is unknown. */
 export function formatOperatorHeartbeat(at: string | undefined, now: number): string {
-  return at === undefined
-    ? ''
-    : `\nThe operator is running (last heartbeat ${formatDuration(Math.max(0, now - Date.parse(at)))} ago).\n`;
+  if (at === undefined) return '';
+  const duration = formatDuration(Math.max(0, now - Date.parse(at)));
+  return `\nThe operator is running (last heartbeat ${duration} ago).\n`;
 }
 
 export function formatLeaseForbiddenWarning(operatorNamespace: string): string {
@@ -247,9 +250,11 @@ export function formatOperatorDownWarning(
   advice: SuggestedAction,
   now: number,
 ): string {
+  const since = operatorHealth.state === 'unresponsive' ? operatorHealth.since : undefined;
+  const heartbeatTime = since === undefined ? undefined : formatTimeWithAge(since, now);
   const warning =
-    operatorHealth.state === 'unresponsive' && operatorHealth.since !== undefined
-      ? `The last heartbeat of the operator was at ${formatTimeWithAge(operatorHealth.since, now)}. The status of the custom resources may be out of date.`
+    heartbeatTime !== undefined
+      ? `The last heartbeat of the operator was at ${heartbeatTime}. The status of the custom resources may be out of date.`
       : 'The operator has never run in this cluster, so the status of the custom resources is not being updated.';
   return sanitizeForTerminal(
     [

@@ -62,7 +62,7 @@ function isLeaseFresh({ spec = {} }: Lease, now: number): boolean {
 export async function adviceForMissingLeader(client: KubeClient, namespace: string): Promise<SuggestedAction> {
   const logsCommand = `kubectl -n ${namespace} logs deployment/${operatorName} --tail=50`;
   const noLeaderAdvice = {
-    description: 'The operator Pods are running, but none is the leader. Check their logs.',
+    description: 'The operator Pods are running, but none holds the leader election Lease. Check their logs.',
     commands: [logsCommand],
   };
   return (await diagnoseOperatorDeployment(client, namespace)) ?? noLeaderAdvice;
@@ -82,7 +82,7 @@ export async function diagnoseOperatorDeployment(
     if (spec?.replicas === 0) {
       const scaleCommand = `kubectl -n ${namespace} scale deployment/${operatorName} --replicas=2`;
       return {
-        description: 'The Deployment of the operator is scaled to zero replicas. Scale it up.',
+        description: `The operator is not running, because Deployment/${operatorName} is scaled to zero replicas. Scale it up.`,
         commands: [scaleCommand],
       };
     }
@@ -90,7 +90,7 @@ export async function diagnoseOperatorDeployment(
     return hasReadyPod
       ? undefined
       : {
-          description: 'No operator Pod is ready. Check the status and Events of the operator Pods.',
+          description: `No operator Pod is ready. Check the status and Events of the Pods in namespace ${namespace}.`,
           commands: inspectCommands,
         };
   } catch (error) {

@@ -72,9 +72,10 @@ export function selectResourceByArgs(
 
   const formatNames = (subset: readonly ResourceEntry[]): string =>
     subset.map(({ summary }) => `${summary.kind.toLowerCase()}/${summary.name}`).join(', ');
+  const resourceArgument = args.join(' ');
   if (new Set(matches.map(({ summary }) => summary.namespace)).size > 1)
     throw new UsageError(
-      `'${args.join(' ')}' matches custom resources in several namespaces. Select a namespace with -n NAMESPACE.`,
+      `'${resourceArgument}' matches custom resources in several namespaces. Select a namespace with -n NAMESPACE.`,
     );
   if (matches.length > 1)
     throw new UsageError(`'${kindOrName}' matches several custom resources. Specify one of: ${formatNames(matches)}.`);
@@ -102,7 +103,7 @@ export function selectResourceOfKind(
   const found = entriesOfKind.find((candidate) => candidate === entry || isControlledBy(candidate.cr, entry.cr));
   if (found !== undefined) return found;
   throw new UsageError(
-    `This command cannot be used with ${entry.summary.kind}/${entry.summary.name}. Specify a ${kind} resource. You can also specify an OpenStackControlPlane after it has created its ${kind} resource.`,
+    `This command cannot be used with ${entry.summary.kind}/${entry.summary.name}. Specify a ${kind} resource, or an OpenStackControlPlane whose ${kind} resource already exists.`,
   );
 }
 

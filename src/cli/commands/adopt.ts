@@ -26,7 +26,10 @@ export const adoptCommand: CommandDefinition<{ yes: boolean }> = {
     'Requires permission to list and patch the custom resources and the objects to adopt.',
   arguments: [resourceArgument],
   options: [yesOption],
-  examples: { 'Adopt a restored Secret and volume': 'adopt -n openstack mariadb/cloud-mariadb' },
+  examples: {
+    'Let a MariaDB resource use a Secret and a volume that you restored from a backup':
+      'adopt -n openstack mariadb/cloud-mariadb',
+  },
   run: async (context, { yes }) => adopt((await loadResource(context, 'text')).entry, context, yes),
 };
 
@@ -36,7 +39,7 @@ async function adopt(entry: ResourceEntry, { cli, client }: CommandContext, isCo
   if (conflicts.length === 0) {
     cli.print(
       sanitizeForTerminal(
-        `There is nothing to adopt. No existing object blocks ${kind}/${name} from creating an object with the same name.\n`,
+        `There is nothing to adopt. ${kind}/${name} has no name conflict with an existing Kubernetes object.\n`,
       ),
     );
     return ExitCode.success;
@@ -44,7 +47,7 @@ async function adopt(entry: ResourceEntry, { cli, client }: CommandContext, isCo
   cli.print(formatConflictTable(conflicts, cli.clock.now()));
   const adoptable = conflicts.filter((object) => getControllerName(object) === undefined);
   if (adoptable.length === 0) {
-    const message = `Existing objects have names that ${kind}/${name} needs. They cannot be adopted, because another controller owns them. Delete those objects, or recreate ${kind}/${name} with a different name.`;
+    const message = `${kind}/${name} cannot adopt the listed objects, because another controller owns them. To resolve the name conflict, delete those objects, or recreate ${kind}/${name} with a different name.`;
     throw new CommandError(message, ExitCode.incomplete);
   }
   await requireConfirmation(

@@ -65,9 +65,9 @@ async function backup(context: CommandContext, { file }: { file?: string }): Pro
   const saved = file === undefined ? cli.download(args).then(findDumpProblem) : saveToFile(cli, args, file);
   const problem = await saved.catch((error: Error) => error.message);
   if (problem !== undefined) {
-    const outputNote = file === undefined ? 'Discard the incomplete output.' : `The file ${file} was not changed.`;
-    const message = `The backup failed (${problem}). ${outputNote} Fix the cause and run the command again.`;
-    throw new CommandError(message, ExitCode.incomplete);
+    const outputNote = file === undefined ? 'Discard the incomplete output.' : `No SQL dump was written to ${file}.`;
+    const message = `The backup failed (${problem}). Fix the cause and run the command again.`;
+    throw new CommandError(`${message} ${outputNote}`, ExitCode.incomplete);
   }
   await client.mergePatch(kind.type, refOf(cr), { metadata: { annotations: { [Annotation.backedUpAt]: backupTime } } });
   cli.printError(

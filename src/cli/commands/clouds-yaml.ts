@@ -39,7 +39,7 @@ async function printCloudsYaml(context: CommandContext, isInternal: boolean): Pr
   const notReady = (message: string): CommandError => new CommandError(message, ExitCode.incomplete);
   if (!all.some(({ summary }) => summary.kind === 'Keystone'))
     throw notReady(
-      'This namespace has no Keystone resource yet. To wait until it is created, run: kubectl openstack status --watch',
+      'This namespace has no Keystone resource yet. If you just created an OpenStackControlPlane, wait for the operator to deploy Keystone: kubectl openstack status --watch',
     );
   const { cr, summary } = selectResourceOfKind(context, all, 'Keystone');
   const { namespace, name, owner } = summary;
@@ -55,7 +55,10 @@ async function printCloudsYaml(context: CommandContext, isInternal: boolean): Pr
   const { spec = {}, status = {} }: Keystone = cr;
   const { secret, key } = keystoneAdminPasswordRef(name, spec);
   const password = await readSecretValue(client, { namespace, name: secret }, key);
-  if (password === undefined) throw notReady(`Secret/${secret} does not exist or has no key '${key}'.\n${hint}`);
+  if (password === undefined)
+    throw notReady(
+      `Could not read the admin password: Secret/${secret} does not exist or has no key '${key}'.\n${hint}`,
+    );
   const publicUrl = isInternal ? undefined : status.publicEndpoint;
   const url = publicUrl ?? status.apiEndpoint ?? '';
   const cloud = owner?.name ?? name;

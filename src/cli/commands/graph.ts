@@ -6,9 +6,9 @@ import { loadResource, resourceArgument } from '../resources.ts';
 
 export const graphCommand: CommandDefinition<{ output: 'mermaid' | 'svg' | 'json' }> = {
   name: 'graph',
-  summary: 'Export the state machine diagram of a custom resource',
+  summary: 'Print a diagram of the reconciliation states of a custom resource',
   description:
-    'Print the state machine diagram of a custom resource, with its current state highlighted.\n\n' +
+    'Print a diagram of the states that a custom resource goes through while the operator reconciles it. The current state is highlighted.\n\n' +
     'Requires permission to list the custom resources.',
   arguments: [resourceArgument],
   options: [outputOption('mermaid', 'svg', 'json')],
@@ -17,7 +17,7 @@ export const graphCommand: CommandDefinition<{ output: 'mermaid' | 'svg' | 'json
     const { summary, cr } = (await loadResource(context, 'file')).entry;
     const geometry = context.cli.diagrams.get(summary.kind);
     if (geometry === undefined)
-      throw new CommandError(`This plugin has no state machine diagram for the kind ${summary.kind}.`);
+      throw new CommandError(`This version of kubectl openstack cannot draw a diagram for ${summary.kind} resources.`);
     const overlay = { ...buildResourceOverlay(geometry, summary, [], getTransitionHistory(cr)), isStandalone: true };
     const renderers = {
       mermaid: () => renderMermaid(geometry, [summary.state]),

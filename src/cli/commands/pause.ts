@@ -13,8 +13,9 @@ export const pauseCommand: CommandDefinition = {
   async run(context) {
     const { entry } = await loadResource(context, 'text');
     await annotateResource(context, entry, { [Annotation.paused]: 'true' });
+    const resourceName = resourceDisplayName(entry);
     context.cli.print(
-      `${resourceDisplayName(entry)} is now paused. The operator does not change the Kubernetes objects of this custom resource until you run kubectl openstack resume.\n`,
+      `${resourceName} is now paused. The operator does not change the Kubernetes objects of this custom resource until you run kubectl openstack resume.\n`,
     );
     return ExitCode.success;
   },

@@ -13,18 +13,19 @@ export const retryCommand: CommandDefinition = {
   async run(context) {
     const { entry } = await loadResource(context, 'text');
     const { kind, namespace, name, ready, paused } = entry.summary;
+    const resourceName = resourceDisplayName(entry);
     if (paused) {
-      const resume = `kubectl openstack resume -n ${namespace} ${kind.toLowerCase()}/${name}`;
+      const resumeCommand = `kubectl openstack resume -n ${namespace} ${kind.toLowerCase()}/${name}`;
       throw new CommandError(
-        `${resourceDisplayName(entry)} is paused, so its Jobs cannot be retried. To resume it, run: ${resume}`,
+        `${resourceName} is paused, so its Jobs cannot be retried. To resume it, run: ${resumeCommand}`,
       );
     }
     if (ready === 'True') {
-      context.cli.print(`${resourceDisplayName(entry)} is Ready, so it has no failed Jobs to retry.\n`);
+      context.cli.print(`${resourceName} is Ready, so it has no failed Jobs to retry.\n`);
       return ExitCode.success;
     }
     await annotateResource(context, entry, { [Annotation.retry]: new Date(context.cli.clock.now()).toISOString() });
-    context.cli.print(`Requested a retry of ${resourceDisplayName(entry)}.\n`);
+    context.cli.print(`Requested a retry of ${resourceName}.\n`);
     return ExitCode.success;
   },
 };

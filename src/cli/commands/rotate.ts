@@ -22,9 +22,7 @@ export const rotateCommand: CommandDefinition<{ force?: true }> = {
     ),
     new Argument('[credential]', 'Name of the credential to rotate, such as db-password'),
   ],
-  options: [
-    new Option('--force', 'Start the rotation without waiting for the services that use the credential to be Ready'),
-  ],
+  options: [new Option('--force', 'Rotate the credential even if the OpenStack services that use it are not Ready')],
   examples: {
     'List the Keystone credentials that you can rotate': 'rotate -n openstack keystone/cloud-keystone',
     'Rotate the database password of Keystone': 'rotate -n openstack keystone/cloud-keystone db-password',
@@ -35,31 +33,33 @@ export const rotateCommand: CommandDefinition<{ force?: true }> = {
     const { all } = await loadResources(context, 'text');
     const entry = selectResourceByArgs(cli.kinds, all, [resource]);
     if (!listRotationTargets(entry.kind).includes(credential)) throw new UsageError(describeChoices(entry, all));
+    const resourceName = resourceDisplayName(entry);
     const pending = readStoredStatus(entry.cr)?.conditions.find(({ type }) => type === ROTATION_PENDING);
     const previous = entry.cr.metadata.annotations?.[Annotation.rotate];
     // The annotation holds one request, so a second request would discard the first.
     if (pending !== undefined && previous?.startsWith(`${credential}=`) === false)
       throw new CommandError(
-        `${resourceDisplayName(entry)} already has a pending credential rotation. Wait until that rotation finishes, or cancel it by removing the annotation ${Annotation.rotate}.\n${pending.message}`,
+        `${resourceName} already has a pending credential rotation. Wait until that rotation finishes. To cancel it instead, remove the annotation ${Annotation.rotate} from ${resourceName}.\nStatus of the pending rotation: ${pending.message}`,
       );
     const request = `${credential}=${new Date(cli.clock.now()).toISOString()}${force ? FORCE_ROTATION_SUFFIX : ''}`;
     await annotateResource(context, entry, { [Annotation.rotate]: request });
-    const watch = `kubectl openstack status -n ${entry.summary.namespace} --watch`;
+    const watchCommand = `kubectl openstack status -n ${entry.summary.namespace} --watch`;
     cli.print(
-      `Requested the rotation of ${credential} for ${resourceDisplayName(entry)}. To watch the progress, run: ${watch}\n`,
+      `Requested the rotation of ${credential} for ${resourceName}. To watch the progress, run: ${watchCommand}\n`,
     );
     return ExitCode.success;
   },
 };
 
 function describeChoices(entry: ResourceEntry, all: readonly ResourceEntry[]): string {
+  const resourceName = resourceDisplayName(entry);
   const listCredentials = ({ kind }: ResourceEntry): string => listRotationTargets(kind).join(', ');
-  if (listCredentials(entry) !== '')
-    return `Specify a credential of ${resourceDisplayName(entry)}: ${listCredentials(entry)}.`;
+  if (listCredentials(entry) !== '') return `Specify a credential of ${resourceName}: ${listCredentials(entry)}.`;
   const others = all
     .filter((other) => listCredentials(other) !== '')
     .map((other) => `\n  ${resourceDisplayName(other)}: ${listCredentials(other)}`);
-  const message = `${resourceDisplayName(entry)} has no credentials to rotate.`;
+  const message = `${resourceName} has no credentials to rotate.`;
   if (others.length === 0) return message;
-  return `${message} These custom resources have credentials that you can rotate:${others.join('')}`;
+  const credentialsByResource = others.join('');
+  return [message, `These custom resources have credentials that you can rotate:${credentialsByResource}`].join(' ');
 }

@@ -7,7 +7,7 @@ export const traceCommand: CommandDefinition<{ output: 'text' | 'json' }> = {
   name: 'trace',
   summary: 'Show the dependency tree of a custom resource',
   description:
-    'Show a custom resource and its components and dependencies as a tree. If the custom resource is not Ready, the tree includes the Kubernetes object that blocks it, such as a failed Job.\n\n' +
+    'Show a tree of the custom resources that the specified custom resource owns or depends on. If a custom resource is not Ready, the tree includes the Kubernetes object that blocks it, such as a failed Job.\n\n' +
     'Requires permission to list the custom resources.',
   arguments: [resourceArgument],
   options: [outputOption('text', 'json')],

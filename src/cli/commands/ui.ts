@@ -18,7 +18,7 @@ export const uiCommand: CommandDefinition<{ port: number }> = {
     const problem = await diagnoseOperatorDeployment(client, defaultOperatorNamespace);
     if (problem !== undefined) {
       const sandboxHint =
-        "If you started a simulated cluster with 'npm start', you do not need this command. Open the web UI at the URL that 'npm start' printed.";
+        "If you are trying the operator locally with 'npm start', you do not need to forward a port. Open the web UI at the URL that 'npm start' printed.";
       throw new CommandError(
         [problem.description, ...problem.commands.map((line) => `  ${line}`), sandboxHint].join('\n'),
       );

@@ -50,12 +50,13 @@ export function formatDataLossWarning(toDelete: readonly RetainedObject[]): stri
       kind === objectKind ? [`${metadata.name} (${size})`] : [],
     );
   const [claims, secrets] = [describeKind('PersistentVolumeClaim'), describeKind('Secret')];
+  const [claimNames, secretNames] = [claims.join(', '), secrets.join(', ')];
   const lines = [
-    ...(claims.length === 0 ? [] : [`Warning: This command deletes all data on these volumes: ${claims.join(', ')}.`]),
+    ...(claims.length === 0 ? [] : [`Warning: This command deletes all data on these volumes: ${claimNames}.`]),
     ...(secrets.length === 0
       ? []
       : [
-          `Warning: This command deletes the passwords and keys in these Secrets: ${secrets.join(', ')}. Data that is encrypted with these keys becomes unreadable, even in backups.`,
+          `Warning: This command deletes the passwords and keys in these Secrets: ${secretNames}. Data that is encrypted with these keys becomes unreadable, even in backups.`,
         ]),
   ];
   return sanitizeForTerminal(lines.map((line) => `${line}\n`).join(''));
@@ -69,7 +70,8 @@ export function formatNothingToDeleteError(missingOwners: readonly string[], all
       ? 'This namespace has no Secrets or volumes that were retained from deleted custom resources.'
       : `Retained objects exist for: ${owners.join(', ')}.`;
   if (missingOwners.length === 0) return `--delete requires the KIND/NAME of a deleted custom resource. ${hint}`;
-  return `Found nothing to delete for ${missingOwners.join(', ')}. Either the custom resource still exists, or it left no Secrets or volumes behind. ${hint}`;
+  const resourceNames = missingOwners.join(', ');
+  return `Found nothing to delete for ${resourceNames}. Either the custom resource still exists, or it left no Secrets or volumes behind. ${hint}`;
 }
 
 function byOwner(a: RetainedObject, b: RetainedObject): number {

@@ -16,7 +16,7 @@ export function formatTeardownPlan(
   ownerless: readonly KubeObject[] | undefined,
   namespace: string | undefined,
 ): string {
-  const serviceData = 'any databases and Keystone catalog entries of this resource';
+  const serviceData = 'databases and Keystone catalog entries (if any)';
   const rows = groups.flatMap(({ members }) =>
     members.map((entry, index) => {
       const { kind, name, namespace: resourceNamespace } = entry.summary;
@@ -34,7 +34,7 @@ export function formatTeardownPlan(
   const header = [...(namespace === undefined ? ['NAMESPACE'] : []), 'RESOURCE', 'POLICY', 'DELETED', 'RETAINED'];
   const permissionNote =
     ownerless === undefined
-      ? 'The list of objects to delete and retain omits Secrets and PersistentVolumeClaims, because you do not have permission to list them.\n'
+      ? 'The table does not show which Secrets and PersistentVolumeClaims will be deleted or retained, because you do not have permission to list them.\n'
       : '';
   return `${formatTable([header, ...rows])}${formatDatabaseLossWarning(groups.flatMap(({ members }) => members))}${permissionNote}`;
 }
@@ -63,15 +63,17 @@ function formatDatabaseLossWarning(entries: readonly ResourceEntry[]): string {
 export function formatBlockedDeletion({ summary, cr }: ResourceEntry): string {
   const { finalizers = [], deletionTimestamp } = cr.metadata;
   const foreignFinalizers = finalizers.filter((name) => name !== FINALIZER);
+  const finalizerName = foreignFinalizers.join(', ');
+  const operatorNamespace = getOperatorNamespace(cr);
   const isDeletionObserved = summary.state.startsWith('Deleting');
   const reason =
     deletionTimestamp === undefined
       ? 'This custom resource cannot be deleted until the custom resources that depend on it are deleted.'
       : foreignFinalizers.length > 0 && !finalizers.includes(FINALIZER)
-        ? `The finalizer ${foreignFinalizers.join(', ')} blocks the deletion. This finalizer belongs to another controller, which must remove it.`
+        ? `The finalizer ${finalizerName} blocks the deletion. This finalizer belongs to another controller, which must remove it.`
         : isDeletionObserved
           ? getStatusMessage(summary)
-          : `The operator has not started to delete this custom resource. To check that the operator is running, run: kubectl get pods -n ${getOperatorNamespace(cr)}`;
+          : `The operator has not started to delete this custom resource. To check that the operator is running, run: kubectl get pods -n ${operatorNamespace}`;
   return sanitizeForTerminal(
     `${healthGlyphs[summary.health]} ${summary.kind}/${summary.name} still exists. ${reason}\n`,
   );
@@ -102,13 +104,14 @@ export function formatUninstallInstructions(remainingResources: readonly string[
   if (remainingResources.length > 0) {
     const listed = remainingResources.slice(0, 5).join(', ');
     const more = remainingResources.length > 5 ? `, and ${remainingResources.length - 5} more` : '';
-    return `Do not uninstall the operator or its CRDs. These custom resources still need the operator: ${listed}${more}.\n`;
+    const resourceNames = listed + more;
+    return `Do not uninstall the operator or its CRDs. These custom resources still need the operator: ${resourceNames}.\n`;
   }
   return (
     'You can now uninstall the operator and its CRDs. In a Git checkout of the installed operator version, run:\n' +
     '  helm uninstall openstack-operator -n openstack-operator    # without Helm: kubectl delete -k config/\n' +
     '  kubectl delete -k crds/\n' +
-    'Do not delete the namespace openstack-operator if you plan to reuse retained Secrets or volumes. The operator needs a key that is stored in that namespace to recognize them as its own.\n'
+    'Do not delete the namespace openstack-operator if you plan to reuse retained Secrets or volumes. That namespace holds the signing key that a reinstalled operator needs to verify that it owns those Secrets and volumes.\n'
   );
 }
 
