@@ -96,13 +96,13 @@ const scaleStatus: Record<string, Schema> = {
     type: 'integer',
     format: 'int32',
     description:
-      'Desired number of Pods in the main Deployment or StatefulSet of this custom resource. The scale subresource reports this value.',
+      'Desired number of Pods, as reported to kubectl scale and HorizontalPodAutoscalers through the scale subresource.',
   },
   selector: {
     type: 'string',
     maxLength: 1024,
     description:
-      'Label selector for the Pods in the main Deployment or StatefulSet of this custom resource. A HorizontalPodAutoscaler reads this selector through the scale subresource.',
+      'Label selector for the Pods that spec.replicas controls. A HorizontalPodAutoscaler uses this selector to find the Pods.',
   },
 };
 

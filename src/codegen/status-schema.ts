@@ -48,7 +48,7 @@ const cause = object({
     type: 'string',
     enum: [...blockerCategories],
     description:
-      'Indicates what must happen before reconciliation can continue. Wait means that a running operation must finish. Dependency means that another custom resource must change. Retry means that the operator must retry a failed operation, which it does automatically. UserAction means that an administrator must intervene.',
+      'What must happen before reconciliation can continue. Wait: an operation is still running, and you do not need to act. Dependency: another custom resource blocks this one, so check its status. Retry: an operation failed, and the operator retries it automatically. UserAction: you must fix the problem.',
   },
 });
 
@@ -65,7 +65,7 @@ const outage = object({
   remainedAvailable: {
     type: 'boolean',
     description:
-      'Whether the service kept serving requests during the whole period in which the custom resource was not Ready.',
+      'True if the service kept serving requests, although the custom resource was not Ready during this period.',
   },
 });
 
@@ -93,7 +93,7 @@ const checkpoint = object({
   ),
   completed: internal(
     map(string(MAX_NAME_LENGTH)),
-    'List of the workloads and child custom resources that have completed a rollout. Each workload entry includes the image that was rolled out.',
+    'Workloads (such as Deployments) and child custom resources that the operator has finished rolling out. The entry for a workload includes its container image.',
   ),
   digests: internal(
     map(string(MAX_NAME_LENGTH)),
@@ -105,11 +105,11 @@ const checkpoint = object({
   ),
   jobOutputs: internal(
     map(string(MAX_MESSAGE_LENGTH)),
-    'Values that the operator saves for later reconciles: the output of completed Jobs, and the software versions that have written to each volume.',
+    'Saved output of the completed Jobs. This field also records which software versions have written to each persistent volume.',
   ),
   handledRequests: internal(
     map(string(MAX_MESSAGE_LENGTH)),
-    'Last processed value of each annotation that requests an action, such as a password rotation. The operator stores these values so that it does not run the same request twice.',
+    'Record of the actions, such as password rotations, that you requested with annotations. The operator stores the last value that it processed for each annotation, so that each request runs only once.',
   ),
 });
 
@@ -139,15 +139,15 @@ const machine = object({
   ),
   attempts: internal(
     map(attempt),
-    'Failed attempts of each Job. The operator uses them to calculate the delay before the next retry.',
+    'Record of how often each Job has failed. The operator uses the record to calculate the delay before the next retry.',
   ),
   checkpoint: internal(
     checkpoint,
-    'Record of completed work, which prevents Jobs such as database migrations from running twice.',
+    'Record of the work that the operator has completed for this custom resource. The operator reads the record to avoid repeating Jobs, such as database migrations.',
   ),
   signature: internal(
     string(MAX_NAME_LENGTH),
-    'Cryptographic signature that lets the operator detect tampering with the container image names in status.machine.checkpoint.',
+    'Cryptographic signature of the container image names in status.machine.checkpoint. The operator verifies the signature to detect whether anyone else edited those names.',
   ),
   history: internal(
     { type: 'array', maxItems: 20, items: transition },
@@ -178,22 +178,22 @@ export function buildStatusSchema(kindFields: Properties): Schema {
       ),
       state: text(
         MAX_NAME_LENGTH,
-        'Current state of the state machine that reconciles this custom resource, such as Pending, Ready or Degraded.',
+        'Current reconciliation state of this custom resource, such as Pending, Ready or Degraded.',
       ),
       waitingFor: text(
         MAX_MESSAGE_LENGTH,
-        'Message that describes the first problem or pending operation that prevents the custom resource from being Ready.',
+        'Message that explains why the custom resource is not Ready. If there are several causes, the message describes only the first one.',
       ),
       cause: {
         ...cause,
         description:
-          'Machine-readable explanation of why this custom resource is not Ready, including the Kubernetes object that blocks it. The field status.waitingFor reports the same information as a message.',
+          'Machine-readable explanation of why this custom resource is not Ready. For a human-readable message, see status.waitingFor.',
       },
       outages: {
         type: 'array',
         maxItems: 20,
         description:
-          'Recent outages, oldest first. An outage is a period in which a previously Ready custom resource was not Ready. An entry without endTime is ongoing.',
+          'Recent outages, oldest first. An outage starts when the Ready condition of this custom resource stops being True, and ends when it is True again.',
         items: outage,
       },
       ...kindFields,

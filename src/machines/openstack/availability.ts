@@ -8,7 +8,7 @@ export const availabilityField = z
   .enum(['Single', 'HA'])
   .optional()
   .describe(
-    'Whether the service is tuned for high availability. The value HA raises the CPU request of the API Pods and shortens timeouts for faster MariaDB and RabbitMQ failover. The value Single disables this tuning. If omitted, the operator enables the tuning automatically when it detects a clustered dependency, such as a MariaDB Galera cluster.',
+    'Tuning profile of the service: HA or Single. HA raises the CPU request of the API Pods and shortens the MariaDB and RabbitMQ timeouts for faster failover. Single does neither. If omitted, the operator uses HA when a dependency of the service, such as MariaDB, runs as a cluster.',
   );
 
 /** Maps each dependency to the boolean spec field that makes it run as a cluster. */

@@ -57,7 +57,7 @@ export function extraConfigField<const F extends string>(
       .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['file', 'section', 'key'] })
       .default([])
       .describe(
-        'OpenStack configuration options that override the generated configuration. You cannot set options that the operator manages, or options that hold credentials, affect access control or execute code.',
+        'Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.',
       )
   );
 }

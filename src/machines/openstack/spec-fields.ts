@@ -69,7 +69,7 @@ export const imageField = patternStringField(
 )
   .optional()
   .describe(
-    "Container image to run. The image must match the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.",
+    "Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.",
   );
 
 /** Rejects tolerations that the API server would later reject in a Pod. */
@@ -125,7 +125,7 @@ export const schedulingFields = {
       }),
     })
     .describe(
-      'Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to DaemonSet Pods, such as nova-compute and ovn-controller.',
+      'Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.',
     ),
   tolerations: z
     .array(
@@ -165,7 +165,9 @@ export const schedulingFields = {
     .describe('Tolerations that allow the Pods to run on nodes with matching taints.'),
   priorityClassName: objectNameField('a PriorityClass')
     .optional()
-    .describe('Name of the PriorityClass for the Pods. Does not apply to Pods that use the host network.'),
+    .describe(
+      'Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.',
+    ),
   topologyKey: labelKey
     .optional()
     .describe(
@@ -201,7 +203,7 @@ export const spreadField = z
   .enum(['Required', 'Preferred'])
   .optional()
   .describe(
-    'Whether the replicas must run on different nodes (Pod anti-affinity). The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.',
+    'Pod anti-affinity of the replicas: Required or Preferred. The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.',
   );
 
 export const deletionPolicyField = z

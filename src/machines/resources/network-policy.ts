@@ -80,7 +80,7 @@ export const networkPolicyField = z
   })
   .optional()
   .describe(
-    'If set, the operator creates a NetworkPolicy that allows incoming connections only from the clients that need this service. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.',
+    'If set, the operator creates a NetworkPolicy that allows incoming connections only from known clients, such as the OpenStack services that depend on this one. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.',
   );
 
 /** The spec of a kind that supports `spec.networkPolicy`. */

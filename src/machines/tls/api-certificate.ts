@@ -183,7 +183,7 @@ export const certificateStatusField = z
       .max(16_384)
       .optional()
       .describe(
-        'PEM-encoded certificate of the new CA during a CA rotation. The API keeps its current certificate until spec.tls.caBundle includes the new CA. If an OpenStackControlPlane owns this custom resource, the operator updates that field for you.',
+        'PEM-encoded certificate of the new CA during a CA rotation. The API keeps its current certificate until spec.tls.caBundle includes the new CA. If an OpenStackControlPlane owns this custom resource, the operator updates spec.tls.caBundle for you.',
       ),
     notAfter: z
       .string()

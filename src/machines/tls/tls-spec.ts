@@ -25,7 +25,7 @@ export const issuerRefField = z
 export const caSecretNameField = objectNameField('a Secret in this namespace')
   .optional()
   .describe(
-    'Name of a Secret with the CA certificate and key (`tls.crt`, `tls.key`) that the operator uses to sign the API certificates. If issuerRef is also set, cert-manager signs the certificates, and this Secret needs only the CA certificate of the issuer, in `ca.crt`. Use that combination if the issuer does not add `ca.crt` to the Secrets that it issues.',
+    'Name of a Secret that contains your own CA. If issuerRef is omitted, the operator signs the API certificates with the `tls.crt` and `tls.key` in this Secret. If issuerRef is set, you need this Secret only if the issuer does not provide its CA certificate. In that case, put the CA certificate in the key `ca.crt`.',
   );
 
 const pemBundleField = patternStringField(
@@ -41,10 +41,10 @@ export const apiTlsField = z
     caSecretName: caSecretNameField,
     certificate: certificateOptionsField,
     caBundle: pemBundleField.describe(
-      'PEM-encoded CA certificates that this service and its clients trust. When the API certificate is reissued, the API switches to the new certificate only if one of these CAs signed it. Defaults to the CA that signed the API certificate.',
+      'PEM-encoded CA certificates that this service and its clients trust. So that clients can always connect, the API starts to serve a new certificate only if a CA in this bundle signed it. Defaults to the CA that signed the API certificate.',
     ),
     nextCABundle: pemBundleField.describe(
-      'Additional PEM-encoded CA certificates for this service to trust during a CA rotation. Add the new CA here first. After all services trust the new CA, move it to tls.caBundle so that API certificates signed by it can be used.',
+      'Additional PEM-encoded CA certificates that this service trusts. To rotate the CA, first add the new CA to this field on every service. After the Pods have restarted, move the new CA to tls.caBundle. The APIs can then serve certificates that the new CA signed.',
     ),
     mode: z
       .enum(tlsModes)

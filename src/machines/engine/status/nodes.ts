@@ -6,13 +6,11 @@ export const MAX_LISTED_NODES = 64;
 /** The field `status.nodes` of each kind that runs Pods on labeled nodes. The metrics are derived from it. */
 export const nodesStatusSchema = z
   .object({
-    ready: z
-      .int()
-      .describe('Number of reachable compute or network nodes on which the Pods of this custom resource are ready.'),
+    ready: z.int().describe('Number of reachable nodes on which the DaemonSet Pods of this custom resource are ready.'),
     total: z
       .int()
       .describe(
-        'Total number of compute or network nodes that are labeled to run Pods of this custom resource, including unreachable nodes.',
+        'Number of nodes that should run the DaemonSet Pods of this custom resource, including unreachable nodes.',
       ),
     unreachable: z
       .array(z.string().max(253))
@@ -21,7 +19,7 @@ export const nodesStatusSchema = z
       .describe(`Names of the unreachable nodes. The list contains at most ${MAX_LISTED_NODES} names.`),
   })
   .describe(
-    'Readiness of the compute or network nodes that run Pods of this custom resource. Node labels select these nodes.',
+    'Readiness of the nodes that run the DaemonSet Pods of this custom resource, such as nova-compute or ovn-controller.',
   );
 
 export type NodesStatus = z.output<typeof nodesStatusSchema>;

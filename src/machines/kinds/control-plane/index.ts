@@ -43,7 +43,7 @@ const statusSchema = z.object({
     .string()
     .max(40)
     .optional()
-    .describe('OpenStack release that the services run. Lists both releases during an upgrade.'),
+    .describe('OpenStack release that the services run. During an upgrade, the format is OLD → NEW.'),
   rollback: z
     .string()
     .max(200)

@@ -27,7 +27,7 @@ const gateway = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      'Whether the Gateway connects to the APIs over TLS when `tls.enabled` is true. Set to false if the Gateway controller does not support BackendTLSPolicy. Defaults to true.',
+      'Whether the Gateway connects to the APIs over TLS. Has an effect only if spec.tls.enabled is true. Set to false if the Gateway controller does not support BackendTLSPolicy. Defaults to true.',
     ),
 });
 
@@ -45,19 +45,19 @@ const ingress = z
     secretName: objectNameField('a Secret', 253)
       .optional()
       .describe(
-        'Name of a TLS Secret whose certificate covers the hostnames of all APIs. By default, each API uses a separate Secret, such as cloud-keystone-tls.',
+        'Name of a TLS Secret whose certificate covers the hostnames of all APIs. If omitted, each Ingress refers to its own Secret, named CONTROL_PLANE-API-tls (such as cloud-keystone-tls), which you or cert-manager must create.',
       ),
     waitForAddress: z
       .boolean()
       .optional()
       .describe(
-        'Whether the operator waits for each Ingress to report an address in its status. Set to false if the ingress controller does not publish addresses. Defaults to true.',
+        'Whether the operator waits for an Ingress to report an address in its status before it adds the URL of that Ingress to the Keystone catalog. Set to false if the ingress controller does not publish addresses. Defaults to true.',
       ),
     waitForCertificate: z
       .boolean()
       .optional()
       .describe(
-        'Whether the operator waits for the TLS Secret of each Ingress to exist. Set to false if the ingress controller provides the certificate. Defaults to true.',
+        'Whether the operator waits for the TLS Secret of an Ingress to exist before it adds the URL of that Ingress to the Keystone catalog. Set to false if the ingress controller provides the certificate. Defaults to true.',
       ),
   })
   .meta(
@@ -80,7 +80,7 @@ const service = z.strictObject({
     .optional()
     .meta({ maxProperties: 16 })
     .describe(
-      'Annotations for the Services of individual APIs, keyed by API name, such as keystone. Use this field to set the IP address or DNS name of one API. These annotations override those in the `annotations` field, which applies to all Services.',
+      'Annotations for the Service of a single API, for example to set its load balancer IP address. Each map key is an API name, such as keystone. These annotations override those in spec.endpoints.public.service.annotations.',
     ),
   loadBalancerClass: objectNameField('a class', 253)
     .optional()
@@ -109,20 +109,20 @@ export function publicEndpointsSchema(services: readonly OpenStackService[]) {
       domains: hosts
         .optional()
         .describe(
-          'Base DNS domains of the APIs. Each API gets a subdomain, such as keystone.cloud.example.org. The first domain is published in the Keystone catalog. The APIs also respond on the other domains, so that you can move clients to a new domain gradually.',
+          'Base DNS domains of the APIs. For the domain cloud.example.org, the hostname of Keystone is keystone.cloud.example.org. The Keystone catalog lists only URLs in the first domain. The APIs respond on all listed domains, so that you can move clients to a new domain gradually.',
         ),
       hosts: z
         .record(z.string().max(16), hosts)
         .optional()
         .meta({ maxProperties: apiNames.length + 1 })
         .describe(
-          'Hostnames for individual APIs, keyed by API name, such as keystone. An API that is listed here uses this hostname instead of a subdomain of endpoints.public.domains.',
+          'Custom hostnames for individual APIs. Each map key is an API name, such as keystone, and each value is a list of hostnames. For that API, the list replaces the hostnames derived from spec.endpoints.public.domains.',
         ),
       scheme: z
         .enum(['https', 'http'])
         .optional()
         .describe(
-          'Scheme of the public API URLs. Defaults to https if the APIs are exposed through a Gateway or Ingresses. Defaults to http if they are exposed through Services, because a Service does not terminate TLS.',
+          'Scheme of the public API URLs. Defaults to https if spec.endpoints.public.gateway or spec.endpoints.public.ingress is set. Otherwise, defaults to http, because LoadBalancer and NodePort Services do not terminate TLS.',
         ),
       port: z
         .int()
@@ -130,13 +130,13 @@ export function publicEndpointsSchema(services: readonly OpenStackService[]) {
         .max(65_535)
         .optional()
         .describe(
-          'Port of the public API URLs. Defaults to 443 for https and 80 for http. If the APIs are exposed through Services, each URL uses the port of its Service.',
+          'Port in the public API URLs. With a Gateway or Ingresses, defaults to 443 for https and 80 for http. With LoadBalancer Services, defaults to the standard port of each API, such as 5000 for Keystone. Do not set this field if you use only NodePort Services, because Kubernetes allocates their ports.',
         ),
       consoles: z
         .boolean()
         .optional()
         .describe(
-          'Whether to expose the noVNC proxy, which provides instance consoles in the browser. The hostname of the proxy is novnc.DOMAIN, where DOMAIN comes from endpoints.public.domains. To choose a different hostname, set endpoints.public.hosts.novnc. Defaults to false.',
+          'Whether to expose the noVNC proxy, which provides instance consoles in the browser. Its hostname is novnc.DOMAIN for each DOMAIN in spec.endpoints.public.domains, unless you set spec.endpoints.public.hosts.novnc. Defaults to false.',
         ),
       gateway: gateway
         .optional()

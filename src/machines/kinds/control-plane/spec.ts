@@ -121,18 +121,18 @@ function withoutDefault(field: z.ZodType, description: string | undefined): z.Zo
 }
 
 const optionalServiceDeletionPolicy =
-  'Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane spec keeps its data, and deleting the whole control plane follows spec.deletionPolicy.';
+  'Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. The default is Retain when you remove only this service from the control plane. When you delete the whole control plane, the default is its spec.deletionPolicy.';
 
 const ovnReplicasDescription =
-  'Number of members of this OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.';
+  'Number of Pods that run the OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.';
 
 /** Describes the fields that lose their default when embedded, because the control plane decides their value. */
 const describeFieldsWithoutDefault = (services: readonly OpenStackService[]) => ({
   deletionPolicy:
-    'Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.',
+    'Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.',
   release:
-    'OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.',
-  replicas: `Number of Pods for this component. If spec.availability is HA, the default is 3 for ${joinWithAnd(['MariaDB', 'RabbitMQ', ...kindsWithHaReplicas(services, 3)])}, and 2 for ${joinWithAnd(kindsWithHaReplicas(services, 2))}. If spec.availability is Single, the default is 1, and you can use kubectl scale on the component's own custom resource as long as this field is omitted.`,
+    'OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.',
+  replicas: `Number of Pods for this component. If spec.availability is HA, the default is 3 for ${joinWithAnd(['MariaDB', 'RabbitMQ', ...kindsWithHaReplicas(services, 3)])}, and 2 for ${joinWithAnd(kindsWithHaReplicas(services, 2))}. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.`,
   northboundDBReplicas: ovnReplicasDescription,
   southboundDBReplicas: ovnReplicasDescription,
   northdReplicas:
@@ -142,7 +142,7 @@ const describeFieldsWithoutDefault = (services: readonly OpenStackService[]) => 
 function describeHaReplicas(services: readonly OpenStackService[]): string {
   const three = joinWithAnd(['MariaDB', 'RabbitMQ', 'the OVN databases', ...kindsWithHaReplicas(services, 3)]);
   const one = joinWithAnd([...kindsWithHaReplicas(services, 1), 'Memcached']);
-  return `If spec.availability is HA, the control plane runs 3 replicas of ${three}, 2 replicas of ${joinWithAnd(kindsWithHaReplicas(services, 2))}, and 1 replica of ${one}.`;
+  return `If spec.availability is HA, ${three} run 3 replicas each. ${joinWithAnd(kindsWithHaReplicas(services, 2))} run 2 replicas each. ${one} keep 1 replica.`;
 }
 
 function kindsWithHaReplicas(services: readonly OpenStackService[], replicas: number): string[] {

@@ -88,7 +88,7 @@ export const keystone = defineOpenStackService({
         .max(64)
         .optional()
         .describe(
-          'Identifier that changes when the Keystone database is replaced. After a change, the other OpenStack services register their users and endpoints again.',
+          'Identifier of the Keystone database. The identifier changes when the database is replaced. The operator then registers the users and endpoints of the other OpenStack services in Keystone again.',
         ),
     },
     rules: [immutableRegionRule],

@@ -86,14 +86,14 @@ export const mariadb = defineKind(
         .max(64)
         .optional()
         .describe(
-          'Identifier of the stored data, derived from the UID of the PersistentVolumeClaim. Dependent services use this identifier to detect that the data was replaced.',
+          'Identifier of the MariaDB data, derived from the UID of the PersistentVolumeClaim. The operator uses the identifier to detect that the database volume was replaced.',
         ),
       acceptedData: z
         .string()
         .max(128)
         .optional()
         .describe(
-          'Most recent value of the openstack.k8s.io/accept-data annotation that the operator processed. After the database volume is replaced or restored, an administrator sets this annotation to confirm that the services may use the data on it.',
+          'Last value of the openstack.k8s.io/accept-data annotation that the operator processed. You set that annotation after you replace or restore the database volume, to allow the OpenStack services to use the data on the volume.',
         ),
     }),
     rules: clusterableServerRules('galeraEnabled', 'a Galera cluster'),

@@ -73,7 +73,7 @@ const fields = {
     .enum(['http', 'https'])
     .optional()
     .describe(
-      'Protocol with which the Neutron metadata agent calls the Nova metadata API. Defaults to https if spec.tls.mode of this Neutron resource is Preferred or Required, and to http otherwise. Set this field if Nova does not serve the default protocol.',
+      'Protocol with which the Neutron metadata agent calls the Nova metadata API. Defaults to https if spec.tls.mode of this Neutron resource is Preferred or Required, and to http otherwise. Set this field if Nova and Neutron have different TLS settings.',
     ),
   nodeRollout: nodeRolloutField,
 };
@@ -200,7 +200,7 @@ export const neutron = defineOpenStackService({
         .unwrap()
         .optional()
         .describe(
-          'Name of an OVNNetwork resource that you created separately in the same namespace. Neutron uses that OVN deployment. Set either this field or spec.ovnNetwork, but not both.',
+          'Name of an existing OVNNetwork resource in the same namespace. Set this field to make Neutron use an OVNNetwork that you manage yourself, instead of one that the control plane creates. Must not be set together with spec.ovnNetwork.',
         ),
     },
   },

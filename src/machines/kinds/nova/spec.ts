@@ -33,7 +33,7 @@ export const novaFields = {
     .max(32)
     .optional()
     .describe(
-      'Number of simulated compute nodes. You can set this field only if virtType is fake. If virtType is kvm or qemu, nova-compute runs on every node that is labeled as a compute node. Defaults to 1.',
+      'Number of simulated compute nodes. You can set this field only if virtType is fake. If virtType is kvm or qemu, nova-compute runs on every node that you label with openstack.k8s.io/compute=NAMESPACE.NOVA_NAME. Defaults to 1.',
     ),
   ephemeralStorage: z
     .enum(['local', 'ceph'])

@@ -116,7 +116,7 @@ export const ovnNetwork = defineKind(
     kind: 'OVNNetwork',
     plural: 'ovnnetworks',
     description:
-      'OVNNetwork deploys OVN for Neutron: the northbound and southbound databases, ovn-northd, and ovn-controller and Open vSwitch on the labeled nodes.',
+      'OVNNetwork deploys OVN for Neutron: the northbound database, the southbound database and ovn-northd. It also runs ovn-controller and Open vSwitch on each node that you label with openstack.k8s.io/network=NAMESPACE.OVNNETWORK_NAME.',
     spec,
     status: z.object({
       northboundDBEndpoint: z
@@ -148,7 +148,7 @@ export const ovnNetwork = defineKind(
         .max(64)
         .optional()
         .describe(
-          'Identifier of the data in the northbound database, derived from the UID of its PersistentVolumeClaim. Neutron uses this identifier to detect that the data was replaced.',
+          'Identifier of the data in the northbound database, derived from the UID of its PersistentVolumeClaim. The operator uses the identifier to detect that the database volume was replaced.',
         ),
       nodes: nodesStatusSchema.optional(),
     }),

@@ -50,7 +50,7 @@ const spec = z.strictObject({
   spread: spreadField,
   networkPolicy: networkPolicyField,
   leastPrivilege: leastPrivilegeField.describe(
-    'Whether each OpenStack service can have its own RabbitMQ user instead of sharing the administrator account. These users are created through the RabbitMQ management API. To protect their passwords, the value true also restricts that API to TLS (port 15671) and disables plain HTTP (port 15672). Defaults to false.',
+    'Whether to allow a separate RabbitMQ user for each OpenStack service, instead of one shared administrator account. If true, the RabbitMQ management API accepts only TLS (port 15671) and not plain HTTP (port 15672), because the passwords of the new users are sent through that API. Defaults to false.',
   ),
   deletionPolicy: deletionPolicyField,
 });
@@ -86,7 +86,7 @@ export const rabbitmq = defineKind(
         .max(64)
         .optional()
         .describe(
-          'Identifier that changes when a RabbitMQ volume is replaced. After a change, the OpenStack services recreate their RabbitMQ users. Present only if spec.leastPrivilege is true.',
+          'Identifier that changes when a RabbitMQ volume is replaced. The operator then recreates the RabbitMQ users of the OpenStack services. Present only if spec.leastPrivilege is true.',
         ),
     }),
     rules: clusterableServerRules('clusterEnabled', 'a RabbitMQ cluster'),

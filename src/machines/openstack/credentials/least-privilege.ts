@@ -5,7 +5,7 @@ export const leastPrivilegeField = z
   .boolean()
   .optional()
   .describe(
-    'Whether each OpenStack service uses restricted credentials, which can be rotated without downtime. If true, each service uses a Keystone application credential and its own RabbitMQ user. If false, services use their Keystone password and the RabbitMQ administrator account. Defaults to false.',
+    'Whether OpenStack services use restricted credentials. If true, each service gets its own Keystone application credential and RabbitMQ user, which can be rotated without downtime. If false, each service uses its Keystone password and the shared RabbitMQ administrator account. Defaults to false.',
   );
 
 export interface LeastPrivilegeSpec {
