@@ -120,7 +120,7 @@ export async function watchAndRestoreDigestKey(options: {
     original ??= live;
     if (!isDeepStrictEqual(live['data'], original['data']))
       onWarning(
-        `The key in ${secretLabel} has changed. The operator uses this key to recognize the objects that it created. Restart all operator replicas to use the new key`,
+        `The key in ${secretLabel} has changed. The operator signs the objects that it creates with this key, and reads the key only at startup. To switch to the new key, restart all operator Pods`,
       );
   });
   const fieldSelector = `metadata.name=${digestKeySecretName}`;

@@ -123,7 +123,7 @@ export async function runOperatorProcess(options: RunOperatorOptions): Promise<n
     onError: (error) =>
       log.warn(
         errorLogFields(error),
-        'Failed to watch or restore the Secret that contains the signing key of the operator',
+        'Failed to watch or restore Secret/openstack-operator-digest-key, which contains the signing key of the operator',
       ),
   });
   metrics.watchQueue('operator', operator.queue);

@@ -98,8 +98,8 @@ export function deferUpdatesDuringMigrations<Spec>(workload: ManagedResource<Spe
         .filter((pod) => pod.metadata.labels?.[Label.migration] !== undefined)
         .find((pod) => isMigrating(pod) || isStarting(pod));
       if (migration === undefined) return observation;
-      const name = `${workload.type.kind}/${workload.name(scope)}`;
-      const message = `${name} will be updated when the database migration in Pod/${migration.metadata.name} has finished`;
+      const workloadLabel = `${workload.type.kind}/${workload.name(scope)}`;
+      const message = `The operator will update ${workloadLabel} when the database migration in Pod/${migration.metadata.name} has finished`;
       return { ...rest, health: 'progressing', reason: 'Waiting', message, requeueAt: scope.now + MIGRATION_POLL_MS };
     },
   };

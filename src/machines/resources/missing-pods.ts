@@ -33,7 +33,7 @@ export function retryPodCreation(
       type,
       ref: refOf(live),
       patch,
-      why: 'updating an annotation so that Kubernetes retries the creation of the missing Pod',
+      why: 'prompting Kubernetes to retry the creation of a missing Pod, by changing an annotation on its workload',
     },
   };
 }

@@ -35,6 +35,9 @@ export function podDisruptionBudget<Spec>(options: {
   return optionalResource(nonBlockingResource(resource), (scope) =>
     options.replicas(scope.cr.spec) > 1
       ? undefined
-      : { ...unneeded, message: 'A PodDisruptionBudget is not needed for fewer than two replicas' },
+      : {
+          ...unneeded,
+          message: 'The operator creates no PodDisruptionBudget for a workload with fewer than two replicas',
+        },
   );
 }

@@ -120,7 +120,7 @@ export function findUnreadyPod(
   const pod = `Pod/${name} on Node/${String(unready['nodeName'])}`;
   const involvedObject = { kind: Builtin.Pod.kind, name };
   return isNodeUnreachable(unready)
-    ? { message: `${pod} is not ready because the node is unreachable`, involvedObject }
+    ? { message: `${pod} is not ready because its node is unreachable`, involvedObject }
     : { uid, message: `${pod} is not ready`, involvedObject };
 }
 

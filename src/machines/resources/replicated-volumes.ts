@@ -59,24 +59,24 @@ function isLostWhileStopped<Spec>(scope: RenderContext<Spec>, options: Replicate
 }
 
 function observeLostWhileStopped<Spec>(scope: RenderContext<Spec>, volumes: ManagedResource<Spec>): Observation {
-  const message = `${scope.kind}/${scope.name} has lost its data, because all of its PVCs were deleted while it was scaled to zero. Restore the PVCs. Alternatively, scale it up to create empty PVCs, and then restore a backup`;
+  const message = `${scope.kind}/${scope.name} has lost its data, because all of its PVCs were deleted while it was scaled to zero. Restore the PVCs. Alternatively, increase spec.replicas so that the operator creates empty PVCs, and then restore a backup`;
   const involvedObject = { kind: 'PersistentVolumeClaim', name: volumes.name(scope) };
   return { health: 'failed', completed: true, stalled: true, reason: 'VolumeLost', message, involvedObject };
 }
 
 /**
  * Returns an error if a standalone server would start on volumes that a cluster has written, and undefined otherwise.
- * `clusterField` is the spec field that enables clustering.
+ * `fieldAndValue` is the spec field and value that enable clustering.
  */
 export function rejectStandaloneOnClusterData<Spec>(
   scope: RenderContext<Spec>,
   options: Pick<ReplicatedVolumeOptions<Spec>, 'id' | 'statefulSetName'>,
-  clusterField: string,
+  fieldAndValue: string,
 ): UndeterminedState | undefined {
   // Without a checkpoint, the PVCs of the other members identify a cluster.
   const hasOtherClaims = listStatefulSetClaims(scope, options.statefulSetName(scope)).length > 1;
   if (scope.checkpoint.volumes[`${options.id}-0`] === undefined && !hasOtherClaims) return undefined;
-  const message = `${scope.kind}/${scope.name} cannot run as a standalone server, because its data was written while clustering was enabled. To enable clustering again, set spec.${clusterField}`;
+  const message = `${scope.kind}/${scope.name} cannot run as a standalone server, because its data was written while clustering was enabled. To enable clustering again, set spec.${fieldAndValue}`;
   const involvedObject = { kind: scope.kind, name: scope.name };
   return { unknown: { stalled: true, reason: 'ClusteringRequired', message, involvedObject } };
 }
@@ -112,7 +112,8 @@ function observeMemberVolume<Spec>(
   )
     return { ...observation, checkpointPatch: { volumes: { [volume.id]: undefined } } };
   if (observation.dataRisk === 'terminatingVolume' && hasSurvivingCopy(scope, options)) {
-    const message = `PersistentVolumeClaim/${volume.name(scope)} is being deleted. The cluster member that uses this PVC keeps running until its Pod is deleted. The replacement Pod copies the data from the other members`;
+    const claimName = volume.name(scope);
+    const message = `PersistentVolumeClaim/${claimName} is being deleted. The Pod that uses this PVC keeps running. When that Pod is deleted, its replacement automatically copies the data from the other cluster members`;
     return { health: 'ready', completed: true, reason: 'Bound', message, involvedObject: observation.involvedObject };
   }
   const uid = observation.checkpointPatch?.volumes?.[volume.id];
@@ -154,7 +155,7 @@ function recordCopyWhenReady<Spec>(
   if (!hasKnownData || !isMemberReady(scope, options, volume))
     return { ...result, events, checkpointPatch: { ...result.checkpointPatch, volumes } };
   if (recordedUid === undefined) return result;
-  const message = `${claimLabel} is a new volume (${uid}). The cluster member that uses this volume copies the data from the other members`;
+  const message = `${claimLabel} is a new volume (UID ${uid}). The Pod that uses it automatically copies the data from the other cluster members`;
   return { ...result, events: [...(result.events ?? []), { type: 'Normal', reason: 'VolumeReplaced', message }] };
 }
 

@@ -66,7 +66,7 @@ function toRolloutFailure({
   return { reason, message, ...(Number.isNaN(deniedAt) ? {} : { deniedAt }) };
 }
 
-const notObservedMessage = 'waiting for the Kubernetes controller to observe the latest spec of the workload';
+const notObservedMessage = 'waiting for kube-controller-manager to process the latest spec of the workload';
 
 /**
  * Formats the number of ready or available replicas. If there are enough, adds what else the rollout is waiting for.
@@ -80,11 +80,13 @@ function describeReplicaCounts(
   const { replicas = 0, updatedReplicas = 0, [`${countType}Replicas` as const]: serving = 0 } = status;
   // The status does not show which Pods are ready, so assume that the outdated ones are.
   const count = hasOutdatedPods ? Math.max(0, serving - (replicas - updatedReplicas)) : serving;
-  const progress = `${Math.min(count, desired)} of ${desired} ${hasOutdatedPods ? 'new ' : ''}replicas ${countType}`;
-  if (count < desired) return progress;
+  const replicaSummary = `${Math.min(count, desired)} of ${desired} ${hasOutdatedPods ? 'new ' : ''}replicas ${countType}`;
+  if (count < desired) return replicaSummary;
   const [surplusCount, outdatedCount] = [replicas - desired, desired - updatedReplicas];
-  if (surplusCount > 0) return `${progress}; surplus Pods left to terminate: ${surplusCount}`;
-  return outdatedCount > 0 ? `${progress}; outdated Pods left to update: ${outdatedCount}` : progress;
+  if (surplusCount > 0) return `${replicaSummary}; waiting for ${surplusCount} surplus Pod(s) to terminate`;
+  return outdatedCount > 0
+    ? `${replicaSummary}; waiting for ${outdatedCount} outdated Pod(s) to be replaced`
+    : replicaSummary;
 }
 
 /**
@@ -119,7 +121,7 @@ export function daemonSetRolloutStatus(live: DaemonSet): RolloutStatus {
     message: !isObserved
       ? notObservedMessage
       : desired === 0
-        ? `no eligible node has the label ${formatNodeSelector(live)}`
+        ? `the DaemonSet has no Pods, because no node that it can run on has the label ${formatNodeSelector(live)}`
         : `${Math.min(updatedNumberScheduled, numberAvailable)} of ${desired} nodes ready`,
   };
 }

@@ -173,7 +173,7 @@ function observeMissingSecret<Spec>(
       reason: 'SecretLost',
       message:
         `Secret/${name} is missing and cannot be regenerated, because ${cause}. ` +
-        `Restore the Secret from a backup. Required keys: ${Object.keys(keys).join(', ')}`,
+        `Restore the Secret from a backup. It must contain these data keys: ${Object.keys(keys).join(', ')}`,
       involvedObject,
       action: { verb: 'reclaim', type: Builtin.Secret, object },
       // Poll, because a restored Secret may lack the labels that the watch selects.
@@ -217,7 +217,7 @@ function findReplacedKey<Spec>(scope: RenderContext<Spec>, live: CachedSecret): 
     return undefined;
   const message =
     `The encryption key in Secret/${name} was modified. Existing data can be decrypted only with the previous key. Restore the Secret ` +
-    `from a backup. If the new key is correct, annotate Secret/${name} with ${Annotation.allowAdoptionBy}=${resourceLabel}`;
+    `from a backup. To make the operator use the new key instead, annotate Secret/${name} with ${Annotation.allowAdoptionBy}=${resourceLabel}`;
   return { completed: true, reason: 'KeyReplaced', message, dataRisk: 'replacedKey' };
 }
 
@@ -240,7 +240,7 @@ function declinedRotation<Spec>(
 ): Partial<Observation> {
   const request = scope.pendingRequest('rotate');
   if (request === undefined || request.split('=')[0] !== rotate?.target) return {};
-  const message = `The rotation request '${request}' has no effect, because the current spec does not use Secret/${name}`;
+  const message = `The annotation ${Annotation.rotate}=${request} has no effect, because this custom resource does not currently use Secret/${name}`;
   return {
     checkpointPatch: { handledRequests: { rotate: request } },
     events: [{ type: 'Warning', reason: 'UnknownRotation', message }],
@@ -296,7 +296,7 @@ function observeDigestChanges<Spec>(
             {
               type: 'Warning',
               reason: 'SecretChanged',
-              message: `Secret/${name} was modified by another client. Changed keys: ${changed.map((key) => `'${key}'`).join(', ')}`,
+              message: `Secret/${name} was modified outside the operator. Changed keys: ${changed.map((key) => `'${key}'`).join(', ')}`,
             },
           ],
         }),
@@ -328,10 +328,10 @@ function planRotation<Spec>(
   if (live.metadata.annotations?.[Annotation.rotatedFor] === request) return handled;
   const cause = rotate.noEffectReason?.(scope.cr.spec);
   if (cause !== undefined) {
-    const message = `The rotation request '${request}' has no effect: ${cause}`;
+    const message = `The annotation ${Annotation.rotate}=${request} has no effect: ${cause}`;
     return { ...handled, events: [{ type: 'Warning', reason: 'UnknownRotation', message }] };
   }
-  const reason = `rotation requested with the annotation ${Annotation.rotate}`;
+  const reason = `generating new Secret values, as requested with the annotation ${Annotation.rotate}`;
   return { action: { ...rotateKeys(separateKey === undefined ? rotate.keys : [separateKey], reason), nonce: request } };
 }
 

@@ -210,7 +210,7 @@ function recreateForImmutableFields(live: StatefulSet, size: Quantity, isQuorumC
   const currentSizeRequest = templates[0]?.spec?.resources?.requests?.['storage'];
   const why =
     currentSizeRequest !== undefined && toStoredMilliValue(currentSizeRequest) !== toStoredMilliValue(size)
-      ? `the storage size in volumeClaimTemplates must change from ${currentSizeRequest} to ${size}`
+      ? `the requested storage size changed from ${currentSizeRequest} to ${size}, and volumeClaimTemplates is immutable`
       : isQuorumCluster && policy !== 'Parallel'
         ? 'clustering requires podManagementPolicy: Parallel, and that field is immutable'
         : undefined;
@@ -226,7 +226,7 @@ function recreateForImmutableFields(live: StatefulSet, size: Quantity, isQuorumC
 function replaceUnusableCertificate(live: StatefulSet, pods: readonly CachedPod[], now: number): Action | undefined {
   const pod = findPodWithUnusableCertificate(live, pods, now);
   const why =
-    'replacing the Pod because updated Pods cannot connect to it: its TLS certificate has expired or was signed by a CA that has been replaced';
+    'replacing the Pod because its TLS certificate has expired or was signed by a previous CA, so the updated cluster members reject the certificate';
   return pod === undefined ? undefined : buildDeleteAction(Builtin.Pod, pod, 'Background', why);
 }
 

@@ -132,7 +132,11 @@ export function perReplicaVolumes<Spec>(
       (scope) =>
         ordinal < count(scope)
           ? undefined
-          : { ...unneeded, message: 'This PVC is not needed with the current number of replicas' },
+          : {
+              ...unneeded,
+              message:
+                'This PVC is not needed, because the StatefulSet is not scaled up to the replica that would use it',
+            },
     ),
   );
   return {
@@ -210,7 +214,7 @@ function observeClaim<Spec>(
   const desiredClass = storage.storageClassName;
   const isBound = claimPhase(live) === 'Bound';
   if (!isBound && desiredClass !== undefined && isStorageClassMissing(scope, desiredClass)) {
-    const message = `StorageClass/${desiredClass} is specified in storageClassName but does not exist. Create the StorageClass`;
+    const message = `StorageClass/${desiredClass} does not exist, but the storageClassName field of ${scope.kind}/${scope.name} refers to it. Create the StorageClass`;
     return {
       health: 'blocked',
       completed: false,
@@ -272,7 +276,8 @@ function checkClaimUsable(
     return { health: 'failed', completed: false, stalled: true, reason: 'VolumeLost', message, involvedObject };
   }
   if (phase !== 'Bound') {
-    const message = `${claimLabel} is ${phase}: waiting for a volume of StorageClass ${desiredClass ?? '(default)'}`;
+    const storageClassName = desiredClass ?? '(default)';
+    const message = `${claimLabel} is ${phase}: waiting for a volume of StorageClass ${storageClassName}`;
     return { health: 'progressing', completed: false, reason: 'VolumePending', message, involvedObject };
   }
   if (live.metadata.deletionTimestamp === undefined) return undefined;
@@ -332,11 +337,11 @@ function verifyVolumeUid<Spec>(
     return { ...observation, checkpointPatch: { ...checkpointPatch, handledRequests: { acceptData: accepted } } };
   if (recorded === undefined || recorded === uid) return { ...observation, checkpointPatch };
   if (options.contentDescription === undefined) {
-    const message = `${claimLabel} is a new volume (${uid}). The data of the previous volume (${recorded}) is lost`;
+    const message = `${claimLabel} is a new volume (UID ${uid}). The data of the previous volume (UID ${recorded}) is lost`;
     return { ...observation, checkpointPatch, events: [{ type: 'Warning', reason: 'VolumeReplaced', message }] };
   }
   const message =
-    `${claimLabel} is a new volume (${uid}) that lacks the ${options.contentDescription} of the previous volume (${recorded}). Restore the files, and then ` +
+    `${claimLabel} is a new volume (UID ${uid}) that lacks the ${options.contentDescription} of the previous volume (UID ${recorded}). Restore the files, and then ` +
     `set the annotation openstack.k8s.io/accept-data on ${scope.kind}/${scope.name} to "${uid}=restored". To continue without the files, set the annotation to "${uid}=empty"`;
   return { health: 'failed', completed: true, stalled: true, reason: 'VolumeReplaced', message, involvedObject };
 }
@@ -357,7 +362,7 @@ export function verifyVolumeDataID<Spec>(
   // and wait for the confirmation.
   if (isDataAccepted(accepted, uid)) {
     const restoredOrEmpty = accepted?.split(/[=:]/)[1];
-    const message = `The operator now uses ${claimLabel} (${uid}), because a user marked the volume as ${restoredOrEmpty} with the annotation openstack.k8s.io/accept-data`;
+    const message = `The operator now uses ${claimLabel} (UID ${uid}), because the annotation openstack.k8s.io/accept-data confirms that this volume is ${restoredOrEmpty}`;
     const event = { type: 'Warning', reason: 'DataAccepted', message } as const;
     return {
       ...observation,
@@ -367,7 +372,7 @@ export function verifyVolumeDataID<Spec>(
   }
   if (recorded === undefined || recorded === uid) return { ...observation, checkpointPatch: patch };
   const message =
-    `${claimLabel} is a new volume (${uid}), not the volume that held the data (${recorded}). Restore a backup, and then set the annotation ` +
+    `${claimLabel} is a new volume (UID ${uid}), not the volume that held the data (UID ${recorded}). Restore a backup, and then set the annotation ` +
     `openstack.k8s.io/accept-data on ${scope.kind}/${scope.name} to "${uid}=restored". To start without the data, set the annotation to "${uid}=empty"`;
   return { health: 'failed', completed: false, stalled: true, reason: 'DataReplaced', message, involvedObject };
 }

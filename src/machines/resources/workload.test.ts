@@ -406,7 +406,7 @@ describe('a DaemonSet', () => {
       counts: [],
     },
     {
-      description: 'no eligible node',
+      description: 'the DaemonSet has no Pods, because no node that it can run on',
       status: { observedGeneration: 2 },
       expectedHealth: 'ready',
       counts: [],

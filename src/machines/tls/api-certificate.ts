@@ -37,7 +37,8 @@ export function apiCertificateResources(...serviceSuffixes: readonly string[]): 
     rotate: {
       target: CertificateSecretID.api,
       noEffectReason: ({ tls }) =>
-        tls?.issuerRef && 'cert-manager issues this certificate. Renew it with `cmctl renew`',
+        tls?.issuerRef &&
+        'the API certificate is issued by cert-manager, not by the operator. To renew it, run `cmctl renew`',
     },
   });
   const observe = (scope: RenderContext<TlsSpec>): Observation => {
@@ -49,7 +50,7 @@ export function apiCertificateResources(...serviceSuffixes: readonly string[]): 
     const observation = secret.observe(isUsable(scope, candidate) ? scope : withoutRotationRequest(scope));
     // The damaged Secret is reissued as soon as the fault of its source is resolved, so report that fault.
     if (problem !== undefined && observation.dataRisk !== undefined) {
-      const message = `Secret/${observation.involvedObject.name} is damaged and cannot be reissued: ${problem.message}`;
+      const message = `Secret/${observation.involvedObject.name} has a missing or invalid certificate or private key, and the operator cannot reissue the certificate: ${problem.message}`;
       return { ...observation, message, involvedObject: problem.involvedObject };
     }
     if (observation.health !== 'ready') return observation;
@@ -97,7 +98,7 @@ function planRenewal(scope: RenderContext<TlsSpec>, candidate: CandidateCertific
   const requeueAt = candidate.replaceAt(served.certificate);
   return scope.now < requeueAt
     ? { requeueAt }
-    : { reason: 'reissuing the certificate because it is outdated or due for renewal' };
+    : { reason: 'reissuing the certificate because it no longer matches the TLS configuration or is due for renewal' };
 }
 
 /**
@@ -132,7 +133,7 @@ function watchedSecret(
       health: 'ready',
       completed: true,
       ...unneeded,
-      message: `The operator reads certificates from Secret/${name}, but never modifies that Secret`,
+      message: `The operator uses Secret/${name} as a read-only source of certificates`,
       involvedObject: { kind, name },
     }),
   };

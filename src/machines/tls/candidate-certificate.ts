@@ -130,12 +130,13 @@ function candidateFromCertManager(scope: RenderContext<TlsSpec>, dnsNames: reado
   const validateCertificate = (): string | undefined => {
     const actualNames = chain[0]?.dnsNames ?? [];
     const missingNames = dnsNames.filter((dnsName) => !actualNames.includes(dnsName));
+    const [missingList, actualList] = [missingNames.join(', '), actualNames.join(', ') || 'none'];
     if (missingNames.length > 0)
-      return `the certificate lacks the required DNS names ${missingNames.join(', ')}. Its DNS names are: ${actualNames.join(', ') || 'none'}`;
+      return `the certificate lacks the required DNS names ${missingList}. Its DNS names are: ${actualList}`;
     if (trusted.some(({ pem }) => pem === chain.at(-1)?.pem)) return validateCAChain(chain.slice(1));
     const issuer = chain.at(-1)?.issuer;
     return caSecretName === name
-      ? `the certificate is signed by the CA '${issuer}', which is missing from the key 'ca.crt'. Set spec.tls.caSecretName to a Secret whose 'ca.crt' contains this CA`
+      ? `the certificate is signed by the CA '${issuer}', which is missing from the key 'ca.crt' of the certificate's Secret. Set spec.tls.caSecretName to a Secret whose 'ca.crt' contains this CA`
       : `the certificate is signed by the CA '${issuer}', which is missing from the key 'ca.crt' of Secret/${caSecretName}`;
   };
   return {
@@ -211,7 +212,7 @@ function findCertificateProblem(
     );
   }
   if (validationError !== undefined && isNotPem('ca.crt') && secret.certificates.caCertificates.length === 0)
-    return invalid(`the key 'ca.crt' contains no certificates in PEM format; ${validationError}`);
+    return invalid(`the Secret key 'ca.crt' contains no certificates in PEM format; ${validationError}`);
   const expiry = chainExpiry(chain, apiCertificateLifetime(scope));
   if (expiry !== undefined && expiry.expiresAt <= scope.now)
     return {
@@ -223,7 +224,8 @@ function findCertificateProblem(
   if (validationError !== undefined) return invalid(validationError);
   const validFrom = Math.max(...chain.map(({ notBefore }) => notBefore));
   if (validFrom <= scope.now) return undefined;
-  const message = `${secretLabel}: the certificate is not valid before ${new Date(validFrom).toISOString()}`;
+  const startTime = new Date(validFrom).toISOString();
+  const message = `${secretLabel}: the certificate is not valid before ${startTime}`;
   return { reason: 'CertificatePending', message, involvedObject, requeueAt: Math.min(validFrom, scope.now + 60_000) };
 }
 

@@ -64,7 +64,8 @@ function assessCertificateHealth({ cr }: RenderContext<TlsSpec>, live: Certifica
   ];
   if (ready?.status === 'True')
     return { health: 'ready', completed: true, reason: 'Ready', message: `${certificateLabel} is signed by ${issuer}` };
-  const detail = (issuing ?? ready)?.message?.slice(0, 300) ?? 'cert-manager has not reported a status yet';
+  const detail =
+    (issuing ?? ready)?.message?.slice(0, 300) ?? 'cert-manager has not reported the status of the Certificate yet';
   const message = `${certificateLabel} is waiting to be signed by ${issuer}: ${detail}`;
   return {
     health: 'blocked',

@@ -63,7 +63,7 @@ export function certificateWithDedicatedCA<Spec>(
 
 function waitingForCA<Spec>(scope: RenderContext<Spec>, name: string, caName: string): Observation {
   const exists = getCachedSecret(scope, name) !== undefined;
-  const message = `Secret/${name} is waiting for the CA in Secret/${caName}`;
+  const message = `The operator cannot issue the certificate in Secret/${name} until the CA in Secret/${caName} is available`;
   return {
     health: exists ? 'ready' : 'absent',
     completed: exists,
@@ -116,7 +116,7 @@ function planLeaf<Spec>(
     return reissue('reissuing the certificate because it has expired or is not valid yet');
 
   const waitingForPod = (pod: CachedPod, cause: string): Partial<Observation> => ({
-    message: `Secret/${name}: the CA rollover is waiting for the replacement of Pod/${pod.metadata.name}, because ${cause}`,
+    message: `Secret/${name}: the switch to a new CA cannot continue until Pod/${pod.metadata.name} is replaced, because ${cause}`,
   });
   if (!caCertificates.some(({ pem }) => pem === current.pem)) {
     const renewal = { reason: 'adding the new CA to the trust bundle', keys: bundle(...previous) };

@@ -11,7 +11,7 @@ export const issuerRefField = z
     kind: patternStringField(
       63,
       /^[A-Z][A-Za-z0-9]*$/,
-      'kind must start with an uppercase letter and contain only letters and digits, such as Issuer or ClusterIssuer',
+      'issuerRef.kind must start with an uppercase letter and contain only letters and digits, such as Issuer or ClusterIssuer',
     )
       .default('Issuer')
       .describe('Kind of the issuer, such as Issuer or ClusterIssuer. Defaults to Issuer.'),

@@ -265,5 +265,5 @@ function describeMissedVersion(
   type: ResourceType,
   { metadata: { namespace, name, resourceVersion } }: KubeObject,
 ): string {
-  return `${qualifiedResourceName(type)} ${namespace}/${name} has resourceVersion ${resourceVersion}, but the watch of the operator reached that resourceVersion without an event for this object`;
+  return `the operator's watch skipped a change: it received no event for resourceVersion ${resourceVersion} of ${qualifiedResourceName(type)} ${namespace}/${name}`;
 }

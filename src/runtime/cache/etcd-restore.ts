@@ -177,9 +177,9 @@ export function withVersionRegressionCheck(
     const object = await request();
     const { resourceVersion: version, namespace, name } = object.metadata;
     if (cachedVersion !== undefined && version !== undefined && isNewerResourceVersion(cachedVersion, version)) {
-      const label = `${qualifiedResourceName(type)} ${namespace === undefined ? name : `${namespace}/${name}`}`;
+      const objectName = `${qualifiedResourceName(type)} ${namespace === undefined ? name : `${namespace}/${name}`}`;
       onRegression(
-        `${label} has resourceVersion ${version}, which is older than the previously observed ${cachedVersion}`,
+        `${objectName} has resourceVersion ${version}, which is older than the previously observed ${cachedVersion}`,
         {
           type,
           ref: refOf(ref),

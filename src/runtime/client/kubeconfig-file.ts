@@ -17,9 +17,9 @@ export function loadKubeConfigFiles(files: readonly string[], options: KubeConfi
     throw new Error(`kubeconfig ${files.join(delimiter)}: ${problem}`);
   };
   // As in kubectl, the first definition of a name takes precedence. `KubeConfig.mergeConfig` rejects duplicates.
-  const find = <T>(kind: string, name: string, get: (config: KubeConfig) => T | null): T =>
+  const find = <T>(contextClusterOrUser: string, name: string, get: (config: KubeConfig) => T | null): T =>
     configs.map(get).find(Boolean) ??
-    fail(`the ${kind} entry named ${name} is missing from the kubeconfig or is incomplete`);
+    fail(`the ${contextClusterOrUser} entry named ${name} is missing from the kubeconfig or is incomplete`);
   const current =
     options.context ?? configs.map((each) => each.currentContext).find(Boolean) ?? fail('current-context is not set');
   const context = find('context', current, (each) => each.getContextObject(current));

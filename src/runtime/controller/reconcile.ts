@@ -79,7 +79,7 @@ function skipIfManagedByOtherOperator(
   const manager =
     managerNamespace.length <= 63
       ? `the operator in namespace ${managerNamespace}`
-      : `an unknown operator (the value of the ${Annotation.operator} annotation is too long to be a namespace name)`;
+      : `an unknown operator (the annotation ${Annotation.operator} should name the namespace of an operator, but its value is too long)`;
   const message =
     `This custom resource is managed by ${manager}, so the operator in namespace ${operatorNamespace} ignores it. To transfer it, stop ` +
     `the other operator and annotate this custom resource with ${Annotation.operator}: ${operatorNamespace}`;

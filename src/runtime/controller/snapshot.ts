@@ -193,7 +193,7 @@ function isComponent({ managedResources }: KindDefinition, name: string): boolea
 }
 
 function invalidSignatureEvent(kind: KindDefinition, cr: KubeObject): EventSpec {
-  const message = `The operator keeps a list of completed Jobs in an annotation of Secret/${managedResourceName(cr.metadata, kind.plan.checkpointSecret ?? '')}. The operator ignores the current list, because it cannot verify that it wrote the list itself`;
+  const message = `The operator keeps a list of completed Jobs in an annotation of Secret/${managedResourceName(cr.metadata, kind.plan.checkpointSecret ?? '')}. The list may have been edited or copied, because its signature is invalid. The operator ignores the list and may run the Jobs again`;
   return { type: 'Warning', reason: 'RecordSignatureInvalid', message };
 }
 

@@ -66,7 +66,7 @@ function outageEvents(
   }
   if (reason === 'Unobserved') return { transitions: [], events: [{ type: 'Warning', reason, message }] };
   if (state !== 'Ready') return { transitions: [], events: [] };
-  const recoveryMessage = `Recovered from an outage that lasted from ${startTime ?? 'an unknown time'} to ${endTime} (${causeText})`;
+  const recoveryMessage = `The custom resource recovered from an outage that lasted from ${startTime ?? 'an unknown time'} to ${endTime} (${causeText})`;
   const transition = { at: endTime, from: 'Degraded', to: 'Ready', why: recoveryMessage };
   return {
     transitions: [transition],

@@ -124,7 +124,7 @@ function listen(server: Server, port: number, host: string): Promise<void> {
     server.once('error', (error: NodeJS.ErrnoException) => {
       const advice =
         error.code === 'EADDRINUSE'
-          ? 'the port is already in use. Choose another port with --http-port or --web-port'
+          ? 'the port is already in use. Choose another port with the operator flag --http-port (metrics and health checks) or --web-port (web UI)'
           : error.message;
       reject(new Error(`cannot listen on ${host}:${port} (${error.code}): ${advice}`, { cause: error }));
     });

@@ -106,7 +106,7 @@ function machineMetrics(registers: Registers) {
     transitions: counter(
       registers,
       'openstack_operator_resource_transitions_total',
-      'Total number of state machine transitions.',
+      'Total number of times that a custom resource changed state, for example from Ready to Degraded.',
       ['kind', 'from', 'to'],
     ),
     etcdRestores: counter(
@@ -195,26 +195,20 @@ interface ReflectorState {
 }
 
 const reflectorStatDescriptions = {
-  lists: 'list operations',
-  watches: 'watches started',
-  events: 'watch events received',
-  errors: 'failed lists and watches',
+  lists: 'Total number of list operations, by resource type.',
+  watches: 'Total number of watches started, by resource type.',
+  events: 'Total number of watch events received, by resource type.',
+  errors: 'Total number of failed lists and watches, by resource type.',
 } as const;
 
 function reflectorMetrics(registers: Registers): (reflector: ReflectorState) => void {
   const reflectors: ReflectorState[] = [];
   for (const stat of ['lists', 'watches', 'events', 'errors'] as const) {
     const name = `openstack_operator_reflector_${stat}_total`;
-    counter(
-      registers,
-      name,
-      `Total number of ${reflectorStatDescriptions[stat]}, by resource type.`,
-      ['resource'],
-      (target) => {
-        target.reset();
-        for (const { type, stats } of reflectors) target.inc({ resource: qualifiedResourceName(type) }, stats[stat]);
-      },
-    );
+    counter(registers, name, reflectorStatDescriptions[stat], ['resource'], (target) => {
+      target.reset();
+      for (const { type, stats } of reflectors) target.inc({ resource: qualifiedResourceName(type) }, stats[stat]);
+    });
   }
   return (reflector) => void reflectors.push(reflector);
 }

@@ -18,13 +18,16 @@ const resourceLabels = ['kind', 'namespace', 'name'];
 
 /** The help text and labels of the gauges that are derived from the status of custom resources. */
 export const resourceMetricDefinitions = {
-  openstack_operator_resources: { help: 'Number of custom resources in each state.', labelNames: ['kind', 'state'] },
+  openstack_operator_resources: {
+    help: 'Number of custom resources in each state (status.state), such as Ready or Degraded.',
+    labelNames: ['kind', 'state'],
+  },
   openstack_operator_resource_condition: {
     help: 'Whether a status condition of a custom resource is True (1) or not (0).',
     labelNames: [...resourceLabels, 'condition'],
   },
   openstack_operator_resource_unavailable_seconds: {
-    help: 'Time since a previously Ready custom resource became unavailable, in seconds. The value is 0 while it is available.',
+    help: 'Time for which the Available condition of a Degraded custom resource has been False, in seconds. Otherwise, the value is 0.',
     labelNames: resourceLabels,
   },
   openstack_operator_resource_job_failures: {
@@ -32,11 +35,11 @@ export const resourceMetricDefinitions = {
     labelNames: [...resourceLabels, 'job'],
   },
   openstack_operator_nodes: {
-    help: 'Number of compute or network nodes assigned to a custom resource, including unreachable nodes.',
+    help: 'Number of compute or network nodes that a custom resource manages, including unreachable nodes.',
     labelNames: resourceLabels,
   },
   openstack_operator_nodes_ready: {
-    help: 'Number of compute or network nodes assigned to a custom resource that are reachable and ready.',
+    help: 'Number of compute or network nodes that a custom resource manages and that are reachable and ready.',
     labelNames: resourceLabels,
   },
   openstack_operator_node_unreachable: {
