@@ -227,7 +227,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   SecretInvalid: {
     requiresUserAction: true,
     description:
-      'A Secret contains a value that the operator cannot use. Store the value as one line without a trailing newline, for example with `printf` instead of `echo`. If the condition message reports a problem with a CA or an issuer, correct its certificate or private key instead.',
+      'A Secret contains an invalid value. If the value is a password, store it as one line without a trailing newline, for example with `printf` instead of `echo`. If it is a CA certificate or private key, fix the problem that the condition message reports.',
     commands: [describeObjectCommand],
   },
   SecretUnreadable: {
@@ -237,24 +237,25 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   },
   SecretLost: {
     description:
-      'A Secret with a password or an encryption key was deleted, and the operator cannot safely regenerate it. Restore the Secret from a backup. Without a backup, any data that Barbican or Keystone encrypted with the deleted key is lost. In that case, create the Secret yourself, with new values for the entries that the condition message lists. For a Keystone encryption key, use the output of `openssl rand -base64 32 | tr -- +/ -_`. Then run `kubectl openstack adopt` so that the operator accepts your Secret and applies any new passwords.',
+      'A Secret with a password or an encryption key was deleted, and the operator cannot safely regenerate it. Restore the Secret from a backup. Without a backup, any data that Barbican or Keystone encrypted with the deleted key is lost. To continue without a backup, create the Secret yourself, with new values for the entries that the condition message lists. To generate a Keystone encryption key, run `openssl rand -base64 32 | tr -- +/ -_`. Then run `kubectl openstack adopt` so that the operator accepts your Secret and applies any new passwords.',
     commands: ['kubectl -n $NS get secrets', 'kubectl openstack adopt -n $NS $RESOURCE'],
   },
   KeyReplaced: {
     requiresUserAction: true,
     description:
-      'An encryption key in a Secret was overwritten, and the new key cannot decrypt the existing data. The operator blocks rollouts so that the running Pods keep the original key. Restore the original key from a backup, or copy it from the Secret that holds the configuration files of the service.',
+      'An encryption key in a Secret was overwritten, and the new key cannot decrypt the existing data. The operator blocks rollouts so that the running Pods keep the original key. Restore the original key from a backup, or copy it from the configuration Secret of the service, whose name ends in `-config`.',
     commands: [describeObjectCommand],
   },
   KeyMissing: {
     requiresUserAction: true,
     description:
-      'A key is missing from a Secret that the operator generated. Restore the key from a backup. If you delete the Secret instead, the operator generates new values, and data that was encrypted with the old values cannot be recovered.',
+      'An entry is missing from a Secret that the operator generated. Restore the entry from a backup. If you delete the Secret instead, the operator regenerates all its entries, and data that was encrypted with the old values cannot be recovered.',
     commands: [describeObjectCommand],
   },
   StorageClassNotFound: {
     requiresUserAction: true,
-    description: 'The StorageClass does not exist. Create it, or specify an existing StorageClass.',
+    description:
+      'The StorageClass does not exist. Create it, or name an existing StorageClass in the spec of the custom resource.',
     commands: ['kubectl get storageclass', editSpecCommand],
   },
 
@@ -277,7 +278,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   VolumeResizeFailed: {
     requiresUserAction: true,
     description:
-      'The storage provider could not expand the volume. Check the Events of the PersistentVolumeClaim, or set the size in the spec back to the current size of the volume.',
+      'The storage provider could not expand the volume. Check the Events of the PersistentVolumeClaim, or cancel the expansion by restoring the previous storage size in the spec of the custom resource.',
     commands: [describeObjectCommand, editSpecCommand],
   },
   DataReplaced: {
@@ -303,7 +304,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   },
   PrivilegedDisabled: {
     description:
-      "Some components require privileged Pods, which this operator installation does not allow. Ask the operator's administrator to enable `--allow-privileged`.",
+      'Some components require privileged Pods, which this operator installation does not allow. To allow them, start the operator with the `--allow-privileged` flag.',
     commands: [describeResourceCommand],
   },
   NamespaceNotPrivileged: {
@@ -330,7 +331,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   Overridden: {
     requiresUserAction: true,
     description:
-      'Another controller or an admission policy keeps reverting a field that the operator sets. The condition message names the field. Stop the other controller or the policy from changing the field, or change the spec of the custom resource so that the operator sets the same value.',
+      'Another controller or an admission policy keeps reverting a field that the operator sets. The condition message names the field. Stop the other controller or the policy from changing the field, or change the spec of the custom resource to match the value that the controller or policy enforces.',
     commands: ['kubectl -n $NS get $OBJECT -o yaml --show-managed-fields'],
     docsPage: 'installation/air-gapped.md',
   },
@@ -342,7 +343,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   },
   StillReferenced: {
     description:
-      'The deletion of this custom resource is blocked because another custom resource refers to it. Delete the other custom resource or change its reference. If you started the deletion by mistake, repeat the delete command with `--cascade=orphan`, which keeps the workloads and data. Then reapply the manifest to recreate the custom resource.',
+      'The deletion of this custom resource is blocked because another custom resource refers to it. Delete the other custom resource or change its reference. A deletion cannot be canceled. If you started it by mistake, run `kubectl delete` again with `--cascade=orphan`, which removes only the custom resource and keeps its workloads and data. Then reapply the manifest to recreate the custom resource.',
     commands: ['kubectl -n $NS get $OBJECT'],
     docsPage: 'concepts/deletion.md',
   },

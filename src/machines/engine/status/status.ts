@@ -32,7 +32,7 @@ const maxHistoryLength = 20;
 const lifecycleMessages = {
   live: 'Reconciliation is active',
   paused: 'Reconciliation is paused',
-  deleting: 'The resource is being deleted',
+  deleting: 'This custom resource is being deleted',
 } as const;
 
 /**
@@ -204,7 +204,7 @@ function buildConditions(
           type: 'Ready',
           status: 'False',
           reason: blocker?.reason ?? 'Deleting',
-          message: blocker?.message ?? 'The resource is being deleted',
+          message: blocker?.message ?? 'This custom resource is being deleted',
         }
       : blocker === undefined
         ? { type: 'Ready', status: 'True', reason: 'Ready', message: 'All components are up to date and healthy' }
@@ -312,10 +312,10 @@ export function buildTransitionRecords(
 /**
  * A step that is done but unhealthy still satisfies its guard. Its message describes the problem, so it needs a prefix.
  */
-function describeStepCause(step: string, status: StepStatus | undefined): string {
-  if (status === undefined) return step;
+function describeStepCause(conditionType: string, status: StepStatus | undefined): string {
+  if (status === undefined) return conditionType;
   return status.progress === 'done' && !status.healthy
-    ? `The ${step} condition is no longer True (${status.message})`
+    ? `The ${conditionType} condition is no longer True (${status.message})`
     : status.message;
 }
 

@@ -42,7 +42,10 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
   });
   const conditional = optionalResource(managed, (scope) => {
     if (component.spec(scope) !== undefined) return undefined;
-    return { ...unneeded, message: `The spec does not enable ${component.kind.declaration.kind}` };
+    return {
+      ...unneeded,
+      message: `${component.kind.declaration.kind} is not enabled in the OpenStackControlPlane spec`,
+    };
   });
   return {
     ...conditional,

@@ -49,7 +49,8 @@ export interface ExposureBackend {
 
 export const endpointUpdatePending: EndpointNotReady = {
   reason: 'RouteNotAccepted',
-  message: 'the latest change to this public endpoint has not taken effect yet',
+  message:
+    'the latest change to the object that exposes this API (HTTPRoute, Ingress or Service) has not taken effect yet',
 };
 
 export const gatewayExposureMethod: ExposureMethod = {
@@ -85,7 +86,10 @@ export const gatewayExposureMethod: ExposureMethod = {
     if (first === undefined)
       return conditions.length > 0
         ? endpointUpdatePending
-        : { reason: 'RouteNotAccepted', message: `no Gateway controller has accepted the route for ${gateway}` };
+        : {
+            reason: 'RouteNotAccepted',
+            message: `no Gateway controller has accepted the route yet. Check that ${gateway} exists and that its controller is running`,
+          };
     if (accepted.every(({ status }) => status !== 'True')) {
       const message = `${gateway} rejected the route: ${first.reason}: ${first.message}`;
       return { reason: 'RouteNotAccepted', message, stalled: true };
@@ -122,7 +126,7 @@ export const ingressExposureMethod: ExposureMethod = {
     if (ingress?.waitForAddress === false || getLoadBalancerAddress(live) !== undefined) return undefined;
     const message =
       'no ingress controller has published an address for this Ingress. Check spec.endpoints.public.ingress.className, ' +
-      'or set waitForAddress to false if the controller does not publish addresses';
+      'or set spec.endpoints.public.ingress.waitForAddress to false if the controller does not publish addresses';
     return { reason: 'AddressPending', message };
   },
 };

@@ -117,7 +117,7 @@ export function defineControlPlane(services: readonly OpenStackService[]): KindD
       plural: 'openstackcontrolplanes',
       shortNames: ['oscp'],
       description:
-        'OpenStackControlPlane deploys a complete OpenStack cloud. It creates a custom resource for each component in dependency order: infrastructure, Keystone, and then the other services.',
+        'OpenStackControlPlane deploys a complete OpenStack cloud. It creates a custom resource for each component in dependency order: first MariaDB, RabbitMQ, Memcached and OVN, then Keystone, and then the other OpenStack services.',
       spec: controlPlaneSpecSchema(sections),
       minimalSpec: { ovnNetwork: {} } as {},
       maxNameLength: 20,
@@ -144,7 +144,8 @@ export function defineControlPlane(services: readonly OpenStackService[]): KindD
           inPhase('CoreServices'),
         ),
         PublicEndpointsReady: {
-          description: 'The APIs are exposed outside the cluster, if spec.endpoints.public is set.',
+          description:
+            'The OpenStack APIs are exposed outside the cluster as configured in spec.endpoints.public. If that field is omitted, nothing is exposed.',
           order: 'parallel',
           resources: [...publicEndpointResources(apis), ...backendTlsResources(apis)],
         },

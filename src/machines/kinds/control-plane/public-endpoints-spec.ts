@@ -11,7 +11,7 @@ import { nova } from '../nova/index.ts';
 const host = patternStringField(
   190,
   /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/,
-  'each domain and host must be a DNS name that contains only a-z, 0-9, hyphens and dots, such as cloud.example.org',
+  'each entry in endpoints.public.domains and endpoints.public.hosts must be a DNS name that contains only a-z, 0-9, hyphens and dots, such as cloud.example.org',
 );
 const hosts = z.array(host).min(1).max(4);
 
@@ -64,7 +64,7 @@ const ingress = z
     celValidations({
       rule: `!has(self.secretName) || !has(self.annotations) || !(${issuerAnnotations.map((name) => `'${name}' in self.annotations`).join(' || ')})`,
       message:
-        'secretName must not be combined with a cert-manager annotation, because the certificate would cover only one API. Remove secretName, or remove the annotation and create a Certificate for all hosts',
+        'ingress.secretName must not be combined with a cert-manager annotation in ingress.annotations. All Ingresses would share one certificate that is valid for only one API hostname. Remove secretName, or remove the annotation and create a Certificate for all API hostnames',
     }),
   );
 
@@ -103,6 +103,7 @@ export function publicEndpointsSchema(services: readonly OpenStackService[]) {
   );
   const apiNameList = `[${apiNames.map((name) => `'${name}'`).join(', ')}]`;
   const apiAndConsoleNameList = `[${[...apiNames, consoleId].map((name) => `'${name}'`).join(', ')}]`;
+  const validApiNames = [...apiNames, consoleId].join(', ');
   const isUnique = `self.hosts.all(a, self.hosts[a].all(h, self.hosts.all(b, a == b || !(h in self.hosts[b])) && (!has(self.domains) || self.domains.all(d, ${apiAndConsoleNameList}.all(b, a == b || h != b + '.' + d)))))`;
   return z
     .strictObject({
@@ -148,38 +149,41 @@ export function publicEndpointsSchema(services: readonly OpenStackService[]) {
       celValidations(
         {
           rule: exposureMethodFields.map((field) => `has(self.${field})`).join(' || '),
-          message: 'at least one of gateway, ingress and service must be set',
+          message:
+            'endpoints.public must set at least one of gateway, ingress and service, to select how the APIs are exposed',
         },
         {
           rule: `!has(self.hosts) || !(${routesByHost} || has(self.port)) || ${isUnique}`,
           message:
-            'hosts must be different for each API when gateway, ingress or port is set, because the APIs share one port',
+            'endpoints.public.hosts must give each API a different hostname when endpoints.public sets gateway, ingress or port, because all APIs then share one port',
         },
         {
           rule: `!has(self.port) || ${routesByHost} || ${hasLoadBalancer}`,
-          message: 'port must not be set with service.type NodePort, because Kubernetes allocates the node ports',
+          message:
+            'endpoints.public.port must not be set when endpoints.public.service.type is NodePort, because Kubernetes allocates the node ports',
         },
         {
           rule: `!has(self.service) || !has(self.service.apiAnnotations) || self.service.apiAnnotations.all(api, api in ${apiAndConsoleNameList})`,
-          message: `the keys of service.apiAnnotations must be among ${[...apiNames, consoleId].join(', ')}`,
+          message: `endpoints.public.service.apiAnnotations must map API names to annotations. The valid API names are ${validApiNames}`,
         },
         {
           rule: `!has(self.hosts) || self.hosts.all(name, name in ${apiNameList} || name == '${consoleId}')`,
-          message: `the keys of hosts must be among ${[...apiNames, consoleId].join(', ')}`,
+          message: `endpoints.public.hosts must map API names to hostnames. The valid API names are ${validApiNames}`,
         },
         {
           rule: `has(self.domains) || (${hasLoadBalancer} && !${routesByHost}) || (has(self.hosts) && [${requiredNames.join(', ')}].all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || '${consoleId}' in self.hosts))`,
-          message: 'each API must have a hostname. Set domains, or list every API in hosts',
+          message:
+            'each API must have a hostname. Set endpoints.public.domains, or list every API in endpoints.public.hosts',
         },
         {
           rule: '!has(oldSelf.domains) || !has(self.domains) || oldSelf.domains[0] in self.domains',
           message:
-            'domains must still include the current first domain, because clients use it. Add the new domain before it, and remove the old domain after the clients have migrated',
+            'endpoints.public.domains must keep the domain that is currently listed first, because clients use it. To change the domain, put the new one first and keep the old one. Remove the old one in a later update, after the clients have migrated',
         },
         {
           rule: '!has(oldSelf.hosts) || !has(self.hosts) || oldSelf.hosts.all(name, !(name in self.hosts) || oldSelf.hosts[name][0] in self.hosts[name])',
           message:
-            'hosts must still include the current first hostname of each API, because clients use it. Add the new hostname before it, and remove the old hostname after the clients have migrated',
+            'endpoints.public.hosts must keep the hostname that is currently listed first for each API, because clients use it. To change a hostname, put the new one first and keep the old one. Remove the old one in a later update, after the clients have migrated',
         },
       ),
     )
@@ -193,7 +197,7 @@ export function optionalApiHostnameRule(name: string): CelValidationRule {
   const hasHostname = `has(self.domains) || (${hasLoadBalancer} && !${routesByHost}) || (has(self.hosts) && '${name}' in self.hosts)`;
   return {
     rule: `!has(self.${name}) || !has(self.endpoints) || !has(self.endpoints.public) || ${hasHostname.replaceAll('self.', 'self.endpoints.public.')}`,
-    message: `${name} must have a hostname when the APIs are exposed. Set endpoints.public.domains, or add ${name} to endpoints.public.hosts`,
+    message: `the ${name} API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add ${name} to endpoints.public.hosts`,
   };
 }
 

@@ -102,7 +102,8 @@ function obsoleteEndpointResource(slot: ExposureSlot): ManagedResource<ControlPl
   const endpointResource = desiredEndpointResource(slot);
   const removed = optionalResource(endpointResource, () => ({
     ...unneeded,
-    message: 'This endpoint is no longer published in the Keystone catalog',
+    message:
+      'This object is no longer needed, because the Keystone catalog no longer lists the public URL that it served',
   }));
   return {
     ...endpointResource,
@@ -190,7 +191,7 @@ function checkPlainPort(
     !isReadyAtCurrentGeneration(resource) &&
     listExposureSlots(scope, gatewayExposureMethod, api).length > 0;
   if (mode !== 'Required' && !isReopening) return undefined;
-  const message = `waiting for ${resource.kind}/${resource.metadata.name} to accept connections without TLS`;
+  const message = `waiting for ${resource.kind}/${resource.metadata.name} to accept connections without TLS, which it needs in order to be exposed through an Ingress or a Service`;
   return { reason: 'BackendUnavailable', message };
 }
 

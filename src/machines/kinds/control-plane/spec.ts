@@ -109,7 +109,7 @@ function sectionSchema(
   );
   return (isOptional ? section.optional() : section.default(section.parse({}))).meta({
     ...(applicableRules.length > 0 && celValidations(...applicableRules)),
-    description: `Settings for the ${name} resource of the control plane. ${description}`,
+    description: `Settings for the ${name} custom resource that the control plane creates. ${description}`,
   });
 }
 
@@ -132,17 +132,29 @@ const describeFieldsWithoutDefault = (services: readonly OpenStackService[]) => 
     'Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.',
   release:
     'OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.',
-  replicas: `Number of Pods for this component. If spec.availability is HA, the default is 3 for ${joinWithAnd(['MariaDB', 'RabbitMQ', ...kindsWithHaReplicas(services, 3)])}, and 2 for ${joinWithAnd(kindsWithHaReplicas(services, 2))}. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.`,
+  replicas: describeReplicasField(services),
   northboundDBReplicas: ovnReplicasDescription,
   southboundDBReplicas: ovnReplicasDescription,
   northdReplicas:
     'Number of ovn-northd Pods. One Pod is active, and the others are on standby. Defaults to 2 if spec.availability is HA, and to 1 otherwise.',
 });
 
+function describeReplicasField(services: readonly OpenStackService[]): string {
+  const threePodComponents = joinWithAnd(['MariaDB', 'RabbitMQ', ...kindsWithHaReplicas(services, 3)]);
+  const twoPodComponents = joinWithAnd(kindsWithHaReplicas(services, 2));
+  return `Number of Pods for this component. If spec.availability is HA, the default is 3 for ${threePodComponents}, and 2 for ${twoPodComponents}. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.`;
+}
+
 function describeHaReplicas(services: readonly OpenStackService[]): string {
-  const three = joinWithAnd(['MariaDB', 'RabbitMQ', 'the OVN databases', ...kindsWithHaReplicas(services, 3)]);
-  const one = joinWithAnd([...kindsWithHaReplicas(services, 1), 'Memcached']);
-  return `If spec.availability is HA, ${three} run 3 replicas each. ${joinWithAnd(kindsWithHaReplicas(services, 2))} run 2 replicas each. ${one} keep 1 replica.`;
+  const threePodComponents = joinWithAnd([
+    'MariaDB',
+    'RabbitMQ',
+    'the OVN databases',
+    ...kindsWithHaReplicas(services, 3),
+  ]);
+  const twoPodComponents = joinWithAnd(kindsWithHaReplicas(services, 2));
+  const onePodComponents = joinWithAnd([...kindsWithHaReplicas(services, 1), 'Memcached']);
+  return `If spec.availability is HA, ${threePodComponents} run 3 replicas each. ${twoPodComponents} run 2 replicas each. ${onePodComponents} keep 1 replica.`;
 }
 
 function kindsWithHaReplicas(services: readonly OpenStackService[], replicas: number): string[] {

@@ -71,7 +71,7 @@ function describeRollback(services: readonly ServiceRelease[], oldRelease: strin
     .map(({ kind }) => kind)
     .join(', ');
   if (incompatibleKinds !== '')
-    return `${incompatibleKinds} cannot be rolled back to release ${oldRelease} after being upgraded to release ${newRelease}. Before that upgrade, you can roll back by setting spec.release to "${oldRelease}"`;
+    return `${incompatibleKinds} cannot be rolled back to release ${oldRelease} after being upgraded to release ${newRelease}. Until the upgrade reaches ${incompatibleKinds}, you can roll back the control plane by setting spec.release to "${oldRelease}"`;
   if (pointOfNoReturn === undefined) return `To roll back without data loss, set spec.release to "${oldRelease}"`;
   const { kind, release } = pointOfNoReturn;
   if (release === newRelease)

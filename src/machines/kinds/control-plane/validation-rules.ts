@@ -22,7 +22,7 @@ export const controlPlaneValidationRules: readonly CelValidationRule[] = [
   {
     rule: `${isHighlyAvailable('self')} || !${isHighlyAvailable('oldSelf')}`,
     message:
-      'availability must remain HA, because clusters cannot be converted to standalone servers. To run fewer Pods, set replicas for each component, such as mariadb.replicas',
+      'availability must remain HA, because the MariaDB, RabbitMQ and OVN clusters cannot be converted to standalone servers. To run fewer Pods, set replicas for each component, such as mariadb.replicas',
   },
   {
     rule: "self.storageBackend == 'pvc'",
@@ -35,7 +35,7 @@ export const controlPlaneValidationRules: readonly CelValidationRule[] = [
   {
     rule: "!has(self.networkPolicy) || has(self.networkPolicy.nodeCIDRs) || self.nova.virtType == 'fake'",
     message:
-      'networkPolicy.nodeCIDRs must be set unless nova.virtType is fake, because compute nodes connect from their node IP addresses. Specify the node address ranges, such as ["10.0.0.0/24"]',
+      'networkPolicy.nodeCIDRs must be set unless nova.virtType is fake, because the NetworkPolicies must allow traffic from the IP addresses of the compute nodes. Specify the node address ranges, such as ["10.0.0.0/24"]',
   },
   {
     rule: "self.networkBackend != 'ovn' || has(self.ovnNetwork) || has(self.neutron.ovnRef)",

@@ -40,7 +40,7 @@ const defaultTokenLifetimeSeconds = { expiration: 86_400, allow_expired_window: 
 export const immutableRegionRule = {
   rule: 'self.region == oldSelf.region',
   message:
-    'region must not be changed, because the endpoints in the Keystone catalog are registered in it. Restore the previous value',
+    'region must not be changed, because the Keystone catalog already lists the service endpoints under the current region name. Restore the previous value',
 };
 
 const fields = {
@@ -95,7 +95,7 @@ export const keystone = defineOpenStackService({
     extraConfigRules: [
       extraConfigRule(
         "!(self.key in ['expiration', 'allow_expired_window'] && self.section.matches('(?i)^token$')) || !has(self.value) || self.value.matches('^[0-9]{1,7}$')",
-        `${optionName} must be an integer number of seconds, at most 9999999, because it determines how long Fernet keys are retained`,
+        `${optionName} must be an integer number of seconds, at most 9999999. The operator uses this value to calculate how long to keep Fernet keys`,
       ),
     ],
   },

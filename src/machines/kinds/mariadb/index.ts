@@ -122,7 +122,7 @@ export const mariadb = defineKind(
               const name = `data-${scope.name}-${ownedOrdinal}`;
               return ownedOrdinal === undefined
                 ? undefined
-                : `the database on PersistentVolumeClaim/${name} was initialized with the original root password`;
+                : `the database on PersistentVolumeClaim/${name} still requires the original root password`;
             },
           }),
           ...serverCertificateSecrets<Spec>(),

@@ -50,7 +50,7 @@ const fields = {
           // `br-`.
           rule: `!self.matches(r'${bridgeNamePattern.source}') || self.matches('^br-') && !self.matches('^br-(int|tun|[0-9a-f]{12})$')`,
           message:
-            'externalBridge must start with br- and must not be br-int, br-tun or br- followed by 12 hexadecimal digits, because other names can conflict with interfaces on the node. Use a name such as br-ex',
+            'externalBridge must start with br- and must not be br-int, br-tun or br- followed by 12 hexadecimal digits, so that the bridge name cannot conflict with a network interface on the node. Use a name such as br-ex',
         },
       ),
     )
@@ -117,7 +117,7 @@ export const neutron = defineOpenStackService({
       {
         rule: "!has(self.novaMetadataProtocol) || self.novaMetadataProtocol == 'http' || has(self.tls)",
         message:
-          'novaMetadataProtocol must not be https unless tls is set, because the metadata agent needs the CA from tls',
+          'novaMetadataProtocol must not be https unless spec.tls is set, because the metadata agent verifies the Nova metadata API with the CA from spec.tls',
       },
       ...imageTagRequiredRules('neutron-server'),
     ],

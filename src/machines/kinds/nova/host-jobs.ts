@@ -165,7 +165,7 @@ function deregistrationJob<Spec>(
       };
     },
     output: {
-      missingMessage: 'the deregistration Job did not report whether it deleted the compute services from Nova',
+      missingMessage: 'the Job that deregisters removed compute hosts from Nova finished without reporting its result',
       pattern: jobOutputPatterns.hosts,
     },
     container: (scope) => deregistrationContainer(scope, options, removedHosts(scope)),
@@ -199,7 +199,7 @@ function deregistrationJob<Spec>(
           Builtin.Job,
           live,
           'Foreground',
-          `canceling the deregistration because compute host ${returnedHost} has returned`,
+          `canceling the deregistration from Nova because compute host ${returnedHost}, which had been removed, is part of the cloud again`,
         ),
       };
     }
@@ -242,7 +242,7 @@ function describeRetainedHosts<Spec>(
     ...(stillUp === ''
       ? []
       : [
-          `Cannot deregister compute hosts that have no Pod but are still up in Nova: ${stillUp}. Stop nova-compute on these hosts`,
+          `Cannot deregister compute hosts that have no nova-compute Pod but are still up in Nova: ${stillUp}. Stop the nova-compute process that is still running on these hosts`,
         ]),
     `After you fix the cause, retry the deregistration of the compute hosts with 'kubectl openstack retry nova/${scope.name}'`,
   ].join('. ');
