@@ -37,7 +37,10 @@ export function observeSkippedCleanup<Spec>(
       : { ...observation, events: [{ type: 'Warning', reason: 'CleanUpSkipped', message }] };
   };
   if (scope.checkpoint.jobs[options.setupJobId] === undefined)
-    return skip('the setup Job of this service never completed, so no cleanup is needed', true);
+    return skip(
+      `no cleanup is needed, because the ${options.setupJobId} Job of ${scope.kind}/${scope.name} never completed`,
+      true,
+    );
   if (scope.namespaceTerminating) return skip('the namespace is being deleted');
   if (object === undefined) return skip(`${kind}/${name} no longer exists`);
   // During a foreground deletion, the garbage collector deletes each new Job immediately, and the operator would

@@ -23,7 +23,7 @@ export const clusterableServerFields = {
 /** Returns the boolean spec field that enables clustering. `mode` completes the sentence "Whether to run …". */
 export function clusteringField(mode: string) {
   const details =
-    'A cluster of 3 members tolerates the loss of one member. After you enable clustering, you cannot disable it.';
+    'A cluster of 3 replicas stays available if one replica fails. After you enable clustering, you cannot disable it.';
   return z.boolean().default(false).describe(`Whether to run ${mode}. ${details} Defaults to false.`);
 }
 

@@ -33,7 +33,8 @@ export function configSecret<Spec>(options: {
       const missing = refs.find((ref) => secretDigest(scope, ref) === undefined || isDamagedPem(scope, ref));
       if (missing !== undefined) {
         const involvedObject = { kind: 'Secret', name: missing.secret };
-        const message = `${self.type.kind}/${self.name(scope)} is waiting for a valid key '${missing.key}' in Secret/${missing.secret}`;
+        const configSecretName = self.name(scope);
+        const message = `The operator cannot write the configuration to Secret/${configSecretName} yet, because the entry '${missing.key}' in Secret/${missing.secret} is missing or invalid`;
         return { blocked: { reason: 'SecretNotReady', message, involvedObject } };
       }
       return {

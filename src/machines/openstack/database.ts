@@ -90,7 +90,7 @@ export function verifyDatabaseDataID<Spec>(scope: RenderContext<Spec>): string |
     return {
       blocked: {
         reason: 'DependencyNotReady',
-        message: `${server.kind}/${server.name} has not reported its data volume yet`,
+        message: `Waiting for ${server.kind}/${server.name} to report the ID of its data volume in its status`,
         involvedObject,
       },
     };
@@ -99,13 +99,13 @@ export function verifyDatabaseDataID<Spec>(scope: RenderContext<Spec>): string |
   if (dataID !== undefined && dataID !== currentID) {
     const [mariadb, service] = [`${server.kind}/${server.name}`, `${scope.kind}/${scope.name}`];
     const message =
-      `The database of ${service} may be missing: it was on volume ${dataID}, but ${mariadb} now has volume ${currentID}. ` +
+      `The database of ${service} may be missing, because the data volume of ${mariadb} was replaced (old ID ${dataID}, new ID ${currentID}). ` +
       `Restore a backup, and then set the annotation openstack.k8s.io/accept-data on ${mariadb} to "${currentID}=restored". ` +
       `To start with an empty database instead, set the annotation to "${currentID}=empty". ` +
       `If the database is in a different MariaDB, recreate ${service} with spec.mariadbRef set to that MariaDB`;
     const hint =
       getDatabaseServerStatus(scope).acceptedData?.startsWith(`${currentID}=`) === true
-        ? 'The operator processes each value of the accept-data annotation only once. To use the same value again, append a suffix such as ":2"'
+        ? 'The operator ignores a value of the openstack.k8s.io/accept-data annotation that it has already processed. To repeat a value, append a suffix such as ":2" to it'
         : '';
     const fullMessage = hint === '' ? message : `${message}. ${hint}`;
     return { blocked: { stalled: true, reason: 'DataReplaced', message: fullMessage, involvedObject } };
@@ -120,7 +120,7 @@ export function verifyDatabaseDataID<Spec>(scope: RenderContext<Spec>): string |
  */
 export function describeExistingDatabase<Spec>(scope: RenderContext<Spec>): string | undefined {
   if (Object.keys(scope.checkpoint.jobs).length > 0)
-    return 'the existing database may contain data that only the original keys can decrypt';
+    return 'the existing database may contain data that only the encryption keys from the lost Secret can decrypt';
   const consumers = [
     [Builtin.Job, 'db-sync'],
     [Builtin.Job, 'bootstrap'],
@@ -130,7 +130,7 @@ export function describeExistingDatabase<Spec>(scope: RenderContext<Spec>): stri
     const name = managedResourceName(scope, suffix);
     // An object that this resource does not own has not used the key.
     if (ownedObjectExists(scope, { id: suffix, type, retain: false, name })) {
-      return `${type.kind}/${name} may already have encrypted data with the original keys`;
+      return `${type.kind}/${name} may already have used the keys from the lost Secret to encrypt data`;
     }
   }
   return undefined;
@@ -354,7 +354,7 @@ export function databasePasswordSecrets<Spec extends DatabaseSpec>(): ManagedRes
         restarts: 'self',
         noEffectReason: ({ database: { secretName } }) =>
           secretName &&
-          `the password comes from Secret/${secretName} (spec.database.secretName). Change the password in that Secret`,
+          `you provide the database password in Secret/${secretName} (spec.database.secretName). To rotate the password, edit that Secret`,
       },
     }),
   ];

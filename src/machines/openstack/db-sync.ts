@@ -189,7 +189,7 @@ export function dbContractJob<Spec extends ImageSpec & DatabaseSpec>(
     if (hasContractMigration(scope.kind, desiredRelease(scope))) return undefined;
     return {
       ...unneeded,
-      message: 'This release has no contract migration (removal of obsolete tables or columns)',
+      message: `The db-contract Job is not needed, because this ${scope.kind} release has no obsolete database tables or columns to drop`,
     };
   });
 }
@@ -277,7 +277,7 @@ function observeUpgradeJob<Spec extends ImageSpec>(
   const phase = jobPhase(live, pods);
   if (phase === 'succeeded') {
     const patch = { release: newest, jobOutputs: { [id]: undefined }, jobs: { [id]: liveInputs } };
-    const message = `Job/${involvedObject.name} migrated the database schema to release ${newest} before the rollback took effect`;
+    const message = `Job/${involvedObject.name} had already migrated the database schema to release ${newest} when the upgrade was rolled back`;
     return {
       health: 'lost',
       completed: false,
@@ -294,7 +294,8 @@ function observeUpgradeJob<Spec extends ImageSpec>(
       'OldRunActive',
     );
   if (phase === 'pending' && live.metadata.deletionTimestamp === undefined) {
-    const cause = `the upgrade was rolled back to release ${desiredRelease(scope)}`;
+    const previousRelease = desiredRelease(scope);
+    const cause = `the OpenStack upgrade was rolled back to release ${previousRelease}`;
     return {
       ...waitingObservation(involvedObject, `Job/${involvedObject.name} is canceled because ${cause}`, 'KeyChanged'),
       ...deleteJobForRerun(live, cause),

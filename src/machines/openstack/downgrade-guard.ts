@@ -68,10 +68,11 @@ function observeWithDowngradeGuard<Spec>(
     const next = startsPods(observation) ? versionsIn(image) : [];
     return withWriteAheadOutputs(withVersions, { [keys.applied]: newestVersions([...applied, ...next]).join(' ') });
   }
+  const claimName = claims[0]?.name;
   const createdOrUpdated = live === undefined ? 'created' : 'updated';
   const message =
     `${statefulSet.type.kind}/${name} cannot be ${createdOrUpdated}, because image ${image} is a downgrade to version ${version}. ` +
-    `The newer version ${required} may have written to PersistentVolumeClaim/${claims[0]?.name}, and older versions cannot read ` +
+    `The newer version ${required} may have written to PersistentVolumeClaim/${claimName}, and older versions cannot read ` +
     `that data. Set spec.image to version ${required} or later, or restore a backup into a new ${scope.kind} resource`;
   const { action: _, ...rest } = withVersions;
   return {

@@ -88,7 +88,10 @@ function validationRulesFor(restricted: readonly RestrictedOptions[]): readonly 
     return names.length === 0 ? [] : [extraConfigRule(`!(${matchesAnyOption(names)})${exception}`, message)];
   };
   return [
-    extraConfigRule('has(self.value) != has(self.values)', `${optionName} must have exactly one of value and values`),
+    extraConfigRule(
+      'has(self.value) != has(self.values)',
+      `${optionName} must set either the value field or the values field (a list), but not both`,
+    ),
     extraConfigRule(
       `!has(self.values) || ${matchesAnyOption(restrictedOptionNames(restricted, 'multiValued'))}`,
       `${optionName} must use value instead of values, because the option accepts only one value`,

@@ -54,7 +54,7 @@ export function imageTagRequiredRules(base: string): readonly CelValidationRule[
   return [
     {
       rule: `!has(self.image) || !self.image.matches('(^|/)${base}(:[^/@]*)?@')`,
-      message: `image must use a tag instead of a digest, because the operator pulls several images with the same tag, and a digest identifies only the ${base} image`,
+      message: `image must use a tag instead of a digest, because the operator reuses the tag of the ${base} image to pull the other images of this service`,
     },
   ];
 }

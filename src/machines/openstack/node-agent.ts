@@ -57,7 +57,7 @@ export function nodeAgentsStep<Spec, DependencyName extends string = never>(
 ): ReconcileStep<Spec, DependencyName> {
   return {
     description:
-      'The node agents (DaemonSet Pods) run on the labeled network nodes. They are not deployed if privileged Pods are not allowed.',
+      'The networking DaemonSets run on the nodes that have the label openstack.k8s.io/network=NAMESPACE.OVNNETWORK_NAME. The operator deploys them only if it runs with --allow-privileged and the Pod Security level of the namespace is privileged.',
     order: 'sticky',
     ...(dependencies.length === 0 ? {} : { dependsOn: dependencies }),
     resources: agents,
@@ -79,21 +79,23 @@ function findDisabledReason<Spec>(
   if (!scope.settings.allowPrivileged) {
     return disabled(
       'PrivilegedDisabled',
-      'this component requires privileged Pods, which the operator is not allowed to create. Set the Helm value clouds.allowPrivileged=true (flag --allow-privileged)',
+      'its Pods must be privileged, and the operator was started without --allow-privileged. To add that flag, set the Helm value clouds.allowPrivileged=true',
     );
   }
   const level = getNamespace(scope)?.metadata.labels?.[podSecurityLabel];
   if (level !== 'privileged') {
+    const currentLevel = level ?? 'not set';
     return disabled(
       'NamespaceNotPrivileged',
-      `this component requires privileged Pods, but the Pod Security level of Namespace/${scope.namespace} is ${level ?? 'not set'}. Label the namespace with ${podSecurityLabel}=privileged`,
+      `its Pods must be privileged, but the Pod Security level of Namespace/${scope.namespace} is ${currentLevel}. Label the namespace with ${podSecurityLabel}=privileged`,
     );
   }
   const oversizedLabel = Object.entries(nodeSelector(scope)).find(([, value]) => value.length > maxLabelValueLength);
   if (oversizedLabel === undefined) return undefined;
+  const [labelKey, labelValue] = oversizedLabel;
   return disabled(
     'LabelTooLong',
-    `the value of the node label ${oversizedLabel.join('=')} would exceed the Kubernetes limit of ${maxLabelValueLength} characters. Use a shorter name for the custom resource or the namespace`,
+    `its Pods select nodes by the label ${labelKey}, whose value '${labelValue}' exceeds the Kubernetes limit of ${maxLabelValueLength} characters. Use a shorter name for the custom resource or the namespace`,
   );
 }
 

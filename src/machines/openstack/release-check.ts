@@ -34,7 +34,7 @@ export function checkReleaseCompatibility<Spec extends ImageSpec>(
   if (previous !== undefined && desired > previous && !allowedUpgradeTargets(previous).includes(desired)) {
     const intermediateRelease = allowedUpgradeTargets(previous).join(' or ');
     return reject(
-      `The database was at release ${previous} before the restore and cannot be upgraded directly to ${desired}. Set ` +
+      `The operator assumes that the restored database is at release ${previous}, which cannot be upgraded directly to ${desired}. Set ` +
         `spec.release to ${intermediateRelease} first. If the backup was taken on a later release, set the annotation openstack.k8s.io/accept-data ` +
         `on the MariaDB to "${scope.checkpoint.dataID}=restored:RELEASE", where RELEASE is the release of the backup`,
     );

@@ -264,7 +264,8 @@ export const releaseField = z
 export const releaseMatchesImageRules: readonly CelValidationRule[] = [
   {
     rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)",
-    message: 'release must match the release in the image tag. Use the same release in both fields, or remove release',
+    message:
+      'the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field',
   },
 ];
 

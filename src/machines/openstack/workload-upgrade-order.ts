@@ -80,7 +80,7 @@ function liveObject<Spec>(scope: RenderContext<Spec>, resource: ManagedResource<
 /** Withholds the update, and reports the state of the blocking workload as the cause. */
 function waitingFor(blocker: Observation, { action: _, ...observation }: Observation, name: string): Observation {
   const { reason, involvedObject, stalled = false, warning = false } = blocker;
-  const message = `${name} keeps its current image until the workloads before it in the upgrade order are rolled out. Waiting for: ${blocker.message}`;
+  const message = `The operator will update the image of ${name} after another workload, which must be upgraded first, has rolled out: ${blocker.message}`;
   return {
     ...observation,
     health: 'progressing',

@@ -157,7 +157,7 @@ function observeOwnedObject<Spec, T extends KubeObject>(
   if (difference === undefined || assessment.action !== undefined) return { involvedObject, ...assessment, ...removal };
   const uid = live.metadata.uid ?? '';
   if (live['immutable'] === true) {
-    const deletionReason = `recreating the object, because it is immutable and needs an update (${difference.why})`;
+    const deletionReason = `the operator recreates this immutable ${options.type.kind}, because it cannot be updated in place (${difference.why})`;
     return {
       involvedObject,
       ...assessment,
@@ -259,11 +259,11 @@ export function findObjectDifference(live: object, desired: KubeObject): Differe
   const difference = findFirstDifference(withoutStatus(desired), live);
   if (difference === undefined) return undefined;
   if (difference.path.includes(Annotation.applied))
-    return { cause: 'desiredState', why: 'the desired state of the object has changed' };
+    return { cause: 'desiredState', why: 'the manifest that the operator generates for this object has changed' };
   if (difference.path.includes(Annotation.signature))
     return {
       cause: 'ownershipMetadata',
-      why: 'adding the ownership signature, an annotation that proves that this operator manages the object',
+      why: `adding the annotation ${Annotation.signature}, which marks the object as managed by this operator`,
     };
   if (Object.keys(pruneProtectionAnnotations).some((name) => difference.path.endsWith(name)))
     return { cause: 'ownershipMetadata', why: 'adding annotations that prevent pruning by Argo CD and Flux' };

@@ -191,8 +191,8 @@ export function findUnreachableMembers(live: StatefulSet, pods: readonly CachedP
   if (first === undefined) return undefined;
   const members = missing.map((pod) => `Pod/${pod.metadata.name} on Node/${String(pod['nodeName'])}`).join(' and ');
   const message =
-    `StatefulSet/${live.metadata.name} has no confirmed quorum because of unreachable members: ${members}. ` +
-    'The cluster recovers automatically when their nodes return. If you remove a member instead, you lose any data that only this member has';
+    `StatefulSet/${live.metadata.name} may have lost quorum, because these cluster members are on unreachable nodes: ${members}. ` +
+    'The cluster recovers automatically when their nodes return. If you remove a member from the cluster instead of waiting, you lose any data that it has not replicated';
   return { reason: 'MemberMissing', message, involvedObject: { kind: first.kind, name: first.metadata.name } };
 }
 

@@ -54,7 +54,9 @@ export function onDeleteDaemonSetStatus(
   const clauses = [
     `${ready} of ${total} nodes ready`,
     ...(outdated > 0
-      ? [`outdated Pods: ${outdated} (the update strategy is OnDelete, so each Pod is updated only when you delete it)`]
+      ? [
+          `outdated Pods: ${outdated} (delete each one to update it, because the DaemonSet uses the OnDelete update strategy)`,
+        ]
       : []),
     ...(unreachable.length > 0 ? [describeUnreachableNodes(unreachableNodes)] : []),
   ];

@@ -79,7 +79,7 @@ export function removeForeignFields<Spec>(
     patch,
     fields,
     revertsDrift: true,
-    why: `reverting changes made by another client (${description})`,
+    why: `reverting changes that a user or another controller made to this object (${description})`,
   } as const;
   return repairWithBackoff(scope, live, action, description);
 }

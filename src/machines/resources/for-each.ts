@@ -28,7 +28,7 @@ export function resourcePerName<Spec>(options: {
       const removed = [...new Set(existing)].filter((name) => !names.includes(name)).sort();
       const removedReason = (name: string) => () => ({
         ...unneeded,
-        message: `'${name}' is no longer needed, because it was removed from the spec`,
+        message: `The ${template.type.kind} for '${name}' is no longer needed, because the spec of ${scope.kind}/${scope.name} no longer lists '${name}'`,
       });
       return [
         ...names.map(resourceForName),

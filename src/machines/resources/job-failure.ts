@@ -33,10 +33,10 @@ export function observeFailedJob<Spec>(
   const retryAt = Number.isNaN(failedAt) ? scope.now : failedAt + jobRetryDelayMs(attempt);
   const podFailure = findPodFailure(pods);
   const cause = podFailure?.message ?? failed.message ?? failed.reason ?? 'no reason reported';
-  const deadline =
+  const timeoutNote =
     failed.reason === 'DeadlineExceeded' ? `, deadline of ${scope.settings.jobDeadlineSeconds} s exceeded` : '';
   const retryTime = new Date(retryAt).toISOString();
-  const message = `Job/${live.metadata.name} failed (attempt ${attempt}${deadline}): ${cause}; next attempt at ${retryTime}`;
+  const message = `Job/${live.metadata.name} failed (attempt ${attempt}${timeoutNote}): ${cause}; the operator retries the Job at ${retryTime}`;
   const base: Observation = {
     health: 'failed',
     completed: false,
@@ -50,12 +50,16 @@ export function observeFailedJob<Spec>(
   if (retryNonce !== undefined && live.metadata.annotations?.[Annotation.retriedFor] !== retryNonce) {
     return {
       ...base,
-      ...deleteJobForRerun(live, `deleting the failed Job because a retry was requested (${retryNonce})`),
+      ...deleteJobForRerun(
+        live,
+        `deleting the failed Job to run it again, because the annotation ${Annotation.retry} was set to '${retryNonce}'`,
+      ),
     };
   }
+  const nextAttempt = attempt + 1;
   // mutation-site: failed-job-not-retried
   return scope.now >= retryAt
-    ? { ...base, ...deleteJobForRerun(live, `deleting the failed Job to start attempt ${attempt + 1}`) }
+    ? { ...base, ...deleteJobForRerun(live, `deleting the failed Job to run it again (attempt ${nextAttempt})`) }
     : { ...base, requeueAt: retryAt };
 }
 

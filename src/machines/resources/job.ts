@@ -132,7 +132,10 @@ function getLockState<Spec>(
   if (isFinished) return pods.every(hasPodFinished) ? undefined : 'running';
   if (live.metadata.deletionTimestamp !== undefined || hasAnyPodStarted(pods)) return 'running';
   if (!isOwned(live, buildManagedObject(scope, resource, resource.id))) return undefined;
-  return deleteJobForRerun(live, 'deleting the Job before it starts, because another Job must run first').action;
+  return deleteJobForRerun(
+    live,
+    'deleting this pending Job, so that a Job that cannot run at the same time can go first',
+  ).action;
 }
 
 /** Returns true if the Job has the `Complete` or the `Failed` condition. */
@@ -248,7 +251,7 @@ function observeRecordedRun<Spec>(job: JobState<Spec>, recorded: JobInputs, live
   // Saving the inputs again refreshes digests that were computed with a previous digest key.
   if (live === undefined || !supersedesRecordedRun(job, live))
     return observeSuccess(job, live, { jobs: { [options.id]: desired } });
-  const message = `Job/${involvedObject.name} must run again, because a run with different settings may have overwritten the changes of its last successful run`;
+  const message = `The operator will rerun Job/${involvedObject.name} with the current settings, because the Job was last started with different settings`;
   const checkpointPatch = { jobs: { [options.id]: invalidateJobRun(recorded) } };
   return { health: 'lost', completed: false, reason: 'Superseded', message, involvedObject, checkpointPatch };
 }
@@ -284,10 +287,10 @@ function checkOutdatedInputs<Spec>(job: JobState<Spec>, live: CachedJob): Observ
   const { involvedObject, recorded, pods } = job;
   const runReason = describeRunReason(job);
   if (!isJobFinished(live) && hasAnyPodStarted(pods)) {
-    const message = `Job/${involvedObject.name} is still running with outdated settings. The Job will run again because ${runReason}`;
+    const message = `Job/${involvedObject.name} is still running with outdated settings. When it finishes, the operator will rerun it because ${runReason}`;
     return waitingObservation(involvedObject, message, 'OldRunActive');
   }
-  const message = `Job/${involvedObject.name} must run again because ${runReason}`;
+  const message = `The operator will rerun Job/${involvedObject.name} because ${runReason}`;
   const health = recorded ? 'lost' : 'absent';
   return {
     ...deleteJobForRerun(live, runReason),
@@ -386,8 +389,8 @@ function describeRunReason<Spec>({ recorded, desired }: JobState<Spec>): string 
   const changed = changedJobInputs(stripInvalidationMarker(recorded), desired);
   if (changed.length > 0) return `its inputs have changed (${changed.join(', ')})`;
   return isInvalidatedForNewData(recorded)
-    ? 'the data was replaced or restored after the Job last ran'
-    : 'a later run may have overwritten the changes of the last successful run';
+    ? 'the database or data volume was replaced or restored after the Job last ran'
+    : 'the Job may have run with different settings since it last succeeded';
 }
 
 function observeSuccess<Spec>(

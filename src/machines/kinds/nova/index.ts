@@ -303,7 +303,7 @@ function skipForOtherDriver(scope: RenderContext<Spec>, requiresFakeDriver: bool
     ...unneeded,
     message: requiresFakeDriver
       ? 'Simulated compute hosts are not needed, because spec.virtType selects a real hypervisor'
-      : "Compute Pods on nodes are not needed, because spec.virtType is 'fake', which simulates the compute hosts",
+      : "The DaemonSet that runs nova-compute on real hypervisor nodes is not needed, because spec.virtType is 'fake' (simulated compute hosts)",
   };
 }
 

@@ -28,6 +28,6 @@ export function findComputesWithoutNetwork<Spec>(scope: RenderContext<Spec>): Un
   const { ovnRef = 'ovn' } = neutron.object?.spec ?? {};
   const message =
     `instances on ${formatNodeList(nodes)} cannot get a network port, because these nodes do not run the OVN node agents. ` +
-    `Add the label ${API_GROUP}/network=${namespace}.${ovnRef} to these nodes, and check the tolerations of Neutron and OVN`;
+    `Add the label ${API_GROUP}/network=${namespace}.${ovnRef} to these nodes, and check that the Neutron and OVN Pods tolerate any taints on them`;
   return { nodes, reason: 'NetworkLabelMissing', message };
 }

@@ -43,7 +43,7 @@ export const ovnNetworkSpecSchema = z.strictObject({
     .boolean()
     .default(false)
     .describe(
-      'Whether to run the OVN databases as Raft clusters. A cluster of 3 members tolerates the loss of one member. After you enable clustering, you cannot disable it. Defaults to false.',
+      'Whether to run the OVN databases as Raft clusters. A cluster of 3 replicas stays available if one replica fails. After you enable clustering, you cannot disable it. Defaults to false.',
     ),
   spread: spreadField,
   nodeRollout: nodeRolloutField,

@@ -110,7 +110,7 @@ export const rabbitmq = defineKind(
               const claim = scope.lookup.get(Builtin.PersistentVolumeClaim, { namespace: scope.namespace, name });
               return claim === undefined
                 ? undefined
-                : `the RabbitMQ data on PersistentVolumeClaim/${name} was initialized with the original credentials`;
+                : `RabbitMQ initialized its data on PersistentVolumeClaim/${name} with the credentials from the lost Secret`;
             },
             rotate: { target: 'password', restarts: 'dependents', keys: ['password'] },
           }),

@@ -165,7 +165,7 @@ function credentialJob<Spec>(
       ? undefined
       : {
           ...unneeded,
-          message: `The credential '${id}' is not needed, because the current spec does not use it`,
+          message: `The credential '${id}' is not needed, because the spec of ${scope.kind}/${scope.name} does not enable it`,
         },
   );
 }
