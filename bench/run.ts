@@ -1,11 +1,11 @@
 /** `npm run bench` prints the CPU time of one state machine decision for each kind. It asserts nothing. */
-import { getCompiledMachine, nextState } from '../src/machines/engine/machine/next-state.ts';
-import { deletionSteps, createStepStatus, type MachineInput } from '../src/machines/engine/machine/machine-input.ts';
+import { getCompiledMachine, nextState, nextStateFrom } from '../src/machines/engine/machine/next-state.ts';
+import {
+  deletionNotStarted,
+  createStepStatus,
+  type MachineInput,
+} from '../src/machines/engine/machine/machine-input.ts';
 import { kinds } from '../src/machines/index.ts';
-
-const pendingDeletionSteps = Object.fromEntries(
-  deletionSteps.map((step) => [step, createStepStatus('todo')]),
-) as MachineInput['deletion'];
 
 /** Measures the CPU time per call in five batches, and formats the minimum, median and maximum in microseconds. */
 function measureCpuTime(run: () => void, times = 2000): string {
@@ -20,21 +20,24 @@ function measureCpuTime(run: () => void, times = 2000): string {
 }
 
 for (const kind of kinds) {
-  getCompiledMachine(kind);
+  const machine = getCompiledMachine(kind);
   const allStepsDone: MachineInput = {
     lifecycle: 'live',
     steps: Object.fromEntries(kind.stepNames.map((step) => [step, createStepStatus('done')])),
-    deletion: pendingDeletionSteps,
+    deletion: deletionNotStarted,
   };
   const noStepsDone: MachineInput = {
     lifecycle: 'live',
     steps: Object.fromEntries(kind.stepNames.map((step) => [step, createStepStatus('todo')])),
-    deletion: pendingDeletionSteps,
+    deletion: deletionNotStarted,
   };
   const name = kind.declaration.kind;
-  const stored = JSON.stringify({ version: kind.plan.version, state: 'Ready' });
+  const stored = JSON.stringify({ version: kind.plan.version, value: { Provisioning: 'Ready' } });
   console.log(
     `${name}: a decision in Ready (parse, decide, serialise): ${measureCpuTime(() => JSON.stringify(nextState(kind, JSON.parse(stored), allStepsDone).state))}`,
+  );
+  console.log(
+    `${name}: the same decision without the cache: ${measureCpuTime(() => nextStateFrom(machine, { Provisioning: 'Ready' }, allStepsDone), 200)}`,
   );
   console.log(`${name}: a decision in Pending: ${measureCpuTime(() => nextState(kind, undefined, noStepsDone))}`);
   console.log(

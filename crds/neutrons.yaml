@@ -78,7 +78,7 @@ spec:
                   minimum: 0
                   maximum: 32
                 image:
-                  description: Container image to run. The image must match the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                  description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                   type: string
                   maxLength: 255
                   pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -143,7 +143,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                       message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                  description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to DaemonSet Pods, such as nova-compute and ovn-controller.
+                  description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
                   type: object
                   additionalProperties:
                     type: string
@@ -201,7 +201,7 @@ spec:
                         minimum: 0
                         maximum: 86400
                 priorityClassName:
-                  description: Name of the PriorityClass for the Pods. Does not apply to Pods that use the host network.
+                  description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
                   type: string
                   maxLength: 63
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -278,7 +278,7 @@ spec:
                           pattern: ^[A-Z][A-Za-z0-9]*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[A-Z][A-Za-z0-9]*$')
-                              message: kind must start with an uppercase letter and contain only letters and digits, such as Issuer or ClusterIssuer
+                              message: issuerRef.kind must start with an uppercase letter and contain only letters and digits, such as Issuer or ClusterIssuer
                         group:
                           default: cert-manager.io
                           description: API group of the issuer. Defaults to cert-manager.io.
@@ -291,7 +291,7 @@ spec:
                       required:
                         - name
                     caSecretName:
-                      description: Name of a Secret with the CA certificate and key (`tls.crt`, `tls.key`) that the operator uses to sign the API certificates. If issuerRef is also set, cert-manager signs the certificates, and this Secret needs only the CA certificate of the issuer, in `ca.crt`. Use that combination if the issuer does not add `ca.crt` to the Secrets that it issues.
+                      description: Name of a Secret that contains your own CA. If issuerRef is omitted, the operator signs the API certificates with the `tls.crt` and `tls.key` in this Secret. If issuerRef is set, you need this Secret only if the issuer does not provide its CA certificate. In that case, put the CA certificate in the key `ca.crt`.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -382,7 +382,7 @@ spec:
                             - RSA-3072
                             - RSA-4096
                     caBundle:
-                      description: PEM-encoded CA certificates that this service and its clients trust. When the API certificate is reissued, the API switches to the new certificate only if one of these CAs signed it. Defaults to the CA that signed the API certificate.
+                      description: PEM-encoded CA certificates that this service and its clients trust. So that clients can always connect, the API starts to serve a new certificate only if a CA in this bundle signed it. Defaults to the CA that signed the API certificate.
                       type: string
                       maxLength: 32768
                       pattern: ^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$
@@ -390,7 +390,7 @@ spec:
                         - rule: self.matches(r'^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$')
                           message: a CA bundle must contain only PEM-encoded certificates, each followed by a newline, and no private key
                     nextCABundle:
-                      description: Additional PEM-encoded CA certificates for this service to trust during a CA rotation. Add the new CA here first. After all services trust the new CA, move it to tls.caBundle so that API certificates signed by it can be used.
+                      description: Additional PEM-encoded CA certificates that this service trusts. To rotate the CA, first add the new CA to this field on every service. After the Pods have restarted, move the new CA to tls.caBundle. The APIs can then serve certificates that the new CA signed.
                       type: string
                       maxLength: 32768
                       pattern: ^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$
@@ -406,7 +406,7 @@ spec:
                         - Preferred
                         - Required
                 networkPolicy:
-                  description: If set, the operator creates a NetworkPolicy that allows incoming connections only from the clients that need this service. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.
+                  description: If set, the operator creates a NetworkPolicy that allows incoming connections only from known clients, such as the OpenStack services that depend on this one. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.
                   type: object
                   properties:
                     nodeCIDRs:
@@ -421,10 +421,10 @@ spec:
                           - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
                             message: each entry of nodeCIDRs must be an IP address range in CIDR notation, such as 10.0.0.0/24
                 leastPrivilege:
-                  description: Whether each OpenStack service uses restricted credentials, which can be rotated without downtime. If true, each service uses a Keystone application credential and its own RabbitMQ user. If false, services use their Keystone password and the RabbitMQ administrator account. Defaults to false.
+                  description: Whether OpenStack services use restricted credentials. If true, each service gets its own Keystone application credential and RabbitMQ user, which can be rotated without downtime. If false, each service uses its Keystone password and the shared RabbitMQ administrator account. Defaults to false.
                   type: boolean
                 availability:
-                  description: Whether the service is tuned for high availability. The value HA raises the CPU request of the API Pods and shortens timeouts for faster MariaDB and RabbitMQ failover. The value Single disables this tuning. If omitted, the operator enables the tuning automatically when it detects a clustered dependency, such as a MariaDB Galera cluster.
+                  description: "Tuning profile of the service: HA or Single. HA raises the CPU request of the API Pods and shortens the MariaDB and RabbitMQ timeouts for faster failover. Single does neither. If omitted, the operator uses HA when a dependency of the service, such as MariaDB, runs as a cluster."
                   type: string
                   enum:
                     - Single
@@ -497,7 +497,7 @@ spec:
                     - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                       message: externalBridge must start with a lowercase letter, contain only a-z, 0-9 and hyphens, and have at most 15 characters, such as br-ex
                     - rule: "!self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$') || self.matches('^br-') && !self.matches('^br-(int|tun|[0-9a-f]{12})$')"
-                      message: externalBridge must start with br- and must not be br-int, br-tun or br- followed by 12 hexadecimal digits, because other names can conflict with interfaces on the node. Use a name such as br-ex
+                      message: externalBridge must start with br- and must not be br-int, br-tun or br- followed by 12 hexadecimal digits, so that the bridge name cannot conflict with a network interface on the node. Use a name such as br-ex
                 tunnelType:
                   default: geneve
                   description: Encapsulation protocol for tenant network traffic between nodes. Only geneve is supported. Defaults to geneve.
@@ -516,7 +516,7 @@ spec:
                     - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9.:]*[A-Za-z0-9])?$')
                       message: the host must be a valid hostname or IP address, such as nova-metadata
                 novaMetadataProtocol:
-                  description: Protocol with which the Neutron metadata agent calls the Nova metadata API. Defaults to https if spec.tls.mode of this Neutron resource is Preferred or Required, and to http otherwise. Set this field if Nova does not serve the default protocol.
+                  description: Protocol with which the Neutron metadata agent calls the Nova metadata API. Defaults to https if spec.tls.mode of this Neutron resource is Preferred or Required, and to http otherwise. Set this field if Nova and Neutron have different TLS settings.
                   type: string
                   enum:
                     - http
@@ -534,7 +534,7 @@ spec:
                       x-kubernetes-int-or-string: true
                 extraConfig:
                   default: []
-                  description: OpenStack configuration options that override the generated configuration. You cannot set options that the operator manages, or options that hold credentials, affect access control or execute code.
+                  description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
                   maxItems: 64
                   type: array
                   x-kubernetes-list-type: map
@@ -546,7 +546,7 @@ spec:
                     type: object
                     x-kubernetes-validations:
                       - rule: has(self.value) != has(self.values)
-                        messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must have exactly one of value and values'"
+                        messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set either the value field or the values field (a list), but not both'"
                       - rule: "!has(self.values) || ' service_provider forward_bridge_interface '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
                         messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
                       - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url ha_vrrp_auth_password metadata_proxy_shared_secret '.contains(' ' + self.key + ' '))"
@@ -629,7 +629,7 @@ spec:
               description: Desired state of the Neutron resource.
               x-kubernetes-validations:
                 - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                  message: release must match the release in the image tag. Use the same release in both fields, or remove release
+                  message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
                 - rule: self.mariadbRef == oldSelf.mariadbRef
                   message: mariadbRef must not be changed, because the current MariaDB stores the data of this service. Restore the previous value
                 - rule: self.mechanism == 'ovn'
@@ -637,9 +637,9 @@ spec:
                 - rule: self.tunnelType == 'geneve'
                   message: tunnelType must be geneve, because vxlan and gre are not supported yet
                 - rule: "!has(self.novaMetadataProtocol) || self.novaMetadataProtocol == 'http' || has(self.tls)"
-                  message: novaMetadataProtocol must not be https unless tls is set, because the metadata agent needs the CA from tls
+                  message: novaMetadataProtocol must not be https unless spec.tls is set, because the metadata agent verifies the Nova metadata API with the CA from spec.tls
                 - rule: "!has(self.image) || !self.image.matches('(^|/)neutron-server(:[^/@]*)?@')"
-                  message: image must use a tag instead of a digest, because the operator pulls several images with the same tag, and a digest identifies only the neutron-server image
+                  message: image must use a tag instead of a digest, because the operator reuses the tag of the neutron-server image to pull the other images of this service
             status:
               type: object
               description: Observed state of the custom resource. Only the operator updates the status.
@@ -699,11 +699,11 @@ spec:
                 state:
                   type: string
                   maxLength: 1024
-                  description: Current state of the state machine that reconciles this custom resource, such as Pending, Ready or Degraded.
+                  description: Current reconciliation state of this custom resource, such as Pending, Ready or Degraded.
                 waitingFor:
                   type: string
                   maxLength: 32768
-                  description: Message that describes the first problem or pending operation that prevents the custom resource from being Ready.
+                  description: Message that explains why the custom resource is not Ready. If there are several causes, the message describes only the first one.
                 cause:
                   type: object
                   properties:
@@ -730,12 +730,12 @@ spec:
                         - Dependency
                         - Retry
                         - UserAction
-                      description: Indicates what must happen before reconciliation can continue. Wait means that a running operation must finish. Dependency means that another custom resource must change. Retry means that the operator must retry a failed operation, which it does automatically. UserAction means that an administrator must intervene.
-                  description: Machine-readable explanation of why this custom resource is not Ready, including the Kubernetes object that blocks it. The field status.waitingFor reports the same information as a message.
+                      description: "What must happen before reconciliation can continue. Wait: an operation is still running, and you do not need to act. Dependency: another custom resource blocks this one, so check its status. Retry: an operation failed, and the operator retries it automatically. UserAction: you must fix the problem."
+                  description: Machine-readable explanation of why this custom resource is not Ready. For a human-readable message, see status.waitingFor.
                 outages:
                   type: array
                   maxItems: 20
-                  description: Recent outages, oldest first. An outage is a period in which a previously Ready custom resource was not Ready. An entry without endTime is ongoing.
+                  description: Recent outages, oldest first. An outage starts when the Ready condition of this custom resource stops being True, and ends when it is True again.
                   items:
                     type: object
                     properties:
@@ -769,7 +769,7 @@ spec:
                         description: Number of outages that this entry represents. If the same Kubernetes object causes another outage within 10 minutes, both outages are merged into one entry.
                       remainedAvailable:
                         type: boolean
-                        description: Whether the service kept serving requests during the whole period in which the custom resource was not Ready.
+                        description: True if the service kept serving requests, although the custom resource was not Ready during this period.
                 apiEndpoint:
                   description: URL of the API inside the cluster.
                   type: string
@@ -787,7 +787,7 @@ spec:
                       maxLength: 16384
                       description: PEM-encoded CA certificates that clients must trust to connect to the API.
                     nextCABundle:
-                      description: PEM-encoded certificate of the new CA during a CA rotation. The API keeps its current certificate until spec.tls.caBundle includes the new CA. If an OpenStackControlPlane owns this custom resource, the operator updates that field for you.
+                      description: PEM-encoded certificate of the new CA during a CA rotation. The API keeps its current certificate until spec.tls.caBundle includes the new CA. If an OpenStackControlPlane owns this custom resource, the operator updates spec.tls.caBundle for you.
                       type: string
                       maxLength: 16384
                     notAfter:
@@ -798,18 +798,18 @@ spec:
                     - caBundle
                 nodes:
                   type: object
-                  description: Readiness of the compute or network nodes that run Pods of this custom resource. Node labels select these nodes.
+                  description: Readiness of the nodes that run the DaemonSet Pods of this custom resource, such as nova-compute or ovn-controller.
                   properties:
                     ready:
                       type: integer
                       minimum: -9007199254740991
                       maximum: 9007199254740991
-                      description: Number of reachable compute or network nodes on which the Pods of this custom resource are ready.
+                      description: Number of reachable nodes on which the DaemonSet Pods of this custom resource are ready.
                     total:
                       type: integer
                       minimum: -9007199254740991
                       maximum: 9007199254740991
-                      description: Total number of compute or network nodes that are labeled to run Pods of this custom resource, including unreachable nodes.
+                      description: Number of nodes that should run the DaemonSet Pods of this custom resource, including unreachable nodes.
                     unreachable:
                       description: Names of the unreachable nodes. The list contains at most 64 names.
                       maxItems: 64
@@ -823,11 +823,11 @@ spec:
                 replicas:
                   type: integer
                   format: int32
-                  description: Desired number of Pods in the main Deployment or StatefulSet of this custom resource. The scale subresource reports this value.
+                  description: Desired number of Pods, as reported to kubectl scale and HorizontalPodAutoscalers through the scale subresource.
                 selector:
                   type: string
                   maxLength: 1024
-                  description: Label selector for the Pods in the main Deployment or StatefulSet of this custom resource. A HorizontalPodAutoscaler reads this selector through the scale subresource.
+                  description: Label selector for the Pods that spec.replicas controls. A HorizontalPodAutoscaler uses this selector to find the Pods.
                 machine:
                   type: object
                   properties:
@@ -835,10 +835,13 @@ spec:
                       type: integer
                       format: int32
                       description: Internal. Version of the reconciliation logic (the state machine) with which the operator wrote this status.
-                    state:
-                      type: string
-                      maxLength: 1024
-                      description: Internal. Current reconciliation state of this custom resource, such as Ready.
+                    value:
+                      type: object
+                      maxProperties: 32
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                      description: Internal. XState state value, with the current state of the provisioning region and of each workflow. A nested state is a dotted path, such as Deleting.Stopped.
                     since:
                       type: string
                       maxLength: 1024
@@ -865,7 +868,7 @@ spec:
                             type: integer
                             format: int32
                             description: Internal. Number of times that the Job has failed since its image or configuration last changed.
-                      description: Internal. Failed attempts of each Job. The operator uses them to calculate the delay before the next retry.
+                      description: Internal. Record of how often each Job has failed. The operator uses the record to calculate the delay before the next retry.
                     checkpoint:
                       type: object
                       properties:
@@ -897,7 +900,7 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 1024
-                          description: Internal. List of the workloads and child custom resources that have completed a rollout. Each workload entry includes the image that was rolled out.
+                          description: Internal. Workloads (such as Deployments) and child custom resources that the operator has finished rolling out. The entry for a workload includes its container image.
                         digests:
                           type: object
                           maxProperties: 256
@@ -918,19 +921,19 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 32768
-                          description: "Internal. Values that the operator saves for later reconciles: the output of completed Jobs, and the software versions that have written to each volume."
+                          description: Internal. Saved output of the completed Jobs. This field also records which software versions have written to each persistent volume.
                         handledRequests:
                           type: object
                           maxProperties: 256
                           additionalProperties:
                             type: string
                             maxLength: 32768
-                          description: Internal. Last processed value of each annotation that requests an action, such as a password rotation. The operator stores these values so that it does not run the same request twice.
-                      description: Internal. Record of completed work, which prevents Jobs such as database migrations from running twice.
+                          description: Internal. Record of the actions, such as password rotations, that you requested with annotations. The operator stores the last value that it processed for each annotation, so that each request runs only once.
+                      description: Internal. Record of the work that the operator has completed for this custom resource. The operator reads the record to avoid repeating Jobs, such as database migrations.
                     signature:
                       type: string
                       maxLength: 1024
-                      description: Internal. Cryptographic signature that lets the operator detect tampering with the container image names in status.machine.checkpoint.
+                      description: Internal. Cryptographic signature of the container image names in status.machine.checkpoint. The operator verifies the signature to detect whether anyone else edited those names.
                     history:
                       type: array
                       maxItems: 20
@@ -949,10 +952,30 @@ spec:
                             type: string
                             maxLength: 1024
                             description: Internal. Reconciliation state of the custom resource after this transition.
-                          why:
+                          workflow:
+                            type: string
+                            maxLength: 1024
+                            description: Internal. Workflow that the states belong to. Omitted for provisioning states.
+                          reason:
                             type: string
                             maxLength: 32768
-                            description: Internal. Cause of the state transition.
+                            description: Internal. Observation that satisfied the guard of the transition.
+                          trigger:
+                            type: object
+                            properties:
+                              type:
+                                type: string
+                                maxLength: 64
+                                description: "Internal. Type of the trigger: Watch, Timer or Resync."
+                              object:
+                                type: string
+                                maxLength: 1024
+                                description: Internal. Kind and name of the object that changed.
+                              change:
+                                type: string
+                                maxLength: 64
+                                description: "Internal. Type of the change: Added, Modified or Deleted."
+                            description: Internal. Event that started the reconciliation in which the transition occurred.
                       description: Internal. Most recent changes of the reconciliation state, such as from Ready to Degraded.
                   description: Internal. Reconciliation progress that the operator saves for this custom resource. If this field is removed, the operator reconstructs it.
           x-kubernetes-validations:

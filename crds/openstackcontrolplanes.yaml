@@ -61,7 +61,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: "OpenStackControlPlane deploys a complete OpenStack cloud. It creates a custom resource for each component in dependency order: infrastructure, Keystone, and then the other services."
+          description: "OpenStackControlPlane deploys a complete OpenStack cloud. It creates a custom resource for each component in dependency order: first MariaDB, RabbitMQ, Memcached and OVN, then Keystone, and then the other OpenStack services."
           properties:
             apiVersion:
               type: string
@@ -95,7 +95,7 @@ spec:
                     - "2026.1"
                     - "2026.2"
                 availability:
-                  description: Whether the control plane is highly available. The value Single runs 1 replica of each component. If spec.availability is HA, the control plane runs 3 replicas of MariaDB, RabbitMQ, the OVN databases and Keystone, 2 replicas of Placement, Neutron, Nova and Barbican, and 1 replica of Glance and Memcached. To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot change the value from HA to Single. Defaults to Single.
+                  description: Whether the control plane is highly available. The value Single runs 1 replica of each component. If spec.availability is HA, MariaDB, RabbitMQ, the OVN databases and Keystone run 3 replicas each. Placement, Neutron, Nova and Barbican run 2 replicas each. Glance and Memcached keep 1 replica. To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot change the value from HA to Single. Defaults to Single.
                   type: string
                   enum:
                     - Single
@@ -123,25 +123,25 @@ spec:
                       type: object
                       x-kubernetes-validations:
                         - rule: has(self.gateway) || has(self.ingress) || has(self.service)
-                          message: at least one of gateway, ingress and service must be set
+                          message: endpoints.public must set at least one of gateway, ingress and service, to select how the APIs are exposed
                         - rule: "!has(self.hosts) || !((has(self.gateway) || has(self.ingress)) || has(self.port)) || self.hosts.all(a, self.hosts[a].all(h, self.hosts.all(b, a == b || !(h in self.hosts[b])) && (!has(self.domains) || self.domains.all(d, ['keystone', 'glance', 'placement', 'neutron', 'nova', 'barbican', 'novnc'].all(b, a == b || h != b + '.' + d)))))"
-                          message: hosts must be different for each API when gateway, ingress or port is set, because the APIs share one port
+                          message: endpoints.public.hosts must give each API a different hostname when endpoints.public sets gateway, ingress or port, because all APIs then share one port
                         - rule: "!has(self.port) || (has(self.gateway) || has(self.ingress)) || (has(self.service) && self.service.type == 'LoadBalancer')"
-                          message: port must not be set with service.type NodePort, because Kubernetes allocates the node ports
+                          message: endpoints.public.port must not be set when endpoints.public.service.type is NodePort, because Kubernetes allocates the node ports
                         - rule: "!has(self.service) || !has(self.service.apiAnnotations) || self.service.apiAnnotations.all(api, api in ['keystone', 'glance', 'placement', 'neutron', 'nova', 'barbican', 'novnc'])"
-                          message: the keys of service.apiAnnotations must be among keystone, glance, placement, neutron, nova, barbican, novnc
+                          message: endpoints.public.service.apiAnnotations must map API names to annotations. The valid API names are keystone, glance, placement, neutron, nova, barbican, novnc
                         - rule: "!has(self.hosts) || self.hosts.all(name, name in ['keystone', 'glance', 'placement', 'neutron', 'nova', 'barbican'] || name == 'novnc')"
-                          message: the keys of hosts must be among keystone, glance, placement, neutron, nova, barbican, novnc
+                          message: endpoints.public.hosts must map API names to hostnames. The valid API names are keystone, glance, placement, neutron, nova, barbican, novnc
                         - rule: has(self.domains) || ((has(self.service) && self.service.type == 'LoadBalancer') && !(has(self.gateway) || has(self.ingress))) || (has(self.hosts) && ['keystone', 'glance', 'placement', 'neutron', 'nova'].all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || 'novnc' in self.hosts))
-                          message: each API must have a hostname. Set domains, or list every API in hosts
+                          message: each API must have a hostname. Set endpoints.public.domains, or list every API in endpoints.public.hosts
                         - rule: "!has(oldSelf.domains) || !has(self.domains) || oldSelf.domains[0] in self.domains"
-                          message: domains must still include the current first domain, because clients use it. Add the new domain before it, and remove the old domain after the clients have migrated
+                          message: endpoints.public.domains must keep the domain that is currently listed first, because clients use it. To change the domain, put the new one first and keep the old one. Remove the old one in a later update, after the clients have migrated
                         - rule: "!has(oldSelf.hosts) || !has(self.hosts) || oldSelf.hosts.all(name, !(name in self.hosts) || oldSelf.hosts[name][0] in self.hosts[name])"
-                          message: hosts must still include the current first hostname of each API, because clients use it. Add the new hostname before it, and remove the old hostname after the clients have migrated
+                          message: endpoints.public.hosts must keep the hostname that is currently listed first for each API, because clients use it. To change a hostname, put the new one first and keep the old one. Remove the old one in a later update, after the clients have migrated
                       description: External access to the OpenStack APIs through a Gateway, Ingresses or Services. If omitted, the APIs are reachable only inside the cluster.
                       properties:
                         domains:
-                          description: Base DNS domains of the APIs. Each API gets a subdomain, such as keystone.cloud.example.org. The first domain is published in the Keystone catalog. The APIs also respond on the other domains, so that you can move clients to a new domain gradually.
+                          description: Base DNS domains of the APIs. For the domain cloud.example.org, the hostname of Keystone is keystone.cloud.example.org. The Keystone catalog lists only URLs in the first domain. The APIs respond on all listed domains, so that you can move clients to a new domain gradually.
                           minItems: 1
                           maxItems: 4
                           type: array
@@ -151,10 +151,10 @@ spec:
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                                message: each domain and host must be a DNS name that contains only a-z, 0-9, hyphens and dots, such as cloud.example.org
+                                message: each entry in endpoints.public.domains and endpoints.public.hosts must be a DNS name that contains only a-z, 0-9, hyphens and dots, such as cloud.example.org
                         hosts:
                           maxProperties: 7
-                          description: Hostnames for individual APIs, keyed by API name, such as keystone. An API that is listed here uses this hostname instead of a subdomain of endpoints.public.domains.
+                          description: Custom hostnames for individual APIs. Each map key is an API name, such as keystone, and each value is a list of hostnames. For that API, the list replaces the hostnames derived from spec.endpoints.public.domains.
                           type: object
                           additionalProperties:
                             minItems: 1
@@ -166,20 +166,20 @@ spec:
                               pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                                  message: each domain and host must be a DNS name that contains only a-z, 0-9, hyphens and dots, such as cloud.example.org
+                                  message: each entry in endpoints.public.domains and endpoints.public.hosts must be a DNS name that contains only a-z, 0-9, hyphens and dots, such as cloud.example.org
                         scheme:
-                          description: Scheme of the public API URLs. Defaults to https if the APIs are exposed through a Gateway or Ingresses. Defaults to http if they are exposed through Services, because a Service does not terminate TLS.
+                          description: Scheme of the public API URLs. Defaults to https if spec.endpoints.public.gateway or spec.endpoints.public.ingress is set. Otherwise, defaults to http, because LoadBalancer and NodePort Services do not terminate TLS.
                           type: string
                           enum:
                             - https
                             - http
                         port:
-                          description: Port of the public API URLs. Defaults to 443 for https and 80 for http. If the APIs are exposed through Services, each URL uses the port of its Service.
+                          description: Port in the public API URLs. With a Gateway or Ingresses, defaults to 443 for https and 80 for http. With LoadBalancer Services, defaults to the standard port of each API, such as 5000 for Keystone. Do not set this field if you use only NodePort Services, because Kubernetes allocates their ports.
                           type: integer
                           minimum: 1
                           maximum: 65535
                         consoles:
-                          description: Whether to expose the noVNC proxy, which provides instance consoles in the browser. The hostname of the proxy is novnc.DOMAIN, where DOMAIN comes from endpoints.public.domains. To choose a different hostname, set endpoints.public.hosts.novnc. Defaults to false.
+                          description: Whether to expose the noVNC proxy, which provides instance consoles in the browser. Its hostname is novnc.DOMAIN for each DOMAIN in spec.endpoints.public.domains, unless you set spec.endpoints.public.hosts.novnc. Defaults to false.
                           type: boolean
                         gateway:
                           description: Exposes the APIs through an existing Gateway (Gateway API), with one HTTPRoute for each API.
@@ -210,7 +210,7 @@ spec:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                   message: the name of a listener must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                             backendTLS:
-                              description: Whether the Gateway connects to the APIs over TLS when `tls.enabled` is true. Set to false if the Gateway controller does not support BackendTLSPolicy. Defaults to true.
+                              description: Whether the Gateway connects to the APIs over TLS. Has an effect only if spec.tls.enabled is true. Set to false if the Gateway controller does not support BackendTLSPolicy. Defaults to true.
                               type: boolean
                           required:
                             - name
@@ -219,7 +219,7 @@ spec:
                           type: object
                           x-kubernetes-validations:
                             - rule: "!has(self.secretName) || !has(self.annotations) || !('cert-manager.io/cluster-issuer' in self.annotations || 'cert-manager.io/issuer' in self.annotations || 'kubernetes.io/tls-acme' in self.annotations)"
-                              message: secretName must not be combined with a cert-manager annotation, because the certificate would cover only one API. Remove secretName, or remove the annotation and create a Certificate for all hosts
+                              message: ingress.secretName must not be combined with a cert-manager annotation in ingress.annotations. All Ingresses would share one certificate that is valid for only one API hostname. Remove secretName, or remove the annotation and create a Certificate for all API hostnames
                           properties:
                             className:
                               description: Name of the IngressClass. Defaults to the cluster's default IngressClass.
@@ -240,7 +240,7 @@ spec:
                                 type: string
                                 maxLength: 1024
                             secretName:
-                              description: Name of a TLS Secret whose certificate covers the hostnames of all APIs. By default, each API uses a separate Secret, such as cloud-keystone-tls.
+                              description: Name of a TLS Secret whose certificate covers the hostnames of all APIs. If omitted, each Ingress refers to its own Secret, named CONTROL_PLANE-API-tls (such as cloud-keystone-tls), which you or cert-manager must create.
                               type: string
                               maxLength: 253
                               pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -248,10 +248,10 @@ spec:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                   message: the name of a Secret must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                             waitForAddress:
-                              description: Whether the operator waits for each Ingress to report an address in its status. Set to false if the ingress controller does not publish addresses. Defaults to true.
+                              description: Whether the operator waits for an Ingress to report an address in its status before it adds the URL of that Ingress to the Keystone catalog. Set to false if the ingress controller does not publish addresses. Defaults to true.
                               type: boolean
                             waitForCertificate:
-                              description: Whether the operator waits for the TLS Secret of each Ingress to exist. Set to false if the ingress controller provides the certificate. Defaults to true.
+                              description: Whether the operator waits for the TLS Secret of an Ingress to exist before it adds the URL of that Ingress to the Keystone catalog. Set to false if the ingress controller provides the certificate. Defaults to true.
                               type: boolean
                         service:
                           description: Exposes each API through a LoadBalancer or NodePort Service.
@@ -275,7 +275,7 @@ spec:
                                 maxLength: 1024
                             apiAnnotations:
                               maxProperties: 16
-                              description: Annotations for the Services of individual APIs, keyed by API name, such as keystone. Use this field to set the IP address or DNS name of one API. These annotations override those in the `annotations` field, which applies to all Services.
+                              description: Annotations for the Service of a single API, for example to set its load balancer IP address. Each map key is an API name, such as keystone. These annotations override those in spec.endpoints.public.service.annotations.
                               type: object
                               additionalProperties:
                                 type: object
@@ -325,7 +325,7 @@ spec:
                           pattern: ^[A-Z][A-Za-z0-9]*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[A-Z][A-Za-z0-9]*$')
-                              message: kind must start with an uppercase letter and contain only letters and digits, such as Issuer or ClusterIssuer
+                              message: issuerRef.kind must start with an uppercase letter and contain only letters and digits, such as Issuer or ClusterIssuer
                         group:
                           default: cert-manager.io
                           description: API group of the issuer. Defaults to cert-manager.io.
@@ -338,7 +338,7 @@ spec:
                       required:
                         - name
                     caSecretName:
-                      description: Name of a Secret with the CA certificate and key (`tls.crt`, `tls.key`) that the operator uses to sign the API certificates. If issuerRef is also set, cert-manager signs the certificates, and this Secret needs only the CA certificate of the issuer, in `ca.crt`. Use that combination if the issuer does not add `ca.crt` to the Secrets that it issues.
+                      description: Name of a Secret that contains your own CA. If issuerRef is omitted, the operator signs the API certificates with the `tls.crt` and `tls.key` in this Secret. If issuerRef is set, you need this Secret only if the issuer does not provide its CA certificate. In that case, put the CA certificate in the key `ca.crt`.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -444,7 +444,7 @@ spec:
                           - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
                             message: each entry of nodeCIDRs must be an IP address range in CIDR notation, such as 10.0.0.0/24
                 leastPrivilege:
-                  description: Whether each OpenStack service uses restricted credentials, which can be rotated without downtime. If true, each service uses a Keystone application credential and its own RabbitMQ user. If false, services use their Keystone password and the RabbitMQ administrator account. Defaults to false.
+                  description: Whether OpenStack services use restricted credentials. If true, each service gets its own Keystone application credential and RabbitMQ user, which can be rotated without downtime. If false, each service uses its Keystone password and the shared RabbitMQ administrator account. Defaults to false.
                   type: boolean
                 mariadb:
                   default:
@@ -454,21 +454,21 @@ spec:
                     backupMaxAgeHours: 48
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: release must match the release in the image tag. Use the same release in both fields, or remove release
+                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
                     - rule: "[string(oldSelf.storage.size)].all(a, [string(self.storage.size)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                       message: storage.size must not be decreased. Specify the current size or a larger one
                     - rule: has(self.storage.storageClassName) == has(oldSelf.storage.storageClassName) && (!has(self.storage.storageClassName) || self.storage.storageClassName == oldSelf.storage.storageClassName)
                       message: storage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
-                  description: Settings for the MariaDB resource of the control plane. MariaDB deploys the SQL database for the OpenStack services, as a single server or a Galera cluster.
+                  description: Settings for the MariaDB custom resource that the control plane creates. MariaDB deploys the SQL database for the OpenStack services, as a single server or a Galera cluster.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1, and you can use kubectl scale on the component's own custom resource as long as this field is omitted.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 5
                     image:
-                      description: Container image to run. The image must match the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -476,7 +476,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
+                      description: OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -533,7 +533,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to DaemonSet Pods, such as nova-compute and ovn-controller.
+                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
                       type: object
                       additionalProperties:
                         type: string
@@ -591,7 +591,7 @@ spec:
                             minimum: 0
                             maximum: 86400
                     priorityClassName:
-                      description: Name of the PriorityClass for the Pods. Does not apply to Pods that use the host network.
+                      description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -629,22 +629,22 @@ spec:
                               message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     galeraEnabled:
                       default: false
-                      description: Whether to run MariaDB as a Galera cluster. A cluster of 3 members tolerates the loss of one member. After you enable clustering, you cannot disable it. Defaults to false.
+                      description: Whether to run MariaDB as a Galera cluster. A cluster of 3 replicas stays available if one replica fails. After you enable clustering, you cannot disable it. Defaults to false.
                       type: boolean
                     spread:
-                      description: Whether the replicas must run on different nodes (Pod anti-affinity). The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.
+                      description: "Pod anti-affinity of the replicas: Required or Preferred. The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required."
                       type: string
                       enum:
                         - Required
                         - Preferred
                     backupMaxAgeHours:
                       default: 48
-                      description: Maximum age of the latest recorded backup, in hours. If the latest backup is older than this, the BackedUp condition becomes False. Defaults to 48.
+                      description: Maximum age of the latest backup, in hours. If the last successful `kubectl openstack backup` is older than this, the BackedUp condition becomes False. The operator does not create a backup in response. Defaults to 48.
                       type: integer
                       minimum: 1
                       maximum: 8760
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.
+                      description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
                       type: string
                       enum:
                         - Retain
@@ -656,21 +656,21 @@ spec:
                     clusterEnabled: false
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: release must match the release in the image tag. Use the same release in both fields, or remove release
+                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
                     - rule: "[string(oldSelf.storage.size)].all(a, [string(self.storage.size)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                       message: storage.size must not be decreased. Specify the current size or a larger one
                     - rule: has(self.storage.storageClassName) == has(oldSelf.storage.storageClassName) && (!has(self.storage.storageClassName) || self.storage.storageClassName == oldSelf.storage.storageClassName)
                       message: storage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
-                  description: Settings for the RabbitMQ resource of the control plane. RabbitMQ deploys the message broker for Nova and Neutron, as a single server or a cluster.
+                  description: Settings for the RabbitMQ custom resource that the control plane creates. RabbitMQ deploys the message broker for Nova and Neutron, as a single server or a cluster.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1, and you can use kubectl scale on the component's own custom resource as long as this field is omitted.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 5
                     image:
-                      description: Container image to run. The image must match the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -678,7 +678,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
+                      description: OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -735,7 +735,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to DaemonSet Pods, such as nova-compute and ovn-controller.
+                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
                       type: object
                       additionalProperties:
                         type: string
@@ -793,7 +793,7 @@ spec:
                             minimum: 0
                             maximum: 86400
                     priorityClassName:
-                      description: Name of the PriorityClass for the Pods. Does not apply to Pods that use the host network.
+                      description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -831,16 +831,16 @@ spec:
                               message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     clusterEnabled:
                       default: false
-                      description: Whether to run RabbitMQ as a cluster. A cluster of 3 members tolerates the loss of one member. After you enable clustering, you cannot disable it. Defaults to false.
+                      description: Whether to run RabbitMQ as a cluster. A cluster of 3 replicas stays available if one replica fails. After you enable clustering, you cannot disable it. Defaults to false.
                       type: boolean
                     spread:
-                      description: Whether the replicas must run on different nodes (Pod anti-affinity). The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.
+                      description: "Pod anti-affinity of the replicas: Required or Preferred. The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required."
                       type: string
                       enum:
                         - Required
                         - Preferred
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.
+                      description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
                       type: string
                       enum:
                         - Retain
@@ -849,19 +849,19 @@ spec:
                   default: {}
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: release must match the release in the image tag. Use the same release in both fields, or remove release
+                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
                     - rule: "!has(self.replicas) || self.replicas <= 1"
                       message: replicas must be 0 or 1, because multiple Memcached servers are not supported yet
-                  description: Settings for the Memcached resource of the control plane. Memcached deploys the cache that the OpenStack services use for authentication tokens.
+                  description: Settings for the Memcached custom resource that the control plane creates. Memcached deploys the cache that the OpenStack services use for authentication tokens.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1, and you can use kubectl scale on the component's own custom resource as long as this field is omitted.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
                     image:
-                      description: Container image to run. The image must match the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -869,7 +869,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
+                      description: OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -926,7 +926,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to DaemonSet Pods, such as nova-compute and ovn-controller.
+                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
                       type: object
                       additionalProperties:
                         type: string
@@ -984,7 +984,7 @@ spec:
                             minimum: 0
                             maximum: 86400
                     priorityClassName:
-                      description: Name of the PriorityClass for the Pods. Does not apply to Pods that use the host network.
+                      description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -1000,7 +1000,7 @@ spec:
                         - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.
+                      description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
                       type: string
                       enum:
                         - Retain
@@ -1008,7 +1008,7 @@ spec:
                 ovnNetwork:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: release must match the release in the image tag. Use the same release in both fields, or remove release
+                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
                     - rule: (!has(self.northboundDBReplicas) || self.northboundDBReplicas in [0, 1, 3, 5]) && (!has(self.southboundDBReplicas) || self.southboundDBReplicas in [0, 1, 3, 5])
                       message: northboundDBReplicas and southboundDBReplicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance
                     - rule: "!self.sharedWithCNI"
@@ -1016,16 +1016,16 @@ spec:
                     - rule: "!has(self.externalNorthboundDB)"
                       message: externalNorthboundDB must not be set, because external OVN databases are not supported yet
                     - rule: "!has(self.image) || !self.image.matches('(^|/)ovn-nb-db-server(:[^/@]*)?@')"
-                      message: image must use a tag instead of a digest, because the operator pulls several images with the same tag, and a digest identifies only the ovn-nb-db-server image
+                      message: image must use a tag instead of a digest, because the operator reuses the tag of the ovn-nb-db-server image to pull the other images of this service
                     - rule: "[string(oldSelf.dbStorage.size)].all(a, [string(self.dbStorage.size)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                       message: dbStorage.size must not be decreased. Specify the current size or a larger one
                     - rule: has(self.dbStorage.storageClassName) == has(oldSelf.dbStorage.storageClassName) && (!has(self.dbStorage.storageClassName) || self.dbStorage.storageClassName == oldSelf.dbStorage.storageClassName)
                       message: dbStorage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
-                  description: "Settings for the OVNNetwork resource of the control plane. OVNNetwork deploys OVN for Neutron: the northbound and southbound databases, ovn-northd, and ovn-controller and Open vSwitch on the labeled nodes."
+                  description: "Settings for the OVNNetwork custom resource that the control plane creates. OVNNetwork deploys OVN for Neutron: the northbound database, the southbound database and ovn-northd. It also runs ovn-controller and Open vSwitch on each node that you label with openstack.k8s.io/network=NAMESPACE.OVNNETWORK_NAME."
                   type: object
                   properties:
                     image:
-                      description: Container image to run. The image must match the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -1033,7 +1033,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
+                      description: OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -1090,7 +1090,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to DaemonSet Pods, such as nova-compute and ovn-controller.
+                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
                       type: object
                       additionalProperties:
                         type: string
@@ -1148,7 +1148,7 @@ spec:
                             minimum: 0
                             maximum: 86400
                     priorityClassName:
-                      description: Name of the PriorityClass for the Pods. Does not apply to Pods that use the host network.
+                      description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -1164,12 +1164,12 @@ spec:
                         - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                     northboundDBReplicas:
-                      description: Number of members of this OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.
+                      description: Number of Pods that run the OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.
                       type: integer
                       minimum: 0
                       maximum: 5
                     southboundDBReplicas:
-                      description: Number of members of this OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.
+                      description: Number of Pods that run the OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.
                       type: integer
                       minimum: 0
                       maximum: 5
@@ -1201,10 +1201,10 @@ spec:
                               message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     enableRaftClustering:
                       default: false
-                      description: Whether to run the OVN databases as Raft clusters. A cluster of 3 members tolerates the loss of one member. After you enable clustering, you cannot disable it. Defaults to false.
+                      description: Whether to run the OVN databases as Raft clusters. A cluster of 3 replicas stays available if one replica fails. After you enable clustering, you cannot disable it. Defaults to false.
                       type: boolean
                     spread:
-                      description: Whether the replicas must run on different nodes (Pod anti-affinity). The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.
+                      description: "Pod anti-affinity of the replicas: Required or Preferred. The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required."
                       type: string
                       enum:
                         - Required
@@ -1240,7 +1240,7 @@ spec:
                         - rule: self.matches(r'^(tcp|ssl):[A-Za-z0-9.:-]+$')
                           message: externalNorthboundDB must have the form tcp:HOST:PORT or ssl:HOST:PORT, such as tcp:ovn.example.com:6641
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.
+                      description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
                       type: string
                       enum:
                         - Retain
@@ -1252,17 +1252,17 @@ spec:
                     extraConfig: []
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: release must match the release in the image tag. Use the same release in both fields, or remove release
-                  description: Settings for the Keystone resource of the control plane. Keystone deploys the OpenStack Identity service, which provides authentication and the service catalog.
+                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                  description: Settings for the Keystone custom resource that the control plane creates. Keystone deploys the OpenStack Identity service, which provides authentication and the service catalog.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1, and you can use kubectl scale on the component's own custom resource as long as this field is omitted.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
                     image:
-                      description: Container image to run. The image must match the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -1270,7 +1270,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
+                      description: OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -1327,7 +1327,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to DaemonSet Pods, such as nova-compute and ovn-controller.
+                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
                       type: object
                       additionalProperties:
                         type: string
@@ -1385,7 +1385,7 @@ spec:
                             minimum: 0
                             maximum: 86400
                     priorityClassName:
-                      description: Name of the PriorityClass for the Pods. Does not apply to Pods that use the host network.
+                      description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -1414,7 +1414,7 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.
+                      description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
                       type: string
                       enum:
                         - Retain
@@ -1435,7 +1435,7 @@ spec:
                       maximum: 8760
                     extraConfig:
                       default: []
-                      description: OpenStack configuration options that override the generated configuration. You cannot set options that the operator manages, or options that hold credentials, affect access control or execute code.
+                      description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
                       maxItems: 64
                       type: array
                       x-kubernetes-list-type: map
@@ -1447,7 +1447,7 @@ spec:
                         type: object
                         x-kubernetes-validations:
                           - rule: has(self.value) != has(self.values)
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must have exactly one of value and values'"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set either the value field or the values field (a list), but not both'"
                           - rule: "!has(self.values) || ' notification_opt_out '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
                           - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url invalid_password_hash_secret_key '.contains(' ' + self.key + ' '))"
@@ -1465,7 +1465,7 @@ spec:
                           - rule: "!self.key.matches('[A-Z]')"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
                           - rule: "!(self.key in ['expiration', 'allow_expired_window'] && self.section.matches('(?i)^token$')) || !has(self.value) || self.value.matches('^[0-9]{1,7}$')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be an integer number of seconds, at most 9999999, because it determines how long Fernet keys are retained'"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be an integer number of seconds, at most 9999999. The operator uses this value to calculate how long to keep Fernet keys'"
                         properties:
                           file:
                             type: string
@@ -1519,23 +1519,23 @@ spec:
                     extraConfig: []
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: release must match the release in the image tag. Use the same release in both fields, or remove release
+                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
                     - rule: "!has(self.replicas) || self.replicas <= 1"
                       message: replicas must be 0 or 1, because only one Glance Pod can write to the image volume
                     - rule: "[string(oldSelf.storage.size)].all(a, [string(self.storage.size)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                       message: storage.size must not be decreased. Specify the current size or a larger one
                     - rule: has(self.storage.storageClassName) == has(oldSelf.storage.storageClassName) && (!has(self.storage.storageClassName) || self.storage.storageClassName == oldSelf.storage.storageClassName)
                       message: storage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
-                  description: Settings for the Glance resource of the control plane. Glance deploys the OpenStack Image service, which stores the disk images that instances boot from.
+                  description: Settings for the Glance custom resource that the control plane creates. Glance deploys the OpenStack Image service, which stores the disk images that instances boot from.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1, and you can use kubectl scale on the component's own custom resource as long as this field is omitted.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
                     image:
-                      description: Container image to run. The image must match the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -1543,7 +1543,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
+                      description: OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -1600,7 +1600,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to DaemonSet Pods, such as nova-compute and ovn-controller.
+                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
                       type: object
                       additionalProperties:
                         type: string
@@ -1658,7 +1658,7 @@ spec:
                             minimum: 0
                             maximum: 86400
                     priorityClassName:
-                      description: Name of the PriorityClass for the Pods. Does not apply to Pods that use the host network.
+                      description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -1687,7 +1687,7 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.
+                      description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
                       type: string
                       enum:
                         - Retain
@@ -1715,7 +1715,7 @@ spec:
                               message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     extraConfig:
                       default: []
-                      description: OpenStack configuration options that override the generated configuration. You cannot set options that the operator manages, or options that hold credentials, affect access control or execute code.
+                      description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
                       maxItems: 64
                       type: array
                       x-kubernetes-list-type: map
@@ -1727,7 +1727,7 @@ spec:
                         type: object
                         x-kubernetes-validations:
                           - rule: has(self.value) != has(self.values)
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must have exactly one of value and values'"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set either the value field or the values field (a list), but not both'"
                           - rule: "!has(self.values) || ' vmware_datastores '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
                           - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url cinder_store_application_credential_id cinder_store_application_credential_secret cinder_store_password metadata_encryption_key s3_store_access_key s3_store_secret_key swift_store_application_credential_id swift_store_application_credential_secret swift_store_key swift_store_user vmware_server_password approle_role_id approle_secret_id fixed_key root_token_id '.contains(' ' + self.key + ' '))"
@@ -1795,17 +1795,17 @@ spec:
                     extraConfig: []
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: release must match the release in the image tag. Use the same release in both fields, or remove release
-                  description: Settings for the Placement resource of the control plane. Placement deploys the OpenStack Placement service, which tracks the inventory and usage of compute resources.
+                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                  description: Settings for the Placement custom resource that the control plane creates. Placement deploys the OpenStack Placement service, which tracks the inventory and usage of compute resources.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1, and you can use kubectl scale on the component's own custom resource as long as this field is omitted.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
                     image:
-                      description: Container image to run. The image must match the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -1813,7 +1813,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
+                      description: OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -1870,7 +1870,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to DaemonSet Pods, such as nova-compute and ovn-controller.
+                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
                       type: object
                       additionalProperties:
                         type: string
@@ -1928,7 +1928,7 @@ spec:
                             minimum: 0
                             maximum: 86400
                     priorityClassName:
-                      description: Name of the PriorityClass for the Pods. Does not apply to Pods that use the host network.
+                      description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -1957,14 +1957,14 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.
+                      description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
                       type: string
                       enum:
                         - Retain
                         - Delete
                     extraConfig:
                       default: []
-                      description: OpenStack configuration options that override the generated configuration. You cannot set options that the operator manages, or options that hold credentials, affect access control or execute code.
+                      description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
                       maxItems: 64
                       type: array
                       x-kubernetes-list-type: map
@@ -1976,7 +1976,7 @@ spec:
                         type: object
                         x-kubernetes-validations:
                           - rule: has(self.value) != has(self.values)
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must have exactly one of value and values'"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set either the value field or the values field (a list), but not both'"
                           - rule: "!has(self.values) || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
                           - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url '.contains(' ' + self.key + ' '))"
@@ -2047,21 +2047,21 @@ spec:
                     extraConfig: []
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: release must match the release in the image tag. Use the same release in both fields, or remove release
+                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
                     - rule: self.tunnelType == 'geneve'
                       message: tunnelType must be geneve, because vxlan and gre are not supported yet
                     - rule: "!has(self.image) || !self.image.matches('(^|/)neutron-server(:[^/@]*)?@')"
-                      message: image must use a tag instead of a digest, because the operator pulls several images with the same tag, and a digest identifies only the neutron-server image
-                  description: Settings for the Neutron resource of the control plane. Neutron deploys the OpenStack Networking service, which manages networks, subnets, ports and routers with OVN.
+                      message: image must use a tag instead of a digest, because the operator reuses the tag of the neutron-server image to pull the other images of this service
+                  description: Settings for the Neutron custom resource that the control plane creates. Neutron deploys the OpenStack Networking service, which manages networks, subnets, ports and routers with OVN.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1, and you can use kubectl scale on the component's own custom resource as long as this field is omitted.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
                     image:
-                      description: Container image to run. The image must match the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -2069,7 +2069,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
+                      description: OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -2126,7 +2126,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to DaemonSet Pods, such as nova-compute and ovn-controller.
+                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
                       type: object
                       additionalProperties:
                         type: string
@@ -2184,7 +2184,7 @@ spec:
                             minimum: 0
                             maximum: 86400
                     priorityClassName:
-                      description: Name of the PriorityClass for the Pods. Does not apply to Pods that use the host network.
+                      description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -2213,7 +2213,7 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.
+                      description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
                       type: string
                       enum:
                         - Retain
@@ -2241,7 +2241,7 @@ spec:
                         - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                           message: externalBridge must start with a lowercase letter, contain only a-z, 0-9 and hyphens, and have at most 15 characters, such as br-ex
                         - rule: "!self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$') || self.matches('^br-') && !self.matches('^br-(int|tun|[0-9a-f]{12})$')"
-                          message: externalBridge must start with br- and must not be br-int, br-tun or br- followed by 12 hexadecimal digits, because other names can conflict with interfaces on the node. Use a name such as br-ex
+                          message: externalBridge must start with br- and must not be br-int, br-tun or br- followed by 12 hexadecimal digits, so that the bridge name cannot conflict with a network interface on the node. Use a name such as br-ex
                     tunnelType:
                       default: geneve
                       description: Encapsulation protocol for tenant network traffic between nodes. Only geneve is supported. Defaults to geneve.
@@ -2263,7 +2263,7 @@ spec:
                           x-kubernetes-int-or-string: true
                     extraConfig:
                       default: []
-                      description: OpenStack configuration options that override the generated configuration. You cannot set options that the operator manages, or options that hold credentials, affect access control or execute code.
+                      description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
                       maxItems: 64
                       type: array
                       x-kubernetes-list-type: map
@@ -2275,7 +2275,7 @@ spec:
                         type: object
                         x-kubernetes-validations:
                           - rule: has(self.value) != has(self.values)
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must have exactly one of value and values'"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set either the value field or the values field (a list), but not both'"
                           - rule: "!has(self.values) || ' service_provider forward_bridge_interface '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
                           - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url ha_vrrp_auth_password metadata_proxy_shared_secret '.contains(' ' + self.key + ' '))"
@@ -2341,7 +2341,7 @@ spec:
                           - section
                           - key
                     ovnRef:
-                      description: Name of an OVNNetwork resource that you created separately in the same namespace. Neutron uses that OVN deployment. Set either this field or spec.ovnNetwork, but not both.
+                      description: Name of an existing OVNNetwork resource in the same namespace. Set this field to make Neutron use an OVNNetwork that you manage yourself, instead of one that the control plane creates. Must not be set together with spec.ovnNetwork.
                       type: string
                       maxLength: 32
                       pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
@@ -2357,7 +2357,7 @@ spec:
                     extraConfig: []
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: release must match the release in the image tag. Use the same release in both fields, or remove release
+                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
                     - rule: self.cellName == oldSelf.cellName
                       message: cellName must not be changed, because the cell is registered under this name in the Nova database. Restore the previous value
                     - rule: self.cellName != 'cell0'
@@ -2367,17 +2367,17 @@ spec:
                     - rule: self.virtType != 'fake' || !has(self.nodeRollout)
                       message: nodeRollout must not be set when virtType is fake, because nodeRollout applies to DaemonSets, and simulated compute hosts do not run as a DaemonSet
                     - rule: "!has(self.image) || !self.image.matches('(^|/)nova-api(:[^/@]*)?@')"
-                      message: image must use a tag instead of a digest, because the operator pulls several images with the same tag, and a digest identifies only the nova-api image
-                  description: Settings for the Nova resource of the control plane. Nova deploys the OpenStack Compute service, which schedules and runs instances on compute nodes.
+                      message: image must use a tag instead of a digest, because the operator reuses the tag of the nova-api image to pull the other images of this service
+                  description: Settings for the Nova custom resource that the control plane creates. Nova deploys the OpenStack Compute service, which schedules and runs instances on compute nodes.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1, and you can use kubectl scale on the component's own custom resource as long as this field is omitted.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
                     image:
-                      description: Container image to run. The image must match the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -2385,7 +2385,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
+                      description: OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -2442,7 +2442,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to DaemonSet Pods, such as nova-compute and ovn-controller.
+                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
                       type: object
                       additionalProperties:
                         type: string
@@ -2500,7 +2500,7 @@ spec:
                             minimum: 0
                             maximum: 86400
                     priorityClassName:
-                      description: Name of the PriorityClass for the Pods. Does not apply to Pods that use the host network.
+                      description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -2529,7 +2529,7 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.
+                      description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
                       type: string
                       enum:
                         - Retain
@@ -2565,7 +2565,7 @@ spec:
                         - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                           message: cellName must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as cell1
                     computeReplicas:
-                      description: Number of simulated compute nodes. You can set this field only if virtType is fake. If virtType is kvm or qemu, nova-compute runs on every node that is labeled as a compute node. Defaults to 1.
+                      description: Number of simulated compute nodes. You can set this field only if virtType is fake. If virtType is kvm or qemu, nova-compute runs on every node that you label with openstack.k8s.io/compute=NAMESPACE.NOVA_NAME. Defaults to 1.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2582,7 +2582,7 @@ spec:
                           x-kubernetes-int-or-string: true
                     extraConfig:
                       default: []
-                      description: OpenStack configuration options that override the generated configuration. You cannot set options that the operator manages, or options that hold credentials, affect access control or execute code.
+                      description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
                       maxItems: 64
                       type: array
                       x-kubernetes-list-type: map
@@ -2594,7 +2594,7 @@ spec:
                         type: object
                         x-kubernetes-validations:
                           - rule: has(self.value) != has(self.values)
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must have exactly one of value and values'"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set either the value field or the values field (a list), but not both'"
                           - rule: "!has(self.values) || ' alias pci_alias reserved_huge_pages forward_bridge_interface '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
                           - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url host_password metadata_proxy_shared_secret approle_role_id approle_secret_id fixed_key root_token_id '.contains(' ' + self.key + ' '))"
@@ -2661,17 +2661,17 @@ spec:
                 barbican:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: release must match the release in the image tag. Use the same release in both fields, or remove release
-                  description: Settings for the Barbican resource of the control plane. Barbican deploys the OpenStack Key Manager service, which stores keys, passwords and certificates for users.
+                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                  description: Settings for the Barbican custom resource that the control plane creates. Barbican deploys the OpenStack Key Manager service, which stores keys, passwords and certificates for users.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1, and you can use kubectl scale on the component's own custom resource as long as this field is omitted.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
                     image:
-                      description: Container image to run. The image must match the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -2679,7 +2679,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
+                      description: OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -2736,7 +2736,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to DaemonSet Pods, such as nova-compute and ovn-controller.
+                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
                       type: object
                       additionalProperties:
                         type: string
@@ -2794,7 +2794,7 @@ spec:
                             minimum: 0
                             maximum: 86400
                     priorityClassName:
-                      description: Name of the PriorityClass for the Pods. Does not apply to Pods that use the host network.
+                      description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -2823,14 +2823,14 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane spec keeps its data, and deleting the whole control plane follows spec.deletionPolicy.
+                      description: Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. The default is Retain when you remove only this service from the control plane. When you delete the whole control plane, the default is its spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
                         - Delete
                     extraConfig:
                       default: []
-                      description: OpenStack configuration options that override the generated configuration. You cannot set options that the operator manages, or options that hold credentials, affect access control or execute code.
+                      description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
                       maxItems: 64
                       type: array
                       x-kubernetes-list-type: map
@@ -2842,7 +2842,7 @@ spec:
                         type: object
                         x-kubernetes-validations:
                           - rule: has(self.value) != has(self.values)
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must have exactly one of value and values'"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set either the value field or the values field (a list), but not both'"
                           - rule: "!has(self.values) || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
                             messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
                           - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url kek login nss_password approle_role_id approle_secret_id fixed_key root_token_id '.contains(' ' + self.key + ' '))"
@@ -2914,25 +2914,25 @@ spec:
               description: Desired state of the OpenStackControlPlane resource.
               x-kubernetes-validations:
                 - rule: self.region == oldSelf.region
-                  message: region must not be changed, because the endpoints in the Keystone catalog are registered in it. Restore the previous value
+                  message: region must not be changed, because the Keystone catalog already lists the service endpoints under the current region name. Restore the previous value
                 - rule: (has(self.availability) && self.availability == 'HA') || ((!has(self.mariadb.replicas) || self.mariadb.replicas <= 1) && (!has(self.rabbitmq.replicas) || self.rabbitmq.replicas <= 1) && (!has(self.ovnNetwork) || (!has(self.ovnNetwork.northboundDBReplicas) || self.ovnNetwork.northboundDBReplicas <= 1) && (!has(self.ovnNetwork.southboundDBReplicas) || self.ovnNetwork.southboundDBReplicas <= 1)))
                   message: availability must be HA to run more than one replica of MariaDB, RabbitMQ or an OVN database
                 - rule: (!has(self.mariadb.replicas) || self.mariadb.replicas in [0, 1, 3, 5]) && (!has(self.rabbitmq.replicas) || self.rabbitmq.replicas in [0, 1, 3, 5])
                   message: mariadb.replicas and rabbitmq.replicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance
                 - rule: (has(self.availability) && self.availability == 'HA') || !(has(oldSelf.availability) && oldSelf.availability == 'HA')
-                  message: availability must remain HA, because clusters cannot be converted to standalone servers. To run fewer Pods, set replicas for each component, such as mariadb.replicas
+                  message: availability must remain HA, because the MariaDB, RabbitMQ and OVN clusters cannot be converted to standalone servers. To run fewer Pods, set replicas for each component, such as mariadb.replicas
                 - rule: self.storageBackend == 'pvc'
                   message: storageBackend must be pvc, because ceph and lvm are not supported yet
                 - rule: self.networkBackend == 'ovn'
                   message: networkBackend must be ovn, because ovs is not supported yet
                 - rule: "!has(self.networkPolicy) || has(self.networkPolicy.nodeCIDRs) || self.nova.virtType == 'fake'"
-                  message: networkPolicy.nodeCIDRs must be set unless nova.virtType is fake, because compute nodes connect from their node IP addresses. Specify the node address ranges, such as ["10.0.0.0/24"]
+                  message: networkPolicy.nodeCIDRs must be set unless nova.virtType is fake, because the NetworkPolicies must allow traffic from the IP addresses of the compute nodes. Specify the node address ranges, such as ["10.0.0.0/24"]
                 - rule: self.networkBackend != 'ovn' || has(self.ovnNetwork) || has(self.neutron.ovnRef)
                   message: ovnNetwork or neutron.ovnRef must be set. Set ovnNetwork to {} to deploy OVN, or set neutron.ovnRef to the name of an existing OVNNetwork
                 - rule: "!has(self.ovnNetwork) || !has(self.neutron.ovnRef)"
                   message: ovnNetwork and neutron.ovnRef must not both be set, because Neutron uses only one OVN deployment. Remove one of them
                 - rule: "!has(self.barbican) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'barbican' in self.endpoints.public.hosts)"
-                  message: barbican must have a hostname when the APIs are exposed. Set endpoints.public.domains, or add barbican to endpoints.public.hosts
+                  message: the barbican API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add barbican to endpoints.public.hosts
             status:
               type: object
               description: Observed state of the custom resource. Only the operator updates the status.
@@ -2992,11 +2992,11 @@ spec:
                 state:
                   type: string
                   maxLength: 1024
-                  description: Current state of the state machine that reconciles this custom resource, such as Pending, Ready or Degraded.
+                  description: Current reconciliation state of this custom resource, such as Pending, Ready or Degraded.
                 waitingFor:
                   type: string
                   maxLength: 32768
-                  description: Message that describes the first problem or pending operation that prevents the custom resource from being Ready.
+                  description: Message that explains why the custom resource is not Ready. If there are several causes, the message describes only the first one.
                 cause:
                   type: object
                   properties:
@@ -3023,12 +3023,12 @@ spec:
                         - Dependency
                         - Retry
                         - UserAction
-                      description: Indicates what must happen before reconciliation can continue. Wait means that a running operation must finish. Dependency means that another custom resource must change. Retry means that the operator must retry a failed operation, which it does automatically. UserAction means that an administrator must intervene.
-                  description: Machine-readable explanation of why this custom resource is not Ready, including the Kubernetes object that blocks it. The field status.waitingFor reports the same information as a message.
+                      description: "What must happen before reconciliation can continue. Wait: an operation is still running, and you do not need to act. Dependency: another custom resource blocks this one, so check its status. Retry: an operation failed, and the operator retries it automatically. UserAction: you must fix the problem."
+                  description: Machine-readable explanation of why this custom resource is not Ready. For a human-readable message, see status.waitingFor.
                 outages:
                   type: array
                   maxItems: 20
-                  description: Recent outages, oldest first. An outage is a period in which a previously Ready custom resource was not Ready. An entry without endTime is ongoing.
+                  description: Recent outages, oldest first. An outage starts when the Ready condition of this custom resource stops being True, and ends when it is True again.
                   items:
                     type: object
                     properties:
@@ -3062,7 +3062,7 @@ spec:
                         description: Number of outages that this entry represents. If the same Kubernetes object causes another outage within 10 minutes, both outages are merged into one entry.
                       remainedAvailable:
                         type: boolean
-                        description: Whether the service kept serving requests during the whole period in which the custom resource was not Ready.
+                        description: True if the service kept serving requests, although the custom resource was not Ready during this period.
                 phase:
                   description: Progress of the initial deployment. The phases, in order, are Infrastructure (databases and messaging), Identity (Keystone), CoreServices (the other services) and Ready. The phase stays Ready even if a component fails later. To check current health, use the Ready condition.
                   type: string
@@ -3076,7 +3076,7 @@ spec:
                   type: string
                   maxLength: 300
                 release:
-                  description: OpenStack release that the services run. Lists both releases during an upgrade.
+                  description: OpenStack release that the services run. During an upgrade, the format is OLD → NEW.
                   type: string
                   maxLength: 40
                 rollback:
@@ -3133,10 +3133,13 @@ spec:
                       type: integer
                       format: int32
                       description: Internal. Version of the reconciliation logic (the state machine) with which the operator wrote this status.
-                    state:
-                      type: string
-                      maxLength: 1024
-                      description: Internal. Current reconciliation state of this custom resource, such as Ready.
+                    value:
+                      type: object
+                      maxProperties: 32
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                      description: Internal. XState state value, with the current state of the provisioning region and of each workflow. A nested state is a dotted path, such as Deleting.Stopped.
                     since:
                       type: string
                       maxLength: 1024
@@ -3163,7 +3166,7 @@ spec:
                             type: integer
                             format: int32
                             description: Internal. Number of times that the Job has failed since its image or configuration last changed.
-                      description: Internal. Failed attempts of each Job. The operator uses them to calculate the delay before the next retry.
+                      description: Internal. Record of how often each Job has failed. The operator uses the record to calculate the delay before the next retry.
                     checkpoint:
                       type: object
                       properties:
@@ -3195,7 +3198,7 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 1024
-                          description: Internal. List of the workloads and child custom resources that have completed a rollout. Each workload entry includes the image that was rolled out.
+                          description: Internal. Workloads (such as Deployments) and child custom resources that the operator has finished rolling out. The entry for a workload includes its container image.
                         digests:
                           type: object
                           maxProperties: 256
@@ -3216,19 +3219,19 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 32768
-                          description: "Internal. Values that the operator saves for later reconciles: the output of completed Jobs, and the software versions that have written to each volume."
+                          description: Internal. Saved output of the completed Jobs. This field also records which software versions have written to each persistent volume.
                         handledRequests:
                           type: object
                           maxProperties: 256
                           additionalProperties:
                             type: string
                             maxLength: 32768
-                          description: Internal. Last processed value of each annotation that requests an action, such as a password rotation. The operator stores these values so that it does not run the same request twice.
-                      description: Internal. Record of completed work, which prevents Jobs such as database migrations from running twice.
+                          description: Internal. Record of the actions, such as password rotations, that you requested with annotations. The operator stores the last value that it processed for each annotation, so that each request runs only once.
+                      description: Internal. Record of the work that the operator has completed for this custom resource. The operator reads the record to avoid repeating Jobs, such as database migrations.
                     signature:
                       type: string
                       maxLength: 1024
-                      description: Internal. Cryptographic signature that lets the operator detect tampering with the container image names in status.machine.checkpoint.
+                      description: Internal. Cryptographic signature of the container image names in status.machine.checkpoint. The operator verifies the signature to detect whether anyone else edited those names.
                     history:
                       type: array
                       maxItems: 20
@@ -3247,10 +3250,30 @@ spec:
                             type: string
                             maxLength: 1024
                             description: Internal. Reconciliation state of the custom resource after this transition.
-                          why:
+                          workflow:
+                            type: string
+                            maxLength: 1024
+                            description: Internal. Workflow that the states belong to. Omitted for provisioning states.
+                          reason:
                             type: string
                             maxLength: 32768
-                            description: Internal. Cause of the state transition.
+                            description: Internal. Observation that satisfied the guard of the transition.
+                          trigger:
+                            type: object
+                            properties:
+                              type:
+                                type: string
+                                maxLength: 64
+                                description: "Internal. Type of the trigger: Watch, Timer or Resync."
+                              object:
+                                type: string
+                                maxLength: 1024
+                                description: Internal. Kind and name of the object that changed.
+                              change:
+                                type: string
+                                maxLength: 64
+                                description: "Internal. Type of the change: Added, Modified or Deleted."
+                            description: Internal. Event that started the reconciliation in which the transition occurred.
                       description: Internal. Most recent changes of the reconciliation state, such as from Ready to Degraded.
                   description: Internal. Reconciliation progress that the operator saves for this custom resource. If this field is removed, the operator reconstructs it.
           required:

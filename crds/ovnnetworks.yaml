@@ -51,7 +51,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: "OVNNetwork deploys OVN for Neutron: the northbound and southbound databases, ovn-northd, and ovn-controller and Open vSwitch on the labeled nodes."
+          description: "OVNNetwork deploys OVN for Neutron: the northbound database, the southbound database and ovn-northd. It also runs ovn-controller and Open vSwitch on each node that you label with openstack.k8s.io/network=NAMESPACE.OVNNETWORK_NAME."
           properties:
             apiVersion:
               type: string
@@ -68,7 +68,7 @@ spec:
               type: object
               properties:
                 image:
-                  description: Container image to run. The image must match the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                  description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                   type: string
                   maxLength: 255
                   pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -133,7 +133,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                       message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                  description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to DaemonSet Pods, such as nova-compute and ovn-controller.
+                  description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
                   type: object
                   additionalProperties:
                     type: string
@@ -191,7 +191,7 @@ spec:
                         minimum: 0
                         maximum: 86400
                 priorityClassName:
-                  description: Name of the PriorityClass for the Pods. Does not apply to Pods that use the host network.
+                  description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
                   type: string
                   maxLength: 63
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -247,10 +247,10 @@ spec:
                           message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                 enableRaftClustering:
                   default: false
-                  description: Whether to run the OVN databases as Raft clusters. A cluster of 3 members tolerates the loss of one member. After you enable clustering, you cannot disable it. Defaults to false.
+                  description: Whether to run the OVN databases as Raft clusters. A cluster of 3 replicas stays available if one replica fails. After you enable clustering, you cannot disable it. Defaults to false.
                   type: boolean
                 spread:
-                  description: Whether the replicas must run on different nodes (Pod anti-affinity). The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.
+                  description: "Pod anti-affinity of the replicas: Required or Preferred. The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required."
                   type: string
                   enum:
                     - Required
@@ -286,7 +286,7 @@ spec:
                     - rule: self.matches(r'^(tcp|ssl):[A-Za-z0-9.:-]+$')
                       message: externalNorthboundDB must have the form tcp:HOST:PORT or ssl:HOST:PORT, such as tcp:ovn.example.com:6641
                 networkPolicy:
-                  description: If set, the operator creates a NetworkPolicy that allows incoming connections only from the clients that need this service. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.
+                  description: If set, the operator creates a NetworkPolicy that allows incoming connections only from known clients, such as the OpenStack services that depend on this one. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.
                   type: object
                   properties:
                     nodeCIDRs:
@@ -320,7 +320,7 @@ spec:
               description: Desired state of the OVNNetwork resource.
               x-kubernetes-validations:
                 - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                  message: release must match the release in the image tag. Use the same release in both fields, or remove release
+                  message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
                 - rule: self.enableRaftClustering || (self.northboundDBReplicas <= 1 && self.southboundDBReplicas <= 1)
                   message: northboundDBReplicas and southboundDBReplicas must be 0 or 1 unless enableRaftClustering is true
                 - rule: (!has(self.northboundDBReplicas) || self.northboundDBReplicas in [0, 1, 3, 5]) && (!has(self.southboundDBReplicas) || self.southboundDBReplicas in [0, 1, 3, 5])
@@ -332,7 +332,7 @@ spec:
                 - rule: "!has(self.externalNorthboundDB)"
                   message: externalNorthboundDB must not be set, because external OVN databases are not supported yet
                 - rule: "!has(self.image) || !self.image.matches('(^|/)ovn-nb-db-server(:[^/@]*)?@')"
-                  message: image must use a tag instead of a digest, because the operator pulls several images with the same tag, and a digest identifies only the ovn-nb-db-server image
+                  message: image must use a tag instead of a digest, because the operator reuses the tag of the ovn-nb-db-server image to pull the other images of this service
                 - rule: "[string(oldSelf.dbStorage.size)].all(a, [string(self.dbStorage.size)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                   message: dbStorage.size must not be decreased. Specify the current size or a larger one
                 - rule: has(self.dbStorage.storageClassName) == has(oldSelf.dbStorage.storageClassName) && (!has(self.dbStorage.storageClassName) || self.dbStorage.storageClassName == oldSelf.dbStorage.storageClassName)
@@ -396,11 +396,11 @@ spec:
                 state:
                   type: string
                   maxLength: 1024
-                  description: Current state of the state machine that reconciles this custom resource, such as Pending, Ready or Degraded.
+                  description: Current reconciliation state of this custom resource, such as Pending, Ready or Degraded.
                 waitingFor:
                   type: string
                   maxLength: 32768
-                  description: Message that describes the first problem or pending operation that prevents the custom resource from being Ready.
+                  description: Message that explains why the custom resource is not Ready. If there are several causes, the message describes only the first one.
                 cause:
                   type: object
                   properties:
@@ -427,12 +427,12 @@ spec:
                         - Dependency
                         - Retry
                         - UserAction
-                      description: Indicates what must happen before reconciliation can continue. Wait means that a running operation must finish. Dependency means that another custom resource must change. Retry means that the operator must retry a failed operation, which it does automatically. UserAction means that an administrator must intervene.
-                  description: Machine-readable explanation of why this custom resource is not Ready, including the Kubernetes object that blocks it. The field status.waitingFor reports the same information as a message.
+                      description: "What must happen before reconciliation can continue. Wait: an operation is still running, and you do not need to act. Dependency: another custom resource blocks this one, so check its status. Retry: an operation failed, and the operator retries it automatically. UserAction: you must fix the problem."
+                  description: Machine-readable explanation of why this custom resource is not Ready. For a human-readable message, see status.waitingFor.
                 outages:
                   type: array
                   maxItems: 20
-                  description: Recent outages, oldest first. An outage is a period in which a previously Ready custom resource was not Ready. An entry without endTime is ongoing.
+                  description: Recent outages, oldest first. An outage starts when the Ready condition of this custom resource stops being True, and ends when it is True again.
                   items:
                     type: object
                     properties:
@@ -466,7 +466,7 @@ spec:
                         description: Number of outages that this entry represents. If the same Kubernetes object causes another outage within 10 minutes, both outages are merged into one entry.
                       remainedAvailable:
                         type: boolean
-                        description: Whether the service kept serving requests during the whole period in which the custom resource was not Ready.
+                        description: True if the service kept serving requests, although the custom resource was not Ready during this period.
                 northboundDBEndpoint:
                   description: Connection string of the OVN northbound database. The string identifies the servers by DNS name.
                   type: string
@@ -484,23 +484,23 @@ spec:
                   type: string
                   maxLength: 255
                 dataID:
-                  description: Identifier of the data in the northbound database, derived from the UID of its PersistentVolumeClaim. Neutron uses this identifier to detect that the data was replaced.
+                  description: Identifier of the data in the northbound database, derived from the UID of its PersistentVolumeClaim. The operator uses the identifier to detect that the database volume was replaced.
                   type: string
                   maxLength: 64
                 nodes:
                   type: object
-                  description: Readiness of the compute or network nodes that run Pods of this custom resource. Node labels select these nodes.
+                  description: Readiness of the nodes that run the DaemonSet Pods of this custom resource, such as nova-compute or ovn-controller.
                   properties:
                     ready:
                       type: integer
                       minimum: -9007199254740991
                       maximum: 9007199254740991
-                      description: Number of reachable compute or network nodes on which the Pods of this custom resource are ready.
+                      description: Number of reachable nodes on which the DaemonSet Pods of this custom resource are ready.
                     total:
                       type: integer
                       minimum: -9007199254740991
                       maximum: 9007199254740991
-                      description: Total number of compute or network nodes that are labeled to run Pods of this custom resource, including unreachable nodes.
+                      description: Number of nodes that should run the DaemonSet Pods of this custom resource, including unreachable nodes.
                     unreachable:
                       description: Names of the unreachable nodes. The list contains at most 64 names.
                       maxItems: 64
@@ -518,10 +518,13 @@ spec:
                       type: integer
                       format: int32
                       description: Internal. Version of the reconciliation logic (the state machine) with which the operator wrote this status.
-                    state:
-                      type: string
-                      maxLength: 1024
-                      description: Internal. Current reconciliation state of this custom resource, such as Ready.
+                    value:
+                      type: object
+                      maxProperties: 32
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                      description: Internal. XState state value, with the current state of the provisioning region and of each workflow. A nested state is a dotted path, such as Deleting.Stopped.
                     since:
                       type: string
                       maxLength: 1024
@@ -548,7 +551,7 @@ spec:
                             type: integer
                             format: int32
                             description: Internal. Number of times that the Job has failed since its image or configuration last changed.
-                      description: Internal. Failed attempts of each Job. The operator uses them to calculate the delay before the next retry.
+                      description: Internal. Record of how often each Job has failed. The operator uses the record to calculate the delay before the next retry.
                     checkpoint:
                       type: object
                       properties:
@@ -580,7 +583,7 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 1024
-                          description: Internal. List of the workloads and child custom resources that have completed a rollout. Each workload entry includes the image that was rolled out.
+                          description: Internal. Workloads (such as Deployments) and child custom resources that the operator has finished rolling out. The entry for a workload includes its container image.
                         digests:
                           type: object
                           maxProperties: 256
@@ -601,19 +604,19 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 32768
-                          description: "Internal. Values that the operator saves for later reconciles: the output of completed Jobs, and the software versions that have written to each volume."
+                          description: Internal. Saved output of the completed Jobs. This field also records which software versions have written to each persistent volume.
                         handledRequests:
                           type: object
                           maxProperties: 256
                           additionalProperties:
                             type: string
                             maxLength: 32768
-                          description: Internal. Last processed value of each annotation that requests an action, such as a password rotation. The operator stores these values so that it does not run the same request twice.
-                      description: Internal. Record of completed work, which prevents Jobs such as database migrations from running twice.
+                          description: Internal. Record of the actions, such as password rotations, that you requested with annotations. The operator stores the last value that it processed for each annotation, so that each request runs only once.
+                      description: Internal. Record of the work that the operator has completed for this custom resource. The operator reads the record to avoid repeating Jobs, such as database migrations.
                     signature:
                       type: string
                       maxLength: 1024
-                      description: Internal. Cryptographic signature that lets the operator detect tampering with the container image names in status.machine.checkpoint.
+                      description: Internal. Cryptographic signature of the container image names in status.machine.checkpoint. The operator verifies the signature to detect whether anyone else edited those names.
                     history:
                       type: array
                       maxItems: 20
@@ -632,10 +635,30 @@ spec:
                             type: string
                             maxLength: 1024
                             description: Internal. Reconciliation state of the custom resource after this transition.
-                          why:
+                          workflow:
+                            type: string
+                            maxLength: 1024
+                            description: Internal. Workflow that the states belong to. Omitted for provisioning states.
+                          reason:
                             type: string
                             maxLength: 32768
-                            description: Internal. Cause of the state transition.
+                            description: Internal. Observation that satisfied the guard of the transition.
+                          trigger:
+                            type: object
+                            properties:
+                              type:
+                                type: string
+                                maxLength: 64
+                                description: "Internal. Type of the trigger: Watch, Timer or Resync."
+                              object:
+                                type: string
+                                maxLength: 1024
+                                description: Internal. Kind and name of the object that changed.
+                              change:
+                                type: string
+                                maxLength: 64
+                                description: "Internal. Type of the change: Added, Modified or Deleted."
+                            description: Internal. Event that started the reconciliation in which the transition occurred.
                       description: Internal. Most recent changes of the reconciliation state, such as from Ready to Degraded.
                   description: Internal. Reconciliation progress that the operator saves for this custom resource. If this field is removed, the operator reconstructs it.
           x-kubernetes-validations:

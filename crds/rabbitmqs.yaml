@@ -74,7 +74,7 @@ spec:
                   minimum: 0
                   maximum: 5
                 image:
-                  description: Container image to run. The image must match the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                  description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
                   type: string
                   maxLength: 255
                   pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -139,7 +139,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                       message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                  description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to DaemonSet Pods, such as nova-compute and ovn-controller.
+                  description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
                   type: object
                   additionalProperties:
                     type: string
@@ -197,7 +197,7 @@ spec:
                         minimum: 0
                         maximum: 86400
                 priorityClassName:
-                  description: Name of the PriorityClass for the Pods. Does not apply to Pods that use the host network.
+                  description: Name of the PriorityClass for the Pods of this custom resource. Pods that use the host network, such as nova-compute, ignore this field.
                   type: string
                   maxLength: 63
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -235,16 +235,16 @@ spec:
                           message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                 clusterEnabled:
                   default: false
-                  description: Whether to run RabbitMQ as a cluster. A cluster of 3 members tolerates the loss of one member. After you enable clustering, you cannot disable it. Defaults to false.
+                  description: Whether to run RabbitMQ as a cluster. A cluster of 3 replicas stays available if one replica fails. After you enable clustering, you cannot disable it. Defaults to false.
                   type: boolean
                 spread:
-                  description: Whether the replicas must run on different nodes (Pod anti-affinity). The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.
+                  description: "Pod anti-affinity of the replicas: Required or Preferred. The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required."
                   type: string
                   enum:
                     - Required
                     - Preferred
                 networkPolicy:
-                  description: If set, the operator creates a NetworkPolicy that allows incoming connections only from the clients that need this service. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.
+                  description: If set, the operator creates a NetworkPolicy that allows incoming connections only from known clients, such as the OpenStack services that depend on this one. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.
                   type: object
                   properties:
                     nodeCIDRs:
@@ -259,7 +259,7 @@ spec:
                           - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
                             message: each entry of nodeCIDRs must be an IP address range in CIDR notation, such as 10.0.0.0/24
                 leastPrivilege:
-                  description: Whether each OpenStack service can have its own RabbitMQ user instead of sharing the administrator account. These users are created through the RabbitMQ management API. To protect their passwords, the value true also restricts that API to TLS (port 15671) and disables plain HTTP (port 15672). Defaults to false.
+                  description: Whether to allow a separate RabbitMQ user for each OpenStack service, instead of one shared administrator account. If true, the RabbitMQ management API accepts only TLS (port 15671) and not plain HTTP (port 15672), because the passwords of the new users are sent through that API. Defaults to false.
                   type: boolean
                 deletionPolicy:
                   default: Retain
@@ -277,7 +277,7 @@ spec:
               description: Desired state of the RabbitMQ resource.
               x-kubernetes-validations:
                 - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                  message: release must match the release in the image tag. Use the same release in both fields, or remove release
+                  message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
                 - rule: self.clusterEnabled || !has(self.replicas) || self.replicas <= 1
                   message: replicas must be 0 or 1 unless clusterEnabled is true. To run a RabbitMQ cluster, set clusterEnabled to true
                 - rule: "!self.clusterEnabled || !has(self.replicas) || self.replicas in [0, 1, 3, 5]"
@@ -347,11 +347,11 @@ spec:
                 state:
                   type: string
                   maxLength: 1024
-                  description: Current state of the state machine that reconciles this custom resource, such as Pending, Ready or Degraded.
+                  description: Current reconciliation state of this custom resource, such as Pending, Ready or Degraded.
                 waitingFor:
                   type: string
                   maxLength: 32768
-                  description: Message that describes the first problem or pending operation that prevents the custom resource from being Ready.
+                  description: Message that explains why the custom resource is not Ready. If there are several causes, the message describes only the first one.
                 cause:
                   type: object
                   properties:
@@ -378,12 +378,12 @@ spec:
                         - Dependency
                         - Retry
                         - UserAction
-                      description: Indicates what must happen before reconciliation can continue. Wait means that a running operation must finish. Dependency means that another custom resource must change. Retry means that the operator must retry a failed operation, which it does automatically. UserAction means that an administrator must intervene.
-                  description: Machine-readable explanation of why this custom resource is not Ready, including the Kubernetes object that blocks it. The field status.waitingFor reports the same information as a message.
+                      description: "What must happen before reconciliation can continue. Wait: an operation is still running, and you do not need to act. Dependency: another custom resource blocks this one, so check its status. Retry: an operation failed, and the operator retries it automatically. UserAction: you must fix the problem."
+                  description: Machine-readable explanation of why this custom resource is not Ready. For a human-readable message, see status.waitingFor.
                 outages:
                   type: array
                   maxItems: 20
-                  description: Recent outages, oldest first. An outage is a period in which a previously Ready custom resource was not Ready. An entry without endTime is ongoing.
+                  description: Recent outages, oldest first. An outage starts when the Ready condition of this custom resource stops being True, and ends when it is True again.
                   items:
                     type: object
                     properties:
@@ -417,19 +417,19 @@ spec:
                         description: Number of outages that this entry represents. If the same Kubernetes object causes another outage within 10 minutes, both outages are merged into one entry.
                       remainedAvailable:
                         type: boolean
-                        description: Whether the service kept serving requests during the whole period in which the custom resource was not Ready.
+                        description: True if the service kept serving requests, although the custom resource was not Ready during this period.
                 dataID:
-                  description: Identifier that changes when a RabbitMQ volume is replaced. After a change, the OpenStack services recreate their RabbitMQ users. Present only if spec.leastPrivilege is true.
+                  description: Identifier that changes when a RabbitMQ volume is replaced. The operator then recreates the RabbitMQ users of the OpenStack services. Present only if spec.leastPrivilege is true.
                   type: string
                   maxLength: 64
                 replicas:
                   type: integer
                   format: int32
-                  description: Desired number of Pods in the main Deployment or StatefulSet of this custom resource. The scale subresource reports this value.
+                  description: Desired number of Pods, as reported to kubectl scale and HorizontalPodAutoscalers through the scale subresource.
                 selector:
                   type: string
                   maxLength: 1024
-                  description: Label selector for the Pods in the main Deployment or StatefulSet of this custom resource. A HorizontalPodAutoscaler reads this selector through the scale subresource.
+                  description: Label selector for the Pods that spec.replicas controls. A HorizontalPodAutoscaler uses this selector to find the Pods.
                 machine:
                   type: object
                   properties:
@@ -437,10 +437,13 @@ spec:
                       type: integer
                       format: int32
                       description: Internal. Version of the reconciliation logic (the state machine) with which the operator wrote this status.
-                    state:
-                      type: string
-                      maxLength: 1024
-                      description: Internal. Current reconciliation state of this custom resource, such as Ready.
+                    value:
+                      type: object
+                      maxProperties: 32
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                      description: Internal. XState state value, with the current state of the provisioning region and of each workflow. A nested state is a dotted path, such as Deleting.Stopped.
                     since:
                       type: string
                       maxLength: 1024
@@ -467,7 +470,7 @@ spec:
                             type: integer
                             format: int32
                             description: Internal. Number of times that the Job has failed since its image or configuration last changed.
-                      description: Internal. Failed attempts of each Job. The operator uses them to calculate the delay before the next retry.
+                      description: Internal. Record of how often each Job has failed. The operator uses the record to calculate the delay before the next retry.
                     checkpoint:
                       type: object
                       properties:
@@ -499,7 +502,7 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 1024
-                          description: Internal. List of the workloads and child custom resources that have completed a rollout. Each workload entry includes the image that was rolled out.
+                          description: Internal. Workloads (such as Deployments) and child custom resources that the operator has finished rolling out. The entry for a workload includes its container image.
                         digests:
                           type: object
                           maxProperties: 256
@@ -520,19 +523,19 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 32768
-                          description: "Internal. Values that the operator saves for later reconciles: the output of completed Jobs, and the software versions that have written to each volume."
+                          description: Internal. Saved output of the completed Jobs. This field also records which software versions have written to each persistent volume.
                         handledRequests:
                           type: object
                           maxProperties: 256
                           additionalProperties:
                             type: string
                             maxLength: 32768
-                          description: Internal. Last processed value of each annotation that requests an action, such as a password rotation. The operator stores these values so that it does not run the same request twice.
-                      description: Internal. Record of completed work, which prevents Jobs such as database migrations from running twice.
+                          description: Internal. Record of the actions, such as password rotations, that you requested with annotations. The operator stores the last value that it processed for each annotation, so that each request runs only once.
+                      description: Internal. Record of the work that the operator has completed for this custom resource. The operator reads the record to avoid repeating Jobs, such as database migrations.
                     signature:
                       type: string
                       maxLength: 1024
-                      description: Internal. Cryptographic signature that lets the operator detect tampering with the container image names in status.machine.checkpoint.
+                      description: Internal. Cryptographic signature of the container image names in status.machine.checkpoint. The operator verifies the signature to detect whether anyone else edited those names.
                     history:
                       type: array
                       maxItems: 20
@@ -551,10 +554,30 @@ spec:
                             type: string
                             maxLength: 1024
                             description: Internal. Reconciliation state of the custom resource after this transition.
-                          why:
+                          workflow:
+                            type: string
+                            maxLength: 1024
+                            description: Internal. Workflow that the states belong to. Omitted for provisioning states.
+                          reason:
                             type: string
                             maxLength: 32768
-                            description: Internal. Cause of the state transition.
+                            description: Internal. Observation that satisfied the guard of the transition.
+                          trigger:
+                            type: object
+                            properties:
+                              type:
+                                type: string
+                                maxLength: 64
+                                description: "Internal. Type of the trigger: Watch, Timer or Resync."
+                              object:
+                                type: string
+                                maxLength: 1024
+                                description: Internal. Kind and name of the object that changed.
+                              change:
+                                type: string
+                                maxLength: 64
+                                description: "Internal. Type of the change: Added, Modified or Deleted."
+                            description: Internal. Event that started the reconciliation in which the transition occurred.
                       description: Internal. Most recent changes of the reconciliation state, such as from Ready to Degraded.
                   description: Internal. Reconciliation progress that the operator saves for this custom resource. If this field is removed, the operator reconstructs it.
           x-kubernetes-validations:

@@ -70,7 +70,7 @@ async function runElkLayout(graph: StateMachineGraph): Promise<ElkNode> {
     graph.nodes
       .filter((node) => node.parent === parent)
       .map((node): ElkNode =>
-        node.is === 'state'
+        node.type === 'state'
           ? { id: node.id, ...nodeSize(node) }
           : {
               id: node.id,
@@ -116,13 +116,13 @@ function edgeLabels({ text }: GraphEdge): ElkLabel[] {
   return [{ text, width: estimateTextWidth(text, fontSizesPx.label) + 8, height: fontSizesPx.label + 6 }];
 }
 
-function edgeLayoutOptions({ goes }: GraphEdge): Record<string, string> {
+function edgeLayoutOptions({ direction }: GraphEdge): Record<string, string> {
   const straightEdgeOptions = {
     'elk.layered.priority.straightness': '10',
     'elk.layered.priority.direction': '10',
     'elk.layered.priority.shortness': '10',
   };
-  return { 'elk.edgeLabels.placement': 'CENTER', ...(goes === 'forward' ? straightEdgeOptions : {}) };
+  return { 'elk.edgeLabels.placement': 'CENTER', ...(direction === 'forward' ? straightEdgeOptions : {}) };
 }
 
 /** Returns a size that fits the state name and a second line with an icon, a status word and a count. */

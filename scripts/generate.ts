@@ -6,6 +6,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { dirname } from 'node:path';
 import { build } from 'esbuild';
 import { stringify } from 'yaml';
+import { guestbook } from '../examples/guestbook.ts';
 import { renderCliReference } from '../src/cli/run.ts';
 import { renderFlagReference } from '../src/flags.ts';
 import { sandboxFlagGroups } from '../src/sandbox-flags.ts';
@@ -19,6 +20,7 @@ import { renderCrdReference } from '../src/codegen/crd-reference.ts';
 import { defaultOperatorConfig } from '../src/machines/engine/operator-config.ts';
 import { API_GROUP } from '../src/machines/engine/custom-resource.ts';
 import { renderConditionReasonsPage } from '../src/codegen/condition-reasons.ts';
+import { getCompiledMachine } from '../src/machines/engine/machine/next-state.ts';
 import { kinds } from '../src/machines/index.ts';
 import { renderMetricsReference } from '../src/runtime/server/metrics-reference.ts';
 import { systemClock } from '../src/runtime/system.ts';
@@ -135,7 +137,13 @@ for (const kind of kinds) {
   files.set(`${path}.json`, `${JSON.stringify(geometry, undefined, 1)}\n`);
   files.set(`${path}.svg`, renderSvg(geometry, { isStandalone: true }));
   files.set(`${path}.mmd`, renderMermaid(graph));
+  files.set(`${path}.xstate.json`, `${JSON.stringify(getCompiledMachine(kind).config, undefined, 1)}\n`);
 }
+
+files.set(
+  'examples/guestbook.svg',
+  renderSvg(await layoutGraph(buildStateMachineGraph(guestbook)), { isStandalone: true }),
+);
 
 const { outputFiles } = await build({
   entryPoints: ['src/web/client/main.ts'],

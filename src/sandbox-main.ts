@@ -100,8 +100,8 @@ async function runInSandbox(options: SandboxFlags): Promise<number> {
             }),
         },
         // Transitions to Degraded are not printed, because the operator already logs them as warnings.
-        onTransition: (cr, { from, to, why }) => {
-          if (to !== 'Degraded') printProgress(`${cr.kind}/${cr.metadata.name}  ${from} → ${to}: ${why}`);
+        onTransition: (cr, { from, to, reason }) => {
+          if (to !== 'Degraded') printProgress(`${cr.kind}/${cr.metadata.name}  ${from} → ${to}: ${reason}`);
         },
         onListening: (url) => {
           printLine(`Web UI: ${url}`);

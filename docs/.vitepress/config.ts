@@ -167,6 +167,7 @@ export default defineConfig({
           page('Architecture', '/contributing/architecture'),
           page('Add an OpenStack service', '/contributing/add-a-service'),
           page('Run the tests', '/contributing/testing'),
+          page('Kinds and workflows', '/contributing/workflows'),
           page('Model-based tests', '/contributing/model-testing'),
           page('Simulation tests', '/contributing/simulation'),
           page('Architecture decision records', '/adr/'),

@@ -306,7 +306,7 @@ export function formatHistoryTable(
         'TO',
         'CAUSE',
       ],
-      ...history.map(({ at, namespace, kind, name, from, to, why, outage, blocked = [] }) => [
+      ...history.map(({ at, namespace, kind, name, from, to, reason, outage, blocked = [] }) => [
         at.replace(/\.\d+Z$/, 'Z'),
         ...(hasOutage ? [outage === undefined ? '' : formatOutageEnd(outage, now)] : []),
         ...(withNamespace ? [namespace] : []),
@@ -316,7 +316,7 @@ export function formatHistoryTable(
         [
           ...(outage?.remainedAvailable === true ? ['remained available'] : []),
           ...(outage?.count === undefined ? [] : [`${outage.count} times`]),
-          why,
+          reason,
           ...(blocked.length === 0 ? [] : [`blocked ${blocked.join(', ')}`]),
         ].join('; '),
       ]),

@@ -117,14 +117,26 @@ const transition = object({
   at: internal(string(MAX_NAME_LENGTH), 'Time of the state transition.'),
   from: internal(string(MAX_NAME_LENGTH), 'Reconciliation state of the custom resource before this transition.'),
   to: internal(string(MAX_NAME_LENGTH), 'Reconciliation state of the custom resource after this transition.'),
-  why: internal(string(MAX_MESSAGE_LENGTH), 'Cause of the state transition.'),
+  workflow: internal(string(MAX_NAME_LENGTH), 'Workflow that the states belong to. Omitted for provisioning states.'),
+  reason: internal(string(MAX_MESSAGE_LENGTH), 'Observation that satisfied the guard of the transition.'),
+  trigger: internal(
+    object({
+      type: internal(string(64), 'Type of the trigger: Watch, Timer or Resync.'),
+      object: internal(string(MAX_NAME_LENGTH), 'Kind and name of the object that changed.'),
+      change: internal(string(64), 'Type of the change: Added, Modified or Deleted.'),
+    }),
+    'Event that started the reconciliation in which the transition occurred.',
+  ),
 });
 
 const machine = object({
   version: integer(
     'Internal. Version of the reconciliation logic (the state machine) with which the operator wrote this status.',
   ),
-  state: internal(string(MAX_NAME_LENGTH), 'Current reconciliation state of this custom resource, such as Ready.'),
+  value: internal(
+    { ...map(string(MAX_NAME_LENGTH)), maxProperties: 32 },
+    'XState state value, with the current state of the provisioning region and of each workflow. A nested state is a dotted path, such as Deleting.Stopped.',
+  ),
   since: internal(
     string(MAX_NAME_LENGTH),
     'Time at which this custom resource entered its current reconciliation state.',

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ownedObject, defaultNamespaceRef, createTestEffectContext } from '../../test/support/effect-context.ts';
 import { Builtin } from '../kube/object.ts';
 import { buildSecret } from '../sandbox/test-fixtures.ts';
-import { executeEffect } from './execute.ts';
+import { executeAction } from './execute.ts';
 import { addFinalizer, removeFinalizer } from './finalizer.ts';
 import { writeCheckpointToSecret } from './checkpoint.ts';
 import { deleteObject } from './delete.ts';
@@ -53,12 +53,12 @@ describe('deleteObject', () => {
   });
 });
 
-describe('executeEffect', () => {
+describe('executeAction', () => {
   it('patches an object only if its UID matches', async () => {
     const ctx = createTestEffectContext();
     const { metadata } = await ctx.admin.create(Builtin.Secret, buildSecret('a'));
     const patch = (uid: string | undefined) =>
-      executeEffect(
+      executeAction(
         {
           verb: 'patch',
           type: Builtin.Secret,

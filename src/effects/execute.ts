@@ -7,30 +7,30 @@ import { relabelObject } from './readopt.ts';
 import { deleteObject } from './delete.ts';
 import { rotateSecret } from './rotate.ts';
 
+type ActionByVerb = { [A in Action as A['verb']]: A };
+
+const operations: {
+  readonly [Verb in Action['verb']]: (action: ActionByVerb[Verb], ctx: EffectContext) => Promise<unknown>;
+} = {
+  create: createObject,
+  apply: applyObject,
+  generate: createGeneratedSecret,
+  relabel: relabelObject,
+  rotate: rotateSecret,
+  delete: deleteObject,
+  patch: patchObject,
+};
+
 /**
  * Executes one action. It is idempotent. Throws an ApiError, or a TerminalError if manual intervention is required.
  * Resolves to `'skipped'` if the action was based on a stale cache and was not needed.
  */
-export function executeEffect(action: Action, ctx: EffectContext): Promise<EffectResult> {
-  switch (action.verb) {
-    case 'create':
-      return createObject(action, ctx);
-    case 'apply':
-      return applyObject(action, ctx).then(toDone);
-    case 'generate':
-      return createGeneratedSecret(action, ctx);
-    case 'reclaim':
-      return relabelObject(action, ctx).then(toDone);
-    case 'rotate':
-      return rotateSecret(action, ctx);
-    case 'delete':
-      return deleteObject(action, ctx);
-    case 'patch':
-      return patchObject(action, ctx).then(toDone);
-  }
+export async function executeAction<Verb extends Action['verb']>(
+  action: ActionByVerb[Verb] & { readonly verb: Verb },
+  ctx: EffectContext,
+): Promise<EffectResult> {
+  return (await operations[action.verb](action, ctx)) === 'skipped' ? 'skipped' : 'done';
 }
-
-const toDone = (): EffectResult => 'done';
 
 async function patchObject(
   action: Extract<Action, { verb: 'patch' }>,

@@ -1,4 +1,5 @@
 import type { Logger } from 'pino';
+import { effectActors, provideActors, type EffectActors } from '../effects/actors.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { isApiError, isNamespaceTerminatingError, TerminalError } from '../kube/errors.ts';
 import type { KubeObject } from '../kube/object.ts';
@@ -47,6 +48,8 @@ export interface OperatorOptions {
   readonly resyncPeriodMs?: number;
   readonly log: Logger;
   readonly hooks?: OperatorHooks;
+  /** Replaces the logic of some actors that the state machines invoke. */
+  readonly actors?: Partial<EffectActors>;
   /** Called for every state transition of a custom resource. By default, the transition is logged. */
   readonly onTransition?: (cr: KubeObject, transition: TransitionRecord) => void;
 }
@@ -80,6 +83,8 @@ export interface Operator {
   kill(): void;
 }
 
+const defaultMachineFor = provideActors(effectActors);
+
 /** Creates an operator and starts filling its caches. It does not reconcile until `runAsLeader` is called. */
 export async function createOperator(options: OperatorOptions): Promise<Operator> {
   const { client, clock, random, kinds, settings, identity, log, hooks = {} } = options;
@@ -100,8 +105,11 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
   };
   const reportTransition =
     options.onTransition ??
-    ((cr: KubeObject, { from, to, why }: TransitionRecord): void =>
-      log.info({ ...logFieldsOf(cr), from, to, cause: why }, `${describeResource(cr)}: ${from} → ${to}: ${why}`));
+    ((cr: KubeObject, { from, to, reason, trigger }: TransitionRecord): void =>
+      log.info(
+        { ...logFieldsOf(cr), from, to, cause: reason, trigger },
+        `${describeResource(cr)}: ${from} → ${to}: ${reason}`,
+      ));
   const restoreDetector = new EtcdRestoreDetector({
     client,
     clock,
@@ -155,7 +163,12 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
           `Namespace/${name} is being deleted. The operator no longer creates objects in that namespace`,
         );
         for (const { declaration, type } of kinds)
-          for (const cr of caches.inNamespace(type, name)) queue.add(reconcileKey(declaration.kind, cr));
+          for (const cr of caches.inNamespace(type, name))
+            controller.enqueue(reconcileKey(declaration.kind, cr), {
+              type: 'Watch',
+              object: `Namespace/${name}`,
+              change: 'Modified',
+            });
       },
     }),
     effectContext: {
@@ -164,13 +177,15 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
       digest,
       updateCache: (type, object) => caches.upsert(type, object),
     },
-    enqueue: (key) => queue.add(key),
+    machineFor:
+      options.actors === undefined ? defaultMachineFor : provideActors({ ...effectActors, ...options.actors }),
+    enqueue: (key, trigger) => controller.enqueue(key, trigger),
     onOwnershipConflict: (cr, message) => log.warn(logFieldsOf(cr), `${describeResource(cr)}: ${message}`),
     onWarning: (cr, { reason, message }) =>
       log.warn({ ...logFieldsOf(cr), reason }, `${describeResource(cr)}: ${message}`),
-    onTransition: (kind, cr, { at, from, to, why }) => {
-      hooks.onTransition?.(kind.declaration.kind, from, to);
-      reportTransition(cr, { at, from, to, why });
+    onTransition: (kind, cr, transition) => {
+      hooks.onTransition?.(kind.declaration.kind, transition.from, transition.to);
+      reportTransition(cr, transition);
     },
   };
   const controller = new Controller({

@@ -1,8 +1,9 @@
 import { z } from 'zod';
 import type { KubeObject } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
-import type { CandidateTransition } from '../machines/engine/machine/next-state.ts';
-import type { StepStatus } from '../machines/engine/machine/machine-input.ts';
+import { evaluateGuard, outgoingTransitions } from '../machines/engine/machine/next-state.ts';
+import { deletionSteps, type StepStatus } from '../machines/engine/machine/machine-input.ts';
+import type { MachineTransition } from '../machines/engine/machine/machine.ts';
 import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
 import type { ResourceEvaluation, OperatorView } from '../runtime/server/operator-view.ts';
 import type { Authorizer } from './access/access.ts';
@@ -11,28 +12,28 @@ import { RootCause, findRootCause, getBlockingObject, ResourceRef, followBlockin
 import { findFailingContainer } from './children.ts';
 import { getStatusMessage, summarizeResource, isBlockedBy, type ResourceSummary } from './summary.ts';
 
-/** The result of one guard clause, with the value that it read and the value that it requires. */
+/** The result of a guard, with the value that it read and the value that it requires. */
 export const GuardDiagnosis = z.object({
-  term: z.string(),
-  holds: z.boolean(),
-  read: z.object({
-    path: z.string().describe('Name of the observed value that the guard reads'),
-    value: z.string(),
-    wanted: z.string(),
-    object: z.string().optional().describe('Object that determines the value, as Kind/name'),
-  }),
-  because: z.string(),
+  name: z.string(),
+  path: z.string().describe('Name of the observed value that the guard reads'),
+  value: z.string(),
+  expected: z.string(),
+  object: z.string().optional().describe('Object that determines the value, as Kind/name'),
+  message: z.string(),
 });
 
-/**
- * An outgoing transition and the results of its guard clauses. `leads` is `on` toward the next state, `back` to an
- * earlier step, or `aside` for pausing and deletion.
- */
+/** An outgoing transition and the result of its guard. */
 export const TransitionDiagnosis = z.object({
+  from: z.string(),
   to: z.string(),
-  leads: z.enum(['on', 'back', 'aside']),
-  holds: z.boolean(),
-  terms: z.array(GuardDiagnosis),
+  workflow: z.string().optional().describe('Workflow that the states belong to. Omitted for provisioning states.'),
+  direction: z
+    .enum(['forward', 'backward', 'other'])
+    .describe(
+      'forward: to a later state. backward: to an earlier state. other: for example, pausing or starting a workflow.',
+    ),
+  satisfied: z.boolean(),
+  guard: GuardDiagnosis.optional().describe('Omitted if the transition is unconditional'),
 });
 export type TransitionDiagnosis = z.infer<typeof TransitionDiagnosis>;
 
@@ -157,26 +158,29 @@ export function diagnoseTransitions(
   evaluation: ResourceEvaluation | string,
 ): TransitionDiagnosis[] {
   if (typeof evaluation === 'string') return [];
-  const { state, candidates } = evaluation.decision;
-  return candidates.map((candidate) => diagnoseTransition(kind, state, candidate));
+  return outgoingTransitions(kind, evaluation.decision.value).map(({ guard: name, ...transition }) => {
+    const direction = directionOf(kind, transition);
+    if (name === undefined) return { ...transition, direction, satisfied: true };
+    const { satisfied, ...result } = evaluateGuard(kind, name, evaluation.machineInput);
+    return { ...transition, direction, satisfied, guard: { name, ...result } };
+  });
 }
 
-function diagnoseTransition(
+function directionOf(
   kind: KindDefinition,
-  state: string,
-  { to, guardResults }: CandidateTransition,
-): TransitionDiagnosis {
-  const order = ['Pending', ...kind.stepNames, 'Ready'];
-  const isDeletionState = (path: string): boolean => path.startsWith('Deleting.');
-  const [from, target] = [order.indexOf(state), order.indexOf(to)];
-  const isBackward = guardResults.some(({ term }) => term.startsWith('stepIncomplete('));
-  const isOutOfSequence = !isDeletionState(state) && (from < 0 || target < 0);
-  return {
-    to,
-    leads: isOutOfSequence ? 'aside' : isBackward ? 'back' : 'on',
-    holds: guardResults.every(({ holds }) => holds),
-    terms: guardResults.map((result) => ({ ...result, read: { ...result.read } })),
-  };
+  { from, to, workflow }: MachineTransition,
+): TransitionDiagnosis['direction'] {
+  const states = kind.plan.workflows?.find(({ name }) => name === workflow)?.states;
+  const order =
+    states !== undefined
+      ? Object.keys(states).map((state) => `${workflow}.${state}`)
+      : from.startsWith('Deleting.')
+        ? ['Requested', ...deletionSteps].map((state) => `Deleting.${state}`)
+        : ['Pending', ...kind.stepNames, 'Ready'];
+  const [source, target] = [order.indexOf(from), order.indexOf(to)];
+  // An idle workflow is not waiting for anything, so the transitions that start it do not count as forward.
+  if (source < 0 || target < 0 || (workflow !== undefined && source === 0)) return 'other';
+  return target > source ? 'forward' : 'backward';
 }
 
 function findBlockedResources(

@@ -23,11 +23,11 @@ export interface TransitionCoverage {
   readonly transitionsHash: string;
   /** Hash of the state machine that was tested. */
   readonly hash: string;
-  readonly arrows: number;
+  readonly transitions: number;
   /** Transitions triggered by changing cluster objects, each as `from>to`. */
-  readonly byFacts: readonly string[];
+  readonly byClusterChange: readonly string[];
   /** Transitions triggered only by restoring an earlier status. */
-  readonly restored: readonly string[];
+  readonly byStatusRestore: readonly string[];
 }
 
 /** Returns a hash of the states and guards that the transitions connect. Managed resources do not affect it. */

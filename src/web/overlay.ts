@@ -19,23 +19,30 @@ export function buildResourceOverlay(
   transitions: readonly TransitionDiagnosis[],
   history: TransitionHistory,
 ): DiagramOverlay {
-  const order = geometry.nodes.filter(({ parent, is }) => parent === 'live' && is === 'state').map(({ id }) => id);
+  const order = geometry.nodes.filter(({ parent, type }) => parent === 'live' && type === 'state').map(({ id }) => id);
   const currentIndex = order.indexOf(summary.state);
   const states: Record<string, StateAnnotation> = {};
-  for (const done of currentIndex > 0 ? order.slice(0, currentIndex) : []) states[done] = { is: 'done', note: 'done' };
-  states[summary.state] = { is: summary.health, note: healthLabels[summary.health], isHere: true };
+  for (const done of currentIndex > 0 ? order.slice(0, currentIndex) : [])
+    states[done] = { health: 'done', note: 'done' };
+  states[summary.state] = { health: summary.health, note: healthLabels[summary.health], isCurrent: true };
+  for (const state of summary.workflowStates ?? []) {
+    const isIdle = geometry.nodes.some(({ id, isInitial }) => id === state && isInitial);
+    states[state] = { health: isIdle ? 'done' : 'active', note: 'current', isCurrent: true };
+  }
   const compound = summary.state.split('.')[0];
-  if (compound !== undefined && compound !== summary.state) states[compound] = { is: summary.health, note: '' };
-  const edges: Record<string, 'taken' | 'open' | 'held'> = {};
+  if (compound !== undefined && compound !== summary.state) states[compound] = { health: summary.health, note: '' };
+  const edges: Record<string, 'taken' | 'enabled' | 'blocked'> = {};
   const findEdgeId = (from: string, to: string): string | undefined =>
-    geometry.edges.find((edge) => edge.arrows.some((candidate) => candidate.from === from && candidate.to === to))?.id;
+    geometry.edges.find((edge) => edge.transitions.some((candidate) => candidate.from === from && candidate.to === to))
+      ?.id;
   for (const { from, to } of history) {
     const id = findEdgeId(from, to);
     if (id !== undefined) edges[id] = 'taken';
   }
   for (const transition of transitions) {
-    const id = findEdgeId(summary.state, transition.to);
-    if (id !== undefined && transition.leads === 'on') edges[id] = transition.holds ? 'open' : 'held';
+    const id = findEdgeId(transition.from, transition.to);
+    if (id !== undefined && transition.direction === 'forward')
+      edges[id] = transition.satisfied ? 'enabled' : 'blocked';
   }
   return { states, edges, title: `${summary.kind} ${summary.namespace}/${summary.name} is in state ${summary.state}` };
 }
@@ -50,7 +57,7 @@ export function buildStateCountOverlay(
   const states = Object.entries(counts).map(([state, count]) => [
     state,
     {
-      ...(count > 0 ? { is: state === 'Ready' ? ('done' as const) : ('active' as const) } : {}),
+      ...(count > 0 ? { health: state === 'Ready' ? ('done' as const) : ('active' as const) } : {}),
       note: count === 0 ? '' : String(count),
       ...(href === undefined ? {} : { href: href(state) }),
     },
@@ -64,12 +71,17 @@ export function buildStateCountOverlay(
  */
 export function buildCoverageOverlay(
   { edges }: DiagramLayout,
-  { byFacts, restored }: TransitionCoverage,
+  { byClusterChange, byStatusRestore }: TransitionCoverage,
 ): DiagramOverlay {
-  const covered = new Set([...byFacts, ...restored]);
-  const marks = edges.map(
-    ({ id, arrows }) => [id, arrows.every(({ from, to }) => covered.has(`${from}>${to}`)) ? 'taken' : 'held'] as const,
-  );
+  const covered = new Set([...byClusterChange, ...byStatusRestore]);
+  // The path model covers provisioning. Workflows have their own convergence test, so their edges are not marked.
+  const isProvisioning = (state: string): boolean => !state.includes('.') || state.startsWith('Deleting.');
+  const marks = edges
+    .filter(({ to }) => isProvisioning(to))
+    .map(
+      ({ id, transitions }) =>
+        [id, transitions.every(({ from, to }) => covered.has(`${from}>${to}`)) ? 'taken' : 'blocked'] as const,
+    );
   return { edges: Object.fromEntries(marks) };
 }
 
@@ -80,11 +92,11 @@ export function countResourcesByState(
   geometry: DiagramLayout,
   isShown: (cr: KubeObject) => boolean,
 ) {
-  const states = geometry.nodes.filter(({ is }) => is === 'state').map(({ id }) => id);
+  const states = geometry.nodes.filter(({ type }) => type === 'state').map(({ id }) => id);
   const counts: Record<string, number> = Object.fromEntries(states.map((state) => [state, 0]));
   for (const cr of view.all(kind).filter(isShown)) {
-    const { state } = summarizeResource(kind, cr);
-    counts[state] = (counts[state] ?? 0) + 1;
+    const { state: provisioning, workflowStates = [] } = summarizeResource(kind, cr);
+    for (const state of [provisioning, ...workflowStates]) counts[state] = (counts[state] ?? 0) + 1;
   }
   return counts;
 }

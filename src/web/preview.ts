@@ -72,9 +72,9 @@ export async function previewChange(
   const current = await evaluateOrThrow(view, kind, cr, signal);
   const proposed = changed === cr ? current : await evaluateOrThrow(view, kind, changed, signal);
   await assertCanReadNewReferences(authorizer, cr, current, proposed);
-  const facts = applyAssumptions(kind, proposed.machineInput, previewRequest);
-  const decision = nextState(kind, readStoredStatus(cr)?.machine, facts);
-  const evaluation: ResourceEvaluation = { ...proposed, machineInput: facts, decision };
+  const input = applyAssumptions(kind, proposed.machineInput, previewRequest);
+  const decision = nextState(kind, readStoredStatus(cr)?.machine, input);
+  const evaluation: ResourceEvaluation = { ...proposed, machineInput: input, decision };
   const before = new Map(diagnoseSteps(kind, current).map((step) => [step.name, step]));
   return {
     from: current.decision.state,
@@ -165,13 +165,13 @@ async function evaluateOrThrow(
 
 function applyAssumptions(
   kind: KindDefinition,
-  facts: MachineInput,
+  input: MachineInput,
   { lifecycle, steps = {} }: PreviewRequest,
 ): MachineInput {
   for (const name of Object.keys(steps)) {
-    if (facts.steps[name] === undefined && !Object.hasOwn(facts.deletion, name))
+    if (input.steps[name] === undefined && !Object.hasOwn(input.deletion, name))
       throw new InvalidPreviewError(
-        `${kind.declaration.kind} has no step '${name}'. Valid steps: ${[...kind.stepNames, ...Object.keys(facts.deletion)].join(', ')}`,
+        `${kind.declaration.kind} has no step '${name}'. Valid steps: ${[...kind.stepNames, ...Object.keys(input.deletion)].join(', ')}`,
       );
   }
   const overrideSteps = <T extends Readonly<Record<string, StepStatus>>>(stepStatuses: T): T =>
@@ -192,8 +192,9 @@ function applyAssumptions(
       }),
     ) as T;
   return {
-    lifecycle: lifecycle ?? facts.lifecycle,
-    steps: overrideSteps(facts.steps),
-    deletion: overrideSteps(facts.deletion),
+    lifecycle: lifecycle ?? input.lifecycle,
+    steps: overrideSteps(input.steps),
+    deletion: overrideSteps(input.deletion),
+    workflows: input.workflows,
   };
 }

@@ -23,20 +23,24 @@ function summary(status: object | undefined, metadata: object = {}): ResourceSum
   });
 }
 
-const machine = { version: 1, state: 'DBCreated', since: '2026-01-01T00:00:00.000Z' };
+const machine = { version: 1, value: { Provisioning: 'DBCreated' }, since: '2026-01-01T00:00:00.000Z' };
 const ready = (status: string, reason: string) => ({ type: 'Ready', status, reason });
 const cause = (needs: string) => ({ kind: 'Pod', name: 'p', reason: 'r', since: '2026-01-01T00:00:00Z', needs });
 
 describe('summarizeResource', () => {
   it.each([
-    ['done', { conditions: [ready('True', 'Ready')], machine: { ...machine, state: 'Ready' } }, {}],
+    ['done', { conditions: [ready('True', 'Ready')], machine: { ...machine, value: { Provisioning: 'Ready' } } }, {}],
     ['active', { conditions: [ready('False', 'JobRunning')], machine }, {}],
     ['active', undefined, {}],
     ['failed', { conditions: [ready('False', 'ImagePullBackOff')], cause: cause('Retry'), machine }, {}],
     ['failed', { conditions: [ready('False', 'ErrImagePull')], cause: cause('Retry'), machine }, {}],
     ['waiting', { conditions: [ready('False', 'DependencyNotReady')], cause: cause('Dependency'), machine }, {}],
     ['waiting', { conditions: [ready('False', 'NotReady')], cause: cause('Dependency'), machine }, {}],
-    ['waiting', { cause: cause('Dependency'), machine: { ...machine, state: 'Deleting.Requested' } }, {}],
+    [
+      'waiting',
+      { cause: cause('Dependency'), machine: { ...machine, value: { Provisioning: 'Deleting.Requested' } } },
+      {},
+    ],
     [
       'failed',
       {
@@ -97,7 +101,7 @@ describe('a status that the operator has not updated', () => {
   const readyStatus = (observedGeneration: number) => ({
     observedGeneration,
     conditions: [ready('True', 'Ready')],
-    machine: { ...machine, state: 'Ready' },
+    machine: { ...machine, value: { Provisioning: 'Ready' } },
   });
   const managedFields = [
     { manager: 'operator', operation: 'Update', subresource: 'status', time: createdAt, fieldsV1: { 'f:status': {} } },

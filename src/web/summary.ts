@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { type KubeObject, type Condition, omitUndefined } from '../kube/object.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
+import { workflowStates } from '../machines/engine/machine/state-value.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
 import { blockerCategories, type BlockerCategory } from '../machines/engine/status/blocker-category.ts';
 import {
@@ -25,6 +26,7 @@ export const ResourceSummary = z.object({
       'Overall health. done: Ready. active: work is in progress. waiting: blocked by another resource. failed: failing and retried automatically. actionRequired: needs manual intervention. paused: reconciliation is paused. unknown: the operator has not reconciled the current spec.',
     ),
   state: z.string().describe('Current state of the state machine, such as DBSynced or Deleting.Stopped'),
+  workflowStates: z.array(z.string()).optional().describe('Current state of each workflow, such as Upgrade.Migrating'),
   since: z.string().optional().describe('Time when the resource entered this state, in RFC 3339 format'),
   ready: z.enum(['True', 'False', 'Unknown']),
   reason: z.string().describe('Reason of the Ready condition'),
@@ -67,8 +69,8 @@ export function summarizeResource(kind: KindDefinition, cr: StoredResource, now?
   const status = readStoredStatus(cr);
   const { metadata } = cr;
   const { ready, available, stalled, readyGeneration, reason } = summarizeConditions(cr, status);
-  const { machine, cause, waitingFor, observedGeneration = 0 }: Partial<CustomResourceStatus> = status ?? {};
-  const { state, attempts = {}, retryAt }: Partial<CustomResourceStatus['machine']> = machine ?? {};
+  const { state, machine, cause, waitingFor, observedGeneration = 0 }: Partial<CustomResourceStatus> = status ?? {};
+  const { attempts = {}, retryAt }: Partial<CustomResourceStatus['machine']> = machine ?? {};
   const failures = Math.max(0, ...Object.values(attempts).map(({ failures }) => failures));
   const paused = metadata.annotations?.[Annotation.paused] === 'true';
   const reconciledGeneration = Math.max(observedGeneration, readyGeneration);
@@ -97,12 +99,17 @@ export function summarizeResource(kind: KindDefinition, cr: StoredResource, now?
     ...omitUndefined({
       since: status && stateSince(status, ready),
       waitingFor: waitingFor ?? readWaitingFor(cr),
+      workflowStates: listWorkflowStates(kind, status),
       cause,
       retryAt,
       created: metadata.creationTimestamp,
       owner: controllerRef && { kind: controllerRef.kind, name: controllerRef.name },
     }),
   };
+}
+
+function listWorkflowStates(kind: KindDefinition, status: CustomResourceStatus | undefined): string[] | undefined {
+  return status && kind.plan.workflows && workflowStates(status.machine.value);
 }
 
 function summarizeConditions(cr: StoredResource, status: CustomResourceStatus | undefined) {
@@ -121,8 +128,8 @@ function summarizeConditions(cr: StoredResource, status: CustomResourceStatus | 
 }
 
 /** The state can remain Ready after a component fails. In that case, returns when the Ready condition changed. */
-function stateSince({ machine, conditions }: CustomResourceStatus, ready: ResourceSummary['ready']): string {
-  const isDegraded = machine.state === 'Ready' && ready === 'False';
+function stateSince({ state, machine, conditions }: CustomResourceStatus, ready: ResourceSummary['ready']): string {
+  const isDegraded = state === 'Ready' && ready === 'False';
   return conditions.find(({ type }) => isDegraded && type === 'Ready')?.lastTransitionTime ?? machine.since;
 }
 
@@ -233,7 +240,8 @@ export function matchesFilter(summary: ResourceSummary, filter: ResourceFilter):
   const { kind, namespace, state, health, waitingOn, q } = filter;
   if (kind !== undefined && summary.kind.toLowerCase() !== kind.toLowerCase()) return false;
   if (namespace !== undefined && summary.namespace !== namespace) return false;
-  if (state !== undefined && summary.state !== state && !summary.state.startsWith(`${state}.`)) return false;
+  const isInState = summary.state === state || summary.state.startsWith(`${state}.`);
+  if (state !== undefined && !isInState && summary.workflowStates?.includes(state) !== true) return false;
   if (health !== undefined && summary.health !== health) return false;
   const [blockerKind = '', name = ''] = waitingOn?.split('/') ?? [];
   if (waitingOn !== undefined && !isBlockedBy(summary, { kind: blockerKind, name })) return false;

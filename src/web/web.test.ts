@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { createActor, createMachine, transition, type Snapshot } from 'xstate';
 import { z } from 'zod';
 import {
   keystoneStack,
@@ -14,6 +15,8 @@ import {
   type TestWebServer,
 } from '../../test/support/web-server.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
+import { createStepStatus, deletionNotStarted } from '../machines/engine/machine/machine-input.ts';
+import { getCompiledMachine } from '../machines/engine/machine/next-state.ts';
 import { kinds } from '../machines/index.ts';
 import { loopbackAuthenticator, allowAllAuthorizer, type RequestAuthenticator } from './access/access.ts';
 import { apiRoutes } from './api/routes.ts';
@@ -66,6 +69,23 @@ describe('the HTTP API', () => {
     expect((await requestPath('/api/v1/statemachines/keystone/definitions/000')).status).toBe(404);
   });
 
+  it('serves a configuration and a snapshot that XState can restore and continue from', async () => {
+    await startReadyKeystone();
+    const kind = kinds.find(({ type }) => type.kind === 'Keystone')!;
+    const machine = createMachine((await requestPath('/api/v1/statemachines/keystone/config')).body);
+    const snapshot = (await requestPath(`/api/v1${keystone}`)).body['snapshot'] as Snapshot<unknown>;
+    const restored = createActor(machine, { snapshot }).start().getSnapshot();
+    expect(restored).toMatchObject({ status: 'active', value: { Provisioning: 'Ready' } });
+
+    const steps = Object.fromEntries(
+      kind.stepNames.map((step) => [step, createStepStatus(step === 'Deployed' ? 'lost' : 'done')]),
+    );
+    const input = { lifecycle: 'live', steps, deletion: deletionNotStarted };
+    const runnable = machine.provide(getCompiledMachine(kind).implementations as never);
+    const [next] = transition(runnable, runnable.resolveState(restored), { type: 'OBSERVED', input });
+    expect(next.value).toEqual({ Provisioning: 'DBSynced' });
+  });
+
   it('paginates resources and returns 304 if nothing changed', async () => {
     await startReadyKeystone();
     const first = await requestPath('/api/v1/resources?limit=2');
@@ -90,18 +110,12 @@ describe('the HTTP API', () => {
       state: 'SecretsReady',
       blockedBy: [{ kind: 'MariaDB', name: 'mariadb' }],
     });
-    const transitions = body['transitions'] as { leads: string; terms: object[] }[];
-    expect(transitions.filter(({ leads }) => leads === 'on')).toMatchObject([
+    const transitions = body['transitions'] as { direction: string }[];
+    expect(transitions.filter(({ direction }) => direction === 'forward')).toMatchObject([
       {
         to: 'DBCreated',
-        holds: false,
-        terms: [
-          {
-            term: 'done(DBCreated)',
-            holds: false,
-            read: { path: 'DBCreated.progress', value: 'blocked', wanted: 'done', object: 'MariaDB/mariadb' },
-          },
-        ],
+        satisfied: false,
+        guard: { path: 'DBCreated.progress', value: 'blocked', expected: 'done', object: 'MariaDB/mariadb' },
       },
     ]);
     await cloud.apply('MariaDB', 'mariadb', { storage: { size: '1Gi', storageClassName: 'nothing' } });

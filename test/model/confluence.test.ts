@@ -1,8 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { transition } from 'xstate';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { getCompiledMachine, nextState } from '../../src/machines/engine/machine/next-state.ts';
+import {
+  getCompiledMachine,
+  getGuards,
+  nextState,
+  nextStateFrom,
+  toPersistedSnapshot,
+} from '../../src/machines/engine/machine/next-state.ts';
 import {
   deletionSteps,
   createStepStatus,
@@ -11,7 +16,7 @@ import {
   type MachineInput,
   type StepProgress,
 } from '../../src/machines/engine/machine/machine-input.ts';
-import { formatGuardClause, evaluateGuardClause, type GuardClause } from '../../src/machines/engine/machine/guards.ts';
+import { toMachineValue, toStoredValue } from '../../src/machines/engine/machine/state-value.ts';
 import { kindsByStepSequence, formatKindNames } from '../support/machines.ts';
 
 /** Yields every assignment of `values` to `names`. */
@@ -72,21 +77,6 @@ function withUnfinishedAs(input: MachineInput, progress: StepProgress): MachineI
   return { ...input, steps: replace(input.steps), deletion: replace(input.deletion) as MachineInput['deletion'] };
 }
 
-/** Returns the distinct guard clauses of all transitions of the machine. */
-function guardClausesOf(kind: KindDefinition): GuardClause[] {
-  const machine = getCompiledMachine(kind);
-  const clauses = statesOf(kind)
-    .concat('Deleting')
-    .flatMap((state) => machine.getStateNodeById(`${machine.id}.${state}`).always ?? [])
-    .flatMap(({ guard }) => {
-      if (guard === undefined) return [];
-      // Any other guard could read the input without going through a clause.
-      expect(guard).toMatchObject({ type: 'hold' });
-      return (guard as unknown as { params: { terms: GuardClause[] } }).params.terms;
-    });
-  return [...new Map(clauses.map((clause) => [formatGuardClause(clause), clause])).values()];
-}
-
 const statesOf = (kind: KindDefinition): string[] => [
   'Pending',
   ...kind.stepNames,
@@ -95,24 +85,6 @@ const statesOf = (kind: KindDefinition): string[] => [
   'Paused',
   ...['Requested', ...deletionSteps].map((step) => `Deleting.${step}`),
 ];
-
-/** Computes the next state with XState's own pure `transition` function, as a reference result. */
-function transitionWithXState(
-  kind: KindDefinition,
-  state: string,
-  input: MachineInput,
-): { state: string; crossed: unknown[] } {
-  const machine = getCompiledMachine(kind);
-  const [outer = '', inner] = state.split('.');
-  const value = inner === undefined ? outer : { [outer]: inner };
-  const start = machine.resolveState({ value, context: { facts: input } });
-  const [next, actions] = transition(machine, start, { type: 'OBSERVED', facts: input });
-  const nestedState = Object.entries(next.value).map((path) => path.join('.'))[0];
-  return {
-    state: typeof next.value === 'string' ? next.value : (nestedState ?? ''),
-    crossed: actions.filter(({ type }) => type === 'crossed').map(({ params }) => params),
-  };
-}
 
 /** Stored states that are allowed to reach a different state for the same input. There are currently none. */
 const exceptions: readonly string[] = [];
@@ -129,17 +101,17 @@ describe.each(kindsByStepSequence.map((group) => ({ name: formatKindNames(group)
       for (const input of allMachineInputs(kind)) {
         const fromScratch = nextState(kind, undefined, input);
         for (const state of states) {
-          const first = nextState(kind, { version, state }, input);
+          const first = nextState(kind, { version, value: toStoredValue(state) }, input);
           decisions += 1;
           if (decisions % 7 === 0) {
-            const { state: referenceState, crossed } = transitionWithXState(kind, state, input);
-            if (referenceState !== first.state || !isDeepStrictEqual(crossed, first.transitions))
-              violations.push(`${state}: ${first.state}, but XState returns ${referenceState}`);
+            const uncached = nextStateFrom(getCompiledMachine(kind), toMachineValue(state), input);
+            if (!isDeepStrictEqual(uncached, first))
+              violations.push(`${state}: the cached decision is ${first.state}, but XState returns ${uncached.state}`);
           }
           if (first.state !== fromScratch.state && !exceptions.includes(state))
             violations.push(`${state}: ${first.state} ≠ ${fromScratch.state}`);
         }
-        const second = nextState(kind, { version, state: fromScratch.state }, input);
+        const second = nextState(kind, { version, value: fromScratch.value }, input);
         if (second.state !== fromScratch.state || second.transitions.length > 0)
           violations.push(`second evaluation: ${fromScratch.state} → ${second.state}`);
         if (JSON.stringify(second.effects) !== JSON.stringify(fromScratch.effects))
@@ -149,13 +121,19 @@ describe.each(kindsByStepSequence.map((group) => ({ name: formatKindNames(group)
     });
 
     it('has no guard that distinguishes between the values of a step that is not done', () => {
-      const clauses = guardClausesOf(kind);
-      expect(clauses.length).toBeGreaterThan(kind.stepNames.length);
-      const satisfiedClauses = (input: MachineInput) =>
-        clauses.filter((clause) => evaluateGuardClause(clause, input).holds).map(formatGuardClause);
+      const guards = [...getGuards(kind).values()];
+      expect(guards.length).toBeGreaterThan(kind.stepNames.length);
+      const satisfiedGuards = (input: MachineInput) =>
+        guards.filter(({ evaluate }) => evaluate(input).satisfied).map(({ name }) => name);
       for (const input of allMachineInputs(kind))
         for (const progress of stepProgressValues.filter((value) => value !== 'done'))
-          expect(satisfiedClauses(withUnfinishedAs(input, progress)), progress).toEqual(satisfiedClauses(input));
+          expect(satisfiedGuards(withUnfinishedAs(input, progress)), progress).toEqual(satisfiedGuards(input));
+    });
+
+    it('restores a nested state from the status as an XState state value', () => {
+      expect(toPersistedSnapshot(kind, { version, value: toStoredValue('Deleting.Stopped') })).toMatchObject({
+        value: { Provisioning: { Deleting: 'Stopped' } },
+      });
     });
 
     it('starts from Pending if the stored state is unknown or its version has no migration', () => {
@@ -163,9 +141,9 @@ describe.each(kindsByStepSequence.map((group) => ({ name: formatKindNames(group)
       if (input === undefined) throw new Error('no machine input was generated');
       const fromScratch = nextState(kind, undefined, input).state;
       for (const state of ['Nonsense', 'constructor', '__proto__', '', 'Deleting.Nonsense', 'Ready.Requested']) {
-        expect(nextState(kind, { version, state }, input).state).toBe(fromScratch);
+        expect(nextState(kind, { version, value: toMachineValue(state) }, input).state).toBe(fromScratch);
       }
-      expect(nextState(kind, { version: version + 1, state: 'Ready' }, input).state).toBe(fromScratch);
+      expect(nextState(kind, { version: version + 1, value: toMachineValue('Ready') }, input).state).toBe(fromScratch);
     });
   },
 );

@@ -1,6 +1,6 @@
 import { getShortestPaths } from 'xstate/graph';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { getCompiledMachine, nextStateFrom } from '../../src/machines/engine/machine/next-state.ts';
+import { getCompiledMachine, getGuards, nextState } from '../../src/machines/engine/machine/next-state.ts';
 import {
   type DeletionStep,
   deletionSteps,
@@ -12,8 +12,15 @@ import {
   type StepProgress,
   stepProgressValues,
 } from '../../src/machines/engine/machine/machine-input.ts';
-import type { TakenTransition, KindMachine } from '../../src/machines/engine/machine/machine.ts';
-import { formatGuardClause, type GuardClause } from '../../src/machines/engine/machine/guards.ts';
+import {
+  descendantStates,
+  transitionsOf,
+  type MachineTransition,
+  type KindMachine,
+  type ObservedEvent,
+} from '../../src/machines/engine/machine/machine.ts';
+import { notBeingDeleted } from '../../src/machines/engine/machine/guards.ts';
+import { toMachineValue } from '../../src/machines/engine/machine/state-value.ts';
 
 /**
  * A change to one field of the machine input. `stored` is the exception: it replaces the status with one that names the
@@ -40,7 +47,7 @@ export interface PathSegment {
   readonly change: InputChange;
   readonly timing: FaultTiming;
   readonly expectedState: string;
-  readonly transitions: readonly TakenTransition[];
+  readonly transitions: readonly MachineTransition[];
 }
 
 /** A sequence of input changes through a kind's state machine. */
@@ -60,13 +67,13 @@ export interface FaultCapabilities {
 
 /** A transition that input changes alone cannot trigger, and the reason. */
 export interface UncoveredTransition {
-  readonly transition: TakenTransition;
+  readonly transition: MachineTransition;
   readonly reason: string;
 }
 
 /** The transitions of a kind's state machine and the paths that cover them. */
 export interface PathModel {
-  readonly transitions: readonly TakenTransition[];
+  readonly transitions: readonly MachineTransition[];
   /** Paths that together cover every transition and every change that the fault capabilities allow. */
   readonly paths: readonly ModelPath[];
   /** Paths that end by restoring an old status. They cover transitions that input changes alone cannot trigger. */
@@ -110,36 +117,22 @@ export function transitionName(transition: { readonly from: string; readonly to:
   return `${transition.from} → ${transition.to}`;
 }
 
-export function describeModelTransition(transition: TakenTransition): string {
-  return `${transitionName(transition)}${transition.clauses.length === 0 ? '' : ` [${transition.clauses.map(formatGuardClause).join(' and ')}]`}`;
+export function describeModelTransition(transition: MachineTransition): string {
+  return `${transitionName(transition)}${transition.guard === undefined ? '' : ` [${transition.guard}]`}`;
 }
 
-interface AnnotatedTransition {
-  readonly actions: readonly { readonly type?: string; readonly params?: unknown }[];
+/** Lists the provisioning transitions of a machine. `workflows.ts` tests the transitions of its workflows. */
+export function listTransitions(machine: KindMachine): MachineTransition[] {
+  const transitions = descendantStates(machine.root).flatMap(transitionsOf);
+  // The status history identifies a transition by its source and target, so that pair must be unique.
+  const names = transitions.map(transitionName);
+  const duplicate = names.find((name, index) => names.indexOf(name) !== index);
+  if (duplicate !== undefined) throw new Error(`the machine has two transitions ${duplicate}`);
+  return transitions.filter(({ workflow }) => workflow === undefined);
 }
 
-/** Lists all transitions of a machine. It walks the state nodes, because `toJSON()` omits `always` transitions. */
-export function listTransitions(machine: KindMachine): TakenTransition[] {
-  const found: TakenTransition[] = [];
-  const visit = (node: KindMachine['root']): void => {
-    for (const definition of [...[...node.transitions.values()].flat(), ...(node.always ?? [])]) {
-      if (definition.target === undefined) continue;
-      const params = (definition as unknown as AnnotatedTransition).actions.find(
-        (action) => action.type === 'crossed',
-      )?.params;
-      const [from, to] = [node.path.join('.'), (definition.target[0]?.path ?? []).join('.')];
-      const annotation = params as TakenTransition | undefined;
-      if (annotation?.from !== from || annotation.to !== to)
-        throw new Error(`the transition ${from} → ${to} has no matching history action`);
-      // The status history identifies a transition by its source and target, so that pair must be unique.
-      if (found.some((other) => transitionName(other) === transitionName(annotation)))
-        throw new Error(`two transitions lead from ${from} to ${to}`);
-      found.push(annotation);
-    }
-    for (const child of Object.values(node.states)) visit(child as KindMachine['root']);
-  };
-  visit(machine.root);
-  return found;
+function decideFrom(kind: KindDefinition, state: string, input: MachineInput) {
+  return nextState(kind, { version: kind.plan.version, value: toMachineValue(state) }, input);
 }
 
 /** A stable state of the machine, with its input and the shortest path to it. */
@@ -149,16 +142,9 @@ interface ReachableState {
   readonly path: ModelPath;
 }
 
-interface ObservedEvent {
-  readonly type: 'OBSERVED';
-  readonly facts: MachineInput;
+interface ChangeEvent extends ObservedEvent {
   readonly change: InputChange;
   readonly timing: FaultTiming;
-}
-
-interface Snapshot {
-  readonly value: unknown;
-  readonly context: { readonly facts: MachineInput };
 }
 
 /**
@@ -168,26 +154,31 @@ interface Snapshot {
 function findReachableStates(kind: KindDefinition, capabilities: FaultCapabilities): ReachableState[] {
   const machine = getCompiledMachine(kind);
   const input = initialInput(kind, capabilities);
-  const state = nextStateFrom(machine, 'Pending', input).state;
+  const { state, value } = nextState(kind, undefined, input);
   const start = { state, input };
   const paths = getShortestPaths(machine, {
-    fromState: machine.resolveState({ value: state, context: { facts: input } }),
-    events: (snapshot: Snapshot) => eventsFrom(kind, capabilities, snapshot.context.facts),
-    serializeState: (snapshot: Snapshot) => JSON.stringify([snapshot.value, stateKey(snapshot.context.facts)]),
-    serializeEvent: (event: ObservedEvent) => changeName(event.change, event.timing),
-  } as never) as unknown as { state: Snapshot; steps: { event: Partial<ObservedEvent> }[] }[];
+    fromState: machine.resolveState({ value, context: { input } }),
+    events: ({ context }) => eventsFrom(kind, capabilities, context.input ?? input),
+    serializeState: (snapshot) => JSON.stringify([snapshot.value, stateKey(snapshot.context.input ?? input)]),
+    serializeEvent: (event) => (isChangeEvent(event) ? changeName(event.change, event.timing) : event.type),
+  });
   return paths.map(({ state: reached, steps }) => {
     let current = state;
     const segments = steps.flatMap(({ event }): PathSegment[] => {
-      if (event.facts === undefined || event.change === undefined || event.timing === undefined) return [];
-      const decision = nextStateFrom(machine, current, event.facts);
+      if (!isChangeEvent(event)) return [];
+      const decision = decideFrom(kind, current, event.input);
       current = decision.state;
       return [
         { change: event.change, timing: event.timing, expectedState: current, transitions: decision.transitions },
       ];
     });
-    return { state: current, input: reached.context.facts, path: { start, segments } };
+    return { state: current, input: reached.context.input ?? input, path: { start, segments } };
   });
+}
+
+/** The first event of a path is XState's initialization event, which has no change. */
+function isChangeEvent(event: ObservedEvent): event is ChangeEvent {
+  return 'change' in event;
 }
 
 function edgesFrom(
@@ -195,8 +186,8 @@ function edgesFrom(
   capabilities: FaultCapabilities,
   { state, input, path }: ReachableState,
 ): ModelPath[] {
-  return eventsFrom(kind, capabilities, input).map(({ change, timing, facts: next }) => {
-    const { state: expectedState, transitions } = nextStateFrom(getCompiledMachine(kind), state, next);
+  return eventsFrom(kind, capabilities, input).map(({ change, timing, input: next }) => {
+    const { state: expectedState, transitions } = decideFrom(kind, state, next);
     return { start: path.start, segments: [...path.segments, { change, timing, expectedState, transitions }] };
   });
 }
@@ -226,10 +217,10 @@ function stateKey({ lifecycle, steps, deletion, failure }: MachineInput): unknow
  * incomplete step, and a completed step can be reverted. A revert ends the path, because only the repair follows.
  * Deletion steps work the same way, and are explored only if all regular steps are done.
  */
-function eventsFrom(kind: KindDefinition, capabilities: FaultCapabilities, input: MachineInput): ObservedEvent[] {
-  const toEvent = (change: InputChange, timing: FaultTiming = 'before'): ObservedEvent => ({
+function eventsFrom(kind: KindDefinition, capabilities: FaultCapabilities, input: MachineInput): ChangeEvent[] {
+  const toEvent = (change: InputChange, timing: FaultTiming = 'before'): ChangeEvent => ({
     type: 'OBSERVED',
-    facts: applyChange(input, change, timing),
+    input: applyChange(input, change, timing),
     change,
     timing,
   });
@@ -237,7 +228,7 @@ function eventsFrom(kind: KindDefinition, capabilities: FaultCapabilities, input
     names: readonly string[],
     revertibleCount: number,
     toChange: (step: string, progress: StepProgress) => StepChange,
-  ): ObservedEvent[] => {
+  ): ChangeEvent[] => {
     const currentProgress = (name: string): StepProgress => progressOf(input, name);
     const firstIncomplete = names.findIndex((name) => currentProgress(name) !== 'done');
     if (names.some((name) => isReverted(input, name))) return [];
@@ -378,7 +369,7 @@ function coverageItems({ change, timing, transitions }: PathSegment): string[] {
  * Returns the name of a transition that is accepted in place of the given one, if any. A resource that a dependency
  * blocks usually passes through `Degraded` first.
  */
-export function alternativeTransition(change: InputChange, { from, to }: TakenTransition): string | undefined {
+export function alternativeTransition(change: InputChange, { from, to }: MachineTransition): string | undefined {
   return change.value === 'blocked' && from === 'Ready' ? transitionName({ from: 'Degraded', to }) : undefined;
 }
 
@@ -392,13 +383,12 @@ function changeName(change: InputChange, timing: FaultTiming): string {
  */
 function findRestorePath(
   kind: KindDefinition,
-  transition: TakenTransition,
+  transition: MachineTransition,
   reachable: readonly ReachableState[],
 ): ModelPath | undefined {
-  const machine = getCompiledMachine(kind);
-  const from = initialLeafOf(machine, transition.from);
+  const from = transition.from === 'Deleting' ? 'Deleting.Requested' : transition.from;
   for (const origin of reachable.toSorted((a, b) => a.path.segments.length - b.path.segments.length)) {
-    const { state, transitions } = nextStateFrom(machine, from, origin.input);
+    const { state, transitions } = decideFrom(kind, from, origin.input);
     if (transitions[0] === undefined || transitionName(transitions[0]) !== transitionName(transition)) continue;
     const last: PathSegment = {
       change: { field: 'stored', value: from },
@@ -411,17 +401,10 @@ function findRestorePath(
   return undefined;
 }
 
-function initialLeafOf(machine: KindMachine, path: string): string {
-  let node = machine.root;
-  for (const name of path.split('.')) node = (node.states as Record<string, KindMachine['root']>)[name] ?? node;
-  while (node.type === 'compound') node = (node.initial.target[0] ?? node) as typeof node;
-  return node.path.join('.');
-}
-
 function explainUncovered(
   kind: KindDefinition,
-  transition: TakenTransition,
-  transitions: readonly TakenTransition[],
+  transition: MachineTransition,
+  transitions: readonly MachineTransition[],
   reachable: readonly ReachableState[],
   capabilities: FaultCapabilities,
 ): string {
@@ -430,31 +413,26 @@ function explainUncovered(
       (state === transition.from || state.startsWith(`${transition.from}.`)) &&
       eventsFrom(kind, capabilities, input).length > 0,
   );
-  const explainClauses = (clauses: readonly GuardClause[], timing: FaultTiming): string =>
-    clauses
-      .map((clause) =>
-        'step' in clause ? explainStepClause(capabilities, clause.step, timing) : explainLifecycleClause(clause),
-      )
-      .join('; ');
+  const explainGuard = ({ guard = '' }: MachineTransition, timing: FaultTiming): string => {
+    const step = getGuards(kind).get(guard)?.step;
+    if (step !== undefined) return explainStepGuard(capabilities, step, timing);
+    return guard === notBeingDeleted.name ? 'a deletion cannot be canceled' : `no event satisfies '${guard}'`;
+  };
   if (isStableState || findRestorePath(kind, transition, reachable) === undefined)
-    return explainClauses(transition.clauses, 'after');
+    return explainGuard(transition, 'after');
+  // A forward transition is unconditional, or leads to the state that is named after the step of its guard.
   const forwardTransition = transitions.find(
-    ({ from, clauses }) => from === transition.from && clauses.every(({ name }) => name === 'done'),
+    ({ from, to, guard }) =>
+      from === transition.from && (guard === undefined || getGuards(kind).get(guard)?.step === to.split('.').at(-1)),
   );
   if (forwardTransition === undefined)
     return `the machine never stays in ${transition.from}: the resource is deleted on entry`;
-  if (forwardTransition.clauses.length === 0)
+  if (forwardTransition.guard === undefined)
     return `the machine never stays in ${transition.from}: there is nothing to wait for`;
-  return `the machine never stays in ${transition.from}: ${explainClauses(forwardTransition.clauses, 'before')}`;
+  return `the machine never stays in ${transition.from}: ${explainGuard(forwardTransition, 'before')}`;
 }
 
-function explainLifecycleClause(clause: Exclude<GuardClause, { readonly step: string }>): string {
-  return clause.name === 'not' && clause.is === 'deleting'
-    ? 'a deletion cannot be canceled'
-    : `no event satisfies ${formatGuardClause(clause)}`;
-}
-
-function explainStepClause(capabilities: FaultCapabilities, step: string, timing: FaultTiming): string {
+function explainStepGuard(capabilities: FaultCapabilities, step: string, timing: FaultTiming): string {
   const isDeletion = (deletionSteps as readonly string[]).includes(step);
   if (!isDeletion && timing === 'before') return `${step} cannot be blocked`;
   const reasons = stepProgressValues

@@ -7,7 +7,7 @@ import {
   firstUnhealthyStep,
   type StepProgress,
 } from '../../src/machines/engine/machine/machine-input.ts';
-import type { TakenTransition } from '../../src/machines/engine/machine/machine.ts';
+import type { MachineTransition } from '../../src/machines/engine/machine/machine.ts';
 import type { ObservedState } from '../../src/machines/engine/observe.ts';
 import { isOutageTransition } from '../../src/machines/engine/status/status.ts';
 import { readStoredStatus } from '../../src/machines/engine/status/stored-status.ts';
@@ -139,22 +139,22 @@ class PathReplayer {
     const { cluster, kind } = this.#target;
     this.log.push(describeChange(change));
     const before = cluster.transitions.length;
-    const includesTransition = (names: readonly string[], transition: TakenTransition): boolean =>
+    const includesTransition = (names: readonly string[], transition: MachineTransition): boolean =>
       names.includes(transitionName(transition)) || names.includes(alternativeTransition(change, transition) ?? '');
     const isPersistent = await this.#applyChange(change, timing);
-    const hasTakenTransitions = () => {
+    const hasMachineTransitions = () => {
       const taken = this.transitionsSince(before);
       return transitions.every((transition) => includesTransition(taken, transition));
     };
     const expectation = `settled in ${expectedState} through ${transitions.map(transitionName).join(', ') || 'no transition'}`;
-    if (!isPersistent) await this.#waitFor(expectation, hasTakenTransitions);
+    if (!isPersistent) await this.#waitFor(expectation, hasMachineTransitions);
     else if (expectedState === `Deleting.${deletionSteps.at(-1)}`)
-      await this.#waitFor(expectation, () => hasTakenTransitions() && this.#cr() === undefined);
+      await this.#waitFor(expectation, () => hasMachineTransitions() && this.#cr() === undefined);
     else {
       await this.#waitFor(
         expectation,
         () =>
-          hasTakenTransitions() &&
+          hasMachineTransitions() &&
           this.#isSettledIn(expectedState, (observedState) => hasTakenEffect(observedState, change)),
       );
       const history =
@@ -299,7 +299,7 @@ class PathReplayer {
     const { cluster, kind } = this.#target;
     const cr = this.#cr();
     const persisted = cr === undefined ? undefined : readStoredStatus(cr)?.machine;
-    if (cr === undefined || persisted?.state !== state) return false;
+    if (cr === undefined || readStoredStatus(cr)?.state !== state) return false;
     const observedState = observeLiveCluster(cluster, kind, cr);
     return predicate(observedState) && nextState(kind, persisted, observedState.machineInput).state === state;
   }

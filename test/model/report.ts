@@ -1,5 +1,5 @@
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import type { TakenTransition } from '../../src/machines/engine/machine/machine.ts';
+import type { MachineTransition } from '../../src/machines/engine/machine/machine.ts';
 import type { ModelCluster } from './cluster.ts';
 import { buildFaultCatalog } from './fault-catalog.ts';
 import { transitionName, describeModelTransition, buildPathModel, type ModelPath } from './graph.ts';
@@ -26,10 +26,10 @@ export interface ModelReport {
   readonly coverageErrors: readonly string[];
   readonly failures: readonly string[];
   /**
-   * The transitions, as `from>to`, that an input change triggered (`byFacts`) and that only a restored status triggered
-   * (`restored`).
+   * The transitions, as `from>to`, that an input change triggered (`byClusterChange`) and that only a restored status triggered
+   * (`byStatusRestore`).
    */
-  readonly coverage: { readonly byFacts: readonly string[]; readonly restored: readonly string[] };
+  readonly coverage: { readonly byClusterChange: readonly string[]; readonly byStatusRestore: readonly string[] };
   /** The number of faults that were injected, and the number that are reachable. */
   readonly faults: { readonly used: number; readonly all: number };
   /** The changes that cannot be injected, each with the reason. */
@@ -127,8 +127,10 @@ export async function runModelTest(kind: KindDefinition, options: ModelOptions):
     faults: { used: new Set(replays.flatMap((item) => item.injectedFaults)).size, all: usable.length },
     unsupportedFaults: faultCatalog.unsupportedFaults,
     coverage: {
-      byFacts: toCoverageKeys(model.transitions.filter((transition) => covered.has(transitionName(transition)))),
-      restored: toCoverageKeys(
+      byClusterChange: toCoverageKeys(
+        model.transitions.filter((transition) => covered.has(transitionName(transition))),
+      ),
+      byStatusRestore: toCoverageKeys(
         model.transitions.filter(
           (transition) => !covered.has(transitionName(transition)) && takenAfterRestore.has(transitionName(transition)),
         ),
@@ -141,7 +143,7 @@ function transitionsOn(paths: readonly ModelPath[]): string[] {
   return paths.flatMap(({ segments }) => segments.flatMap(({ transitions }) => transitions.map(transitionName)));
 }
 
-function toCoverageKeys(transitions: readonly TakenTransition[]): string[] {
+function toCoverageKeys(transitions: readonly MachineTransition[]): string[] {
   return transitions.map(({ from, to }) => `${from}>${to}`).sort();
 }
 

@@ -73,7 +73,7 @@ for (const kind of selected) {
   coverage[report.kind] = {
     hash: graph.hash,
     transitionsHash: hashTransitions(graph),
-    arrows: report.transitions,
+    transitions: report.transitions,
     ...report.coverage,
   };
   passed += report.paths - report.failures.length;

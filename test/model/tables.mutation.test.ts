@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { nextStateFrom } from '../../src/machines/engine/machine/next-state.ts';
+import { toMachineValue } from '../../src/machines/engine/machine/state-value.ts';
 import type { KindMachine } from '../../src/machines/engine/machine/machine.ts';
 import { kindsByStepSequence, formatKindNames, stepSequenceKey } from '../support/machines.ts';
 import { generateMachineMutants } from '../support/mutants.ts';
@@ -9,7 +10,11 @@ import { transitionTables } from '../support/transition-tables.ts';
 
 function satisfiesRow(kind: KindDefinition, machine: KindMachine, row: TransitionTableRow): boolean {
   try {
-    const { state, transitions } = nextStateFrom(machine, row.storedState, machineInputForRow(kind, row));
+    const { state, transitions } = nextStateFrom(
+      machine,
+      toMachineValue(row.storedState),
+      machineInputForRow(kind, row),
+    );
     return (
       state === row.expectedState && (row.transitionCount === undefined || transitions.length === row.transitionCount)
     );
@@ -23,7 +28,7 @@ describe.each(kindsByStepSequence.map((group) => ({ name: formatKindNames(group)
   ({ kind }) => {
     const rows = transitionTables[stepSequenceKey(kind)] ?? [];
 
-    it('has a table row that detects each removed transition and each removed or negated guard clause', () => {
+    it('has a table row that detects each removed transition and each removed or negated guard', () => {
       const mutants = generateMachineMutants(kind);
       expect(mutants).not.toHaveLength(0);
       const survivors = mutants.filter(({ machine }) => rows.every((row) => satisfiesRow(kind, machine, row)));

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { getCompiledMachine, nextStateFrom } from '../../src/machines/engine/machine/next-state.ts';
+import { toMachineValue } from '../../src/machines/engine/machine/state-value.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { stepSequenceKey } from '../support/machines.ts';
 import { machineInputForRow } from '../support/transition-row.ts';
@@ -18,7 +19,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('$na
   )('settles in $expectedState from $storedState with $input', (row) => {
     const { state, transitions } = nextStateFrom(
       getCompiledMachine(kind),
-      row.storedState,
+      toMachineValue(row.storedState),
       machineInputForRow(kind, row),
     );
     expect(state).toBe(row.expectedState);

@@ -1,5 +1,7 @@
 import type { FailedJobAttempts } from '../../src/machines/engine/status/stored-status.ts';
 import { apiVersionOf, Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
+import { nextWorkflowState } from '../../src/machines/engine/machine/next-state.ts';
+import { evaluateWorkflowGuards, type Workflow } from '../../src/machines/engine/workflow.ts';
 import { Annotation, pruneProtectionAnnotations } from '../../src/machines/engine/annotations.ts';
 import type { KeyedDigestFn } from '../../src/machines/engine/digest.ts';
 import { emptyCheckpoint, type Checkpoint } from '../../src/machines/engine/checkpoint.ts';
@@ -49,7 +51,7 @@ export function createRenderContext<Spec = object>(
   const checkpoint = { ...emptyCheckpoint, ...overrides.checkpoint };
   const listOfType = <T extends KubeObject>(type: ResourceType<T>) =>
     objects.filter(({ kind }) => kind === type.kind) as Cached<T>[];
-  return {
+  const scope: RenderContext<Spec> = {
     kind,
     name,
     namespace: 'ns',
@@ -93,7 +95,12 @@ export function createRenderContext<Spec = object>(
     namespaceTerminating: overrides.namespaceTerminating ?? false,
     digest: overrides.digest ?? digest,
     sign: overrides.sign ?? overrides.digest ?? digest,
+    workflowState: <State extends string>(declared: { states: Record<State, unknown> }): State => {
+      const workflow = declared as Workflow<Spec, State>;
+      return nextWorkflowState(workflow, evaluateWorkflowGuards(workflow, scope)) as State;
+    },
   };
+  return scope;
 }
 
 /** Marks a Secret without annotations as owned by `owner`. Returns other objects unchanged. */

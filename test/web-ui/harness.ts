@@ -5,6 +5,8 @@ import { chromium, type Browser, type BrowserContext, type Page } from 'playwrig
 import { Registry } from '@prometheus-io/client';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { buildCrd } from '../../src/codegen/crd.ts';
+import { toStoredValue } from '../../src/machines/engine/machine/state-value.ts';
+import { readStoredStatus } from '../../src/machines/engine/status/stored-status.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { API_GROUP, API_VERSION } from '../../src/machines/engine/custom-resource.ts';
 import { defaultOperatorConfig } from '../../src/machines/engine/operator-config.ts';
@@ -269,7 +271,13 @@ export function fakeViewWithMemcacheds(count: number): OperatorView {
             lastTransitionTime: '2026-01-01T00:00:00Z',
           },
         ],
-        machine: { version: 1, state, since: '2026-01-01T00:00:00.000Z', checkpoint: {}, history: [] },
+        machine: {
+          version: 1,
+          value: toStoredValue(state),
+          since: '2026-01-01T00:00:00.000Z',
+          checkpoint: {},
+          history: [],
+        },
       },
     };
   });
@@ -292,7 +300,7 @@ function typeOf(name: string) {
 }
 
 export function getMachineState(cr: KubeObject | undefined): string | undefined {
-  return (cr?.['status'] as { machine?: { state?: string } } | undefined)?.machine?.state;
+  return cr && readStoredStatus(cr)?.state;
 }
 
 /** Polls until `predicate` returns true. Throws after `waitLimitMs`. */

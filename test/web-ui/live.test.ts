@@ -69,18 +69,18 @@ it('follows a deployment live through each state without a reload, and keeps foc
   await harness.close();
 });
 
-it('shows the failing guard clause with its input, value and object, and updates when the clause becomes true', async () => {
+it('shows the failing guard with its input, value and object, and updates when the guard becomes true', async () => {
   const harness = await WebUiHarness.open();
   const { page, context } = await openMonitoredPage(browser);
   await harness.apply('Keystone');
   await waitUntil('Keystone waits for its database', () => getMachineState(harness.cr('Keystone')) === 'SecretsReady');
   await page.goto(harness.url + keystone);
-  const failedClause = page.locator('.card .terms .no').first();
+  const failedClause = page.locator('.card .guards .no').first();
   await waitUntil('the page names the missing MariaDB', async () =>
     ((await failedClause.textContent()) ?? '').includes('MariaDB/mariadb'),
   );
   expect(await failedClause.locator('code').allTextContents()).toEqual([
-    'done(DBCreated)',
+    'db-create Job succeeded',
     'DBCreated.progress',
     'blocked',
     'done',
@@ -88,7 +88,7 @@ it('shows the failing guard clause with its input, value and object, and updates
   const link = page.locator('.card a', { hasText: 'MariaDB/mariadb' });
   expect(await link.getAttribute('href')).toBe('/resources/MariaDB/openstack/mariadb');
   expect(await page.locator('#message').innerText()).toBe(await harness.message(keystone));
-  expect(await page.locator('[data-edge="SecretsReady>DBCreated"]').getAttribute('class')).toContain('held');
+  expect(await page.locator('[data-edge="SecretsReady>DBCreated"]').getAttribute('class')).toContain('blocked');
   await harness.apply('MariaDB');
   await harness.apply('Memcached');
   await page.locator('.diagram .here[data-state="Ready"]').waitFor();

@@ -137,7 +137,7 @@ it('replays each historical state and ends at the current state', async () => {
   const { machine } = harness.cr('Memcached', 'old')!['status'] as { machine: { history: object[] } };
   const history = [
     ...machine.history,
-    { at: '2026-01-01T00:00:00.000Z', from: 'Pending', to: 'Elsewhere', why: 'it was so' },
+    { at: '2026-01-01T00:00:00.000Z', from: 'Pending', to: 'Elsewhere', reason: 'an earlier operator version' },
   ];
   const type = harness.operator.view.kinds.find(({ declaration }) => declaration.kind === 'Memcached')!.type;
   await admin.mergePatch(

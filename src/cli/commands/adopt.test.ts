@@ -62,7 +62,13 @@ async function reportNameConflict(message: string): Promise<void> {
   };
   const [kind = '', name = ''] = message.split(' ')[0]?.split('/') ?? [];
   const cause = { kind, name, reason: 'NameConflict', since: '2026-01-01T00:00:00Z', needs: 'UserAction' };
-  const machine = { version: 1, state: 'Pending', since: '2026-01-01T00:00:00Z', checkpoint: {}, history: [] };
+  const machine = {
+    version: 1,
+    value: { Provisioning: 'Pending' },
+    since: '2026-01-01T00:00:00Z',
+    checkpoint: {},
+    history: [],
+  };
   await cloud.admin.mergePatch(
     cloud.typeOf('MariaDB'),
     { namespace, name: 'mariadb' },

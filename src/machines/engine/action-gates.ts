@@ -26,7 +26,7 @@ const actionGates: Readonly<Record<string, ActionGate>> = {
   // A Pod that started with an old password would count as having the new one.
   pendingSecret: {
     isTriggeredBy: ({ managed, observation: { action } }) =>
-      managed.type.kind === 'Secret' && action !== undefined && action.verb !== 'reclaim',
+      managed.type.kind === 'Secret' && action !== undefined && action.verb !== 'relabel',
     withholds: startsPods,
   },
   // Workloads stay unchanged while their desired configuration is unknown.

@@ -18,7 +18,7 @@ const resource = (completed: Record<string, string>, signature?: string): KubeOb
   status: {
     machine: {
       version: 1,
-      state: 'Ready',
+      value: { Provisioning: 'Ready' },
       checkpoint: { completed },
       ...(signature === undefined ? {} : { signature }),
     },

@@ -6,6 +6,7 @@ import { tlsPort, type IngressRules, type ResolvedIngressRules } from './ingress
 import type { CheckpointPatch } from './checkpoint.ts';
 import { API_GROUP, API_VERSION } from './custom-resource.ts';
 import type { PodDefaults, RenderContext } from './render-context.ts';
+import type { Workflow } from './workflow.ts';
 
 /** The user-facing API of a kind: its names, fields and printer columns. The CRD is generated from it. */
 export interface CrdDefinition<S extends z.ZodObject, Status extends z.ZodObject = z.ZodObject> {
@@ -64,6 +65,8 @@ export interface ReconcilePlan<Spec, DependencyName extends string = string> {
   readonly dependencies?: Readonly<Record<DependencyName, Dependency<Spec>>> &
     Readonly<Record<string, Dependency<Spec>>>;
   readonly steps: Readonly<Record<string, ReconcileStep<Spec, DependencyName>>>;
+  /** The day-2 processes of the kind. Each is a region of the state machine, in parallel with the steps. */
+  readonly workflows?: readonly Workflow<Spec>[];
   /** The Jobs that run before the data is removed when `deletionPolicy` is `Delete`. */
   readonly cleanUp?: readonly ManagedResource<Spec>[];
   /**
@@ -121,6 +124,8 @@ export interface ConditionInput {
 export interface ReconcileStep<Spec, DependencyName extends string = string> {
   /** Completes the sentence "In this state …". It is shown in the state diagram. */
   readonly description: string;
+  /** The name of the guard that completes the step, such as `db-sync Job succeeded`. Defaults to `<step> complete`. */
+  readonly completeWhen?: string;
   /** While one of these dependencies is not Ready, the step creates nothing. Existing objects are still reconciled. */
   readonly dependsOn?: readonly DependencyName[];
   /**
@@ -193,6 +198,11 @@ export function defineKind<
         `Invalid kind definition in the operator's source code: in ${declaration.kind}, steps.${name}.order.after must name a step that is declared before ${name}`,
       );
   }
+  const reservedNames = ['Provisioning', 'Pending', 'Ready', 'Degraded', 'Paused', 'Deleting'];
+  const allNames = [...reservedNames, ...names, ...(plan.workflows ?? []).map(({ name }) => name)];
+  const duplicateName = allNames.find((name, index) => allNames.indexOf(name) !== index);
+  if (duplicateName !== undefined)
+    throw new Error(`${declaration.kind}: the name '${duplicateName}' is already used by another state or workflow`);
   const kind: KindDefinition<z.output<S>> = {
     declaration,
     plan: plan as ReconcilePlan<z.output<S>>,

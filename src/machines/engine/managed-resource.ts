@@ -80,7 +80,18 @@ export interface ExternalRef {
 export type ManagedResourceVerb = 'generate' | 'require' | 'apply' | 'run' | 'claim';
 
 /** Every effect that a state can invoke. */
-export type EffectVerb = ManagedResourceVerb | 'hold' | 'remember' | 'remove' | 'release';
+export const effectVerbs = [
+  'generate',
+  'require',
+  'apply',
+  'run',
+  'claim',
+  'remove',
+  'addFinalizer',
+  'removeFinalizer',
+  'saveCheckpoint',
+] as const;
+export type EffectVerb = (typeof effectVerbs)[number];
 
 /**
  * The health of a managed resource.
@@ -218,7 +229,7 @@ export type Action =
       readonly isRecreation: boolean;
     }
   /** Reads an owned object that is missing from the cache, and restores its labels if it exists. */
-  | { readonly verb: 'reclaim'; readonly type: ResourceType; readonly object: KubeObject }
+  | { readonly verb: 'relabel'; readonly type: ResourceType; readonly object: KubeObject }
   /** Replaces the generated data of a Secret. */
   | {
       readonly verb: 'rotate';

@@ -25,12 +25,14 @@ import {
 } from './checkpoint.ts';
 import { JobLocks } from './locks.ts';
 import {
-  createStepStatus,
+  deletionNotStarted,
   aggregateStep,
   type MachineInput,
   type LifecyclePhase,
   type StepStatus,
 } from './machine/machine-input.ts';
+import { nextWorkflowState } from './machine/next-state.ts';
+import { evaluateWorkflowGuards } from './workflow.ts';
 import { selectorLabels } from './ownership.ts';
 import { completeOwnershipTransfer, trackMissingDependencies } from './recreation.ts';
 import type { CustomResource } from './custom-resource.ts';
@@ -57,6 +59,8 @@ export interface ObservedState {
   readonly conditions?: readonly ConditionInput[];
   /** Set if a workload runs an image that is tolerated only because it was deployed earlier. */
   readonly toleratedImageMessage?: string | undefined;
+  /** True if `checkpoint` has new entries that change the state of a workflow. Observe again with that checkpoint. */
+  readonly hasWorkflowProgress?: boolean;
 }
 
 /**
@@ -98,9 +102,11 @@ export function observeCustomResource(
     ...observations.flatMap(({ condition }) => condition ?? []),
     ...(pending ? [pending] : []),
   ];
+  const { workflows, hasWorkflowProgress } = observeWorkflows(kind, scope, snapshot, nextCheckpoint);
   const requeueTimes = [...all, ...conditions].flatMap(({ requeueAt }) => requeueAt ?? []);
   return {
-    machineInput: { lifecycle, steps, deletion: deletion.steps },
+    machineInput: { lifecycle, steps, deletion: deletion.steps, workflows },
+    hasWorkflowProgress,
     actions,
     checkpoint: nextCheckpoint,
     attempts: updateAttempts(observedResources, snapshot.attempts),
@@ -118,6 +124,24 @@ export function observeCustomResource(
     availability: computeAvailability(kind, scope, observations),
     conditions,
     toleratedImageMessage: describeToleratedImage(kind, scope),
+  };
+}
+
+/** Evaluates the guards of all workflows, and checks whether the next checkpoint would change their states. */
+function observeWorkflows(
+  kind: KindDefinition,
+  scope: RenderContext<unknown>,
+  snapshot: RenderInputs,
+  nextCheckpoint: Checkpoint,
+) {
+  const { workflows } = kind.plan;
+  if (workflows === undefined) return { hasWorkflowProgress: false };
+  const next = createRenderContext(kind, scope.cr, snapshot, nextCheckpoint);
+  return {
+    workflows: Object.fromEntries(
+      workflows.map((workflow) => [workflow.name, evaluateWorkflowGuards(workflow, scope)]),
+    ),
+    hasWorkflowProgress: workflows.some((workflow) => next.workflowState(workflow) !== scope.workflowState(workflow)),
   };
 }
 
@@ -185,12 +209,7 @@ function scaleStatus(kind: KindDefinition, scope: RenderContext<unknown>): { rep
 }
 
 const noDeletion: DeletionPlan = {
-  steps: {
-    Unreferenced: createStepStatus('todo'),
-    Stopped: createStepStatus('todo'),
-    CleanedUp: createStepStatus('todo'),
-    Removed: createStepStatus('todo'),
-  },
+  steps: deletionNotStarted,
   actions: {},
   observations: [],
   events: [],
@@ -208,6 +227,7 @@ export function createRenderContext(
   snapshot: RenderInputs,
   checkpoint: Checkpoint,
 ): RenderContext<unknown> {
+  const workflowStates = new Map<string, string>();
   const scope: RenderContext<unknown> = {
     kind: kind.declaration.kind,
     cr,
@@ -230,6 +250,13 @@ export function createRenderContext(
     ingressRules: resolveIngressRules(kind, snapshot.kinds),
     podDefaults: () => kind.plan.podDefaults?.(scope) ?? {},
     getCustomResource: snapshot.getCustomResource,
+    workflowState: <State extends string>({ name }: { name: string; states: Record<State, unknown> }): State => {
+      const workflow = kind.plan.workflows?.find((declared) => declared.name === name);
+      if (workflow === undefined) throw new Error(`${kind.declaration.kind} does not declare the workflow '${name}'`);
+      const state = workflowStates.get(name) ?? nextWorkflowState(workflow, evaluateWorkflowGuards(workflow, scope));
+      workflowStates.set(name, state);
+      return state as State;
+    },
     hasDependency: (dependencyName) => kind.plan.dependencies?.[dependencyName]?.ref(cr.spec) !== undefined,
     dependency: (dependencyName) => {
       const dependency = kind.plan.dependencies?.[dependencyName];

@@ -159,6 +159,11 @@ export interface RenderContext<Spec> {
   readonly dependency: (name: string) => ResolvedDependency;
   /** Returns any custom resource in the namespace, even one that is not a dependency. */
   readonly getCustomResource: (kind: string, name: string) => StoredResource | undefined;
+  /** Returns the current state of a workflow. Throws if the kind does not list it in `workflows`. */
+  readonly workflowState: <State extends string>(workflow: {
+    readonly name: string;
+    readonly states: Readonly<Record<State, unknown>>;
+  }) => State;
   readonly namespaceTerminating: boolean;
   /** The digest function for content. Its results differ between namespaces. */
   readonly digest: KeyedDigestFn;

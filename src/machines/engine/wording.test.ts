@@ -21,7 +21,7 @@ import { defineKind, type KindDefinition } from './kind.ts';
 import { emptyCheckpoint } from './checkpoint.ts';
 import { JobLocks } from './locks.ts';
 import { createStepStatus, type MachineInput } from './machine/machine-input.ts';
-import { evaluateGuardClause } from './machine/guards.ts';
+import { notBeingDeleted } from './machine/guards.ts';
 import type { ObservedState } from './observe.ts';
 import { findOwnershipConflict, buildManagedObject } from './ownership.ts';
 import { buildTransitionRecords, buildStatus } from './status/status.ts';
@@ -114,17 +114,19 @@ describe('progress', () => {
     kindStatus: {},
     availability: { available: true, reason: 'Serving', message: '' },
   });
-  const decision = { state: 'Pending', transitions: [], effects: [], candidates: [] };
+  const decision = { value: { Provisioning: 'Pending' }, state: 'Pending', transitions: [], effects: [] };
   const condition = (lifecycle: MachineInput['lifecycle'], conditionType: string) => {
     const { conditions } = buildStatus(keystone, createRenderContext().cr, observedState(lifecycle), decision, now, []);
     return conditions.find(({ type }) => type === conditionType)?.message;
   };
-  const transition = (...clauses: Parameters<typeof evaluateGuardClause>[0][]) =>
+  const transition = (guard: { guard?: string } = {}) =>
     buildTransitionRecords(
-      { ...decision, transitions: [{ from: 'A', to: 'B', clauses }] },
+      keystone,
+      { transitions: [{ from: 'A', to: 'B', ...guard }] },
       observedState('live'),
+      { type: 'Timer' },
       now,
-    )[0]?.why;
+    )[0]?.reason;
   const program = () => ({ name: 'job', image: 'job:1', user: 1, command: ['run'], mounts: [] });
   const jobs = ['create', 'sync'].map((id) =>
     jobResource<unknown>({ id, mutex: 'database', inputs: () => ({}), container: program }),
@@ -134,8 +136,8 @@ describe('progress', () => {
     'step that waits for an earlier step': () => condition('live', 'Deployed'),
     'Ready condition while paused': () => condition('paused', 'Ready'),
     'Paused condition': () => condition('paused', 'Paused'),
-    'lifecycle guard': () => evaluateGuardClause({ name: 'not', is: 'deleting' }, machineInput('paused')).because,
-    'lifecycle transition': () => transition({ name: 'lifecycle', is: 'live' }),
+    'lifecycle guard': () => notBeingDeleted.evaluate(machineInput('paused')).message,
+    'lifecycle transition': () => transition({ guard: 'resumed' }),
     'unguarded transition': () => transition(),
     'Job that waits for a lock': () => {
       const locks = new JobLocks(jobs, createRenderContext());

@@ -53,6 +53,7 @@ export const memcached = defineKind(
     steps: {
       Deployed: {
         description: 'Memcached is running and accepts connections.',
+        completeWhen: 'Pods ready',
         resources: [
           ingressNetworkPolicy<Spec>(),
           serviceResource<Spec>({ id: 'service', suffix: '', workloadId: 'server', ports: { memcached: 11211 } }),

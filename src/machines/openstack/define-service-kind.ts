@@ -239,6 +239,7 @@ function buildStandardSteps(
       description:
         options.stepDescriptions?.SecretsReady ??
         'The Secrets that contain the passwords and configuration files of the service exist.',
+      completeWhen: 'Secrets exist',
       resources: [
         ingressNetworkPolicy(),
         ...databasePasswordSecrets<BaseServiceSpec>(),
@@ -261,21 +262,25 @@ function buildStandardSteps(
     },
     DBCreated: {
       description: `The ${migration.baseNames === undefined ? 'database' : 'databases'} and the database user exist in MariaDB, and the user's password matches the password in the Secret.`,
+      completeWhen: 'db-create Job succeeded',
       dependsOn: ['database'],
       resources: [databaseCreateJob({ baseNames: migration.baseNames ?? [] })],
     },
     DBSynced: {
       description: 'The database schema is migrated to the version that the image requires.',
+      completeWhen: 'db-sync Job succeeded',
       dependsOn: ['database'],
       resources: withMigrationBudget(dbSyncJob(migration)),
     },
     Deployed: {
       description: options.stepDescriptions?.Deployed ?? `The ${kind} API is running and ready.`,
+      completeWhen: 'Pods ready',
       dependsOn: [...Object.keys(standardDependencies), ...criticalDependencies.map(([id]) => id)],
       resources: options.workloads(context),
     },
     Bootstrapped: {
       description: 'The user account and the catalog endpoints of this service exist in Keystone.',
+      completeWhen: 'endpoints registered',
       dependsOn: ['identity'],
       order: 'parallel',
       resources: [catalogRegistrationJob(entry)],

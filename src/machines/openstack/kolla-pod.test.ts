@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { createRenderContext } from '../../../test/support/render-context.ts';
 import type { SecretTemplate } from '../engine/secret-template.ts';
-import { kollaConfigFiles, kollaPodSpec, type KollaPodOptions, type KollaContainer } from './kolla-pod.ts';
+import { renderKollaConfigJsonFiles, kollaPodSpec, type KollaPodOptions, type KollaContainer } from './kolla-pod.ts';
 
 const compute: KollaContainer = {
   name: 'compute',
@@ -23,7 +23,7 @@ const nodeSelector = { 'openstack.k8s.io/compute': 'ns.a' };
 const pod = (overrides: Partial<KollaPodOptions> = {}) =>
   kollaPodSpec(createRenderContext(), { containers: [compute, server], nodeSelector, ...overrides });
 const configOf = (container: KollaContainer) =>
-  JSON.parse((kollaConfigFiles([container])[`${container.name}.json`] as SecretTemplate).join('')) as Record<
+  JSON.parse((renderKollaConfigJsonFiles([container])[`${container.name}.json`] as SecretTemplate).join('')) as Record<
     string,
     unknown
   >;
@@ -43,7 +43,7 @@ describe('config.json', () => {
   it.each(['a b', '"a"', '$HOME', 'a;b', 'a|b', '*', 'a?', '[a]', '~', ''])(
     'rejects the command argument %j, because Kolla ignores quotes and expands patterns',
     (argument) => {
-      expect(() => kollaConfigFiles([{ ...server, command: ['server', argument] }])).toThrow('kolla_start');
+      expect(() => renderKollaConfigJsonFiles([{ ...server, command: ['server', argument] }])).toThrow('kolla_start');
     },
   );
 });

@@ -97,7 +97,7 @@ export function kollaPodSpec<Spec>(scope: RenderContext<Spec>, pod: KollaPodOpti
 }
 
 /** Returns the Kolla `config.json` of each container, as files for the `-config` Secret. */
-export function kollaConfigFiles(containers: readonly KollaContainer[]): FileTemplates {
+export function renderKollaConfigJsonFiles(containers: readonly KollaContainer[]): FileTemplates {
   return Object.fromEntries(
     containers.map((container) => [
       `${container.name}.json`,

@@ -58,6 +58,7 @@ export function nodeAgentsStep<Spec, DependencyName extends string = never>(
   return {
     description:
       'The networking DaemonSets run on the nodes that have the label openstack.k8s.io/network=NAMESPACE.OVNNETWORK_NAME. The operator deploys them only if it runs with --allow-privileged and the Pod Security level of the namespace is privileged.',
+    completeWhen: 'node agents ready',
     order: 'sticky',
     ...(dependencies.length === 0 ? {} : { dependsOn: dependencies }),
     resources: agents,

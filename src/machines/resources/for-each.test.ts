@@ -107,13 +107,13 @@ describe('a step with one resource for each name in the spec', () => {
   });
 
   it('invokes one actor for each declaration, regardless of the number of names', () => {
-    const { Ready } = buildKindMachine(storage).states as Record<string, { invoke: { id: string }[] }>;
-    expect(Ready?.invoke.map(({ id }) => id)).toEqual([
-      'hold',
+    const ready = buildKindMachine(storage).machine.getStateNodeById(`${storage.type.kind}.Provisioning.Ready`);
+    expect(ready.invoke.map(({ id }) => id)).toEqual([
+      'addFinalizer',
       'claim:disk',
       'run:format',
       'apply:backend',
-      'remember',
+      'saveCheckpoint',
     ]);
   });
 

@@ -156,7 +156,7 @@ describe('a Secret that cannot be replaced', () => {
         completed: false,
         stalled: true,
         reason: 'SecretLost',
-        action: { verb: 'reclaim' },
+        action: { verb: 'relabel' },
       });
       expect(observation.message).toEqual(mentioning('Secret/a-pw', 'Job/a-db-sync was made with it', 'password'));
     }

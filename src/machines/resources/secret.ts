@@ -175,7 +175,7 @@ function observeMissingSecret<Spec>(
         `Secret/${name} is missing and cannot be regenerated, because ${cause}. ` +
         `Restore the Secret from a backup. It must contain these data keys: ${Object.keys(keys).join(', ')}`,
       involvedObject,
-      action: { verb: 'reclaim', type: Builtin.Secret, object },
+      action: { verb: 'relabel', type: Builtin.Secret, object },
       // Poll, because a restored Secret may lack the labels that the watch selects.
       requeueAt: scope.now + 10_000,
     };

@@ -80,7 +80,7 @@ describe('a PVC', () => {
     ).toMatchObject({
       health: 'lost',
       reason: 'VolumeLost',
-      action: { verb: 'reclaim' },
+      action: { verb: 'relabel' },
     });
   });
 

@@ -259,7 +259,7 @@ function observeMissingClaim(
   if (!willSetRecreateClaim)
     return { ...lost, message: `${claimLabel} was deleted and will be recreated with an empty volume`, action };
   const message = `${claimLabel} was deleted, and its data is no longer available`;
-  return { ...lost, message, action: { verb: 'reclaim', type, object } };
+  return { ...lost, message, action: { verb: 'relabel', type, object } };
 }
 
 /** Reports a PVC that has lost its volume, is not bound or is being deleted. Returns undefined for a usable PVC. */

@@ -173,7 +173,7 @@ export class Caches {
   setWatches(
     key: string,
     refs: readonly ExternalRef[],
-    onChange: (key: string) => void,
+    onChange: (key: string, change?: StoreChange) => void,
     signal: AbortSignal,
   ): Promise<boolean> {
     return this.#external.setWatches(key, [...refs, ...this.#remainingConflicts(key)], onChange, signal);

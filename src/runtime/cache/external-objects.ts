@@ -3,7 +3,7 @@ import { qualifiedResourceName, type KubeObject, type ObjectRef, type ResourceTy
 import { sleep, type Clock, type Random } from '../../kube/clock.ts';
 import type { ExternalRef } from '../../machines/engine/managed-resource.ts';
 import { Reflector } from './reflector.ts';
-import { Store } from './store.ts';
+import { Store, type StoreChange } from './store.ts';
 
 /**
  * The maximum number of watches, per requesting namespace and in total. Each watch needs its own connection. Objects
@@ -68,7 +68,7 @@ export class ExternalObjectCache {
   async setWatches(
     key: string,
     refs: readonly ExternalRef[],
-    onChange: (key: string) => void,
+    onChange: (key: string, change?: StoreChange) => void,
     signal: AbortSignal,
   ): Promise<boolean> {
     const names = new Set(refs.map(({ type, ref }) => trackingKey(type, ref)));
@@ -87,7 +87,8 @@ export class ExternalObjectCache {
     const synced = started.map(({ reflector }) => reflector.synced);
     await Promise.race([Promise.all(synced), sleep(this.#options.clock, 2000, signal)]);
     for (const { reflector, subscribers } of started)
-      if (!reflector.isSynced) void reflector.synced.then(() => subscribers.forEach(onChange));
+      if (!reflector.isSynced)
+        void reflector.synced.then(() => subscribers.forEach((subscriber) => onChange(subscriber)));
     return true;
   }
 
@@ -121,7 +122,7 @@ export class ExternalObjectCache {
     type: ResourceType,
     ref: ObjectRef,
     requesterNamespace: string,
-    onChange: (key: string) => void,
+    onChange: (key: string, change?: StoreChange) => void,
   ): TrackedObject {
     const { client, clock, random, transform, onError, onVersionRegression } = this.#options;
     const { namespace } = ref;
@@ -144,7 +145,7 @@ export class ExternalObjectCache {
     });
     const controller = new AbortController();
     const subscribers = new Set<string>();
-    store.onChange(() => subscribers.forEach(onChange));
+    store.onChange((change) => subscribers.forEach((subscriber) => onChange(subscriber, change)));
     const stopped = reflector.start(controller.signal);
     const tracked: TrackedObject = {
       store,

@@ -1,35 +1,31 @@
-import { executeEffect } from '../../effects/execute.ts';
-import { addFinalizer, canSkipAddingFinalizer, removeFinalizer } from '../../effects/finalizer.ts';
-import { writeCheckpointToSecret } from '../../effects/checkpoint.ts';
-import type { EffectResult, EffectContext } from '../../effects/context.ts';
+import type { EffectInvocation } from '../../effects/actors.ts';
+import { canSkipAddingFinalizer } from '../../effects/finalizer.ts';
 import { Builtin, refOf, type KubeObject } from '../../kube/object.ts';
 import { FINALIZER } from '../../machines/engine/annotations.ts';
-import type { Action, EventSpec } from '../../machines/engine/managed-resource.ts';
+import type { Action, EffectVerb, EventSpec } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { needsPersisting, serializeCheckpoint, type CheckpointPatch } from '../../machines/engine/checkpoint.ts';
-import type { MachineEffect } from '../../machines/engine/machine/machine.ts';
 import type { ObservedState } from '../../machines/engine/observe.ts';
 import { getControllerRef } from '../../machines/engine/ownership.ts';
 import type { ReconcileContext } from './context.ts';
 import type { ReconcileEvaluation } from './evaluate.ts';
 import { readCheckpointSource } from './snapshot.ts';
 
-/** An action that the current reconcile pass executes. */
+/** One run of an actor in the current reconcile pass. */
 export interface PlannedAction {
-  readonly effect: MachineEffect;
-  readonly execute: (effectContext: EffectContext) => Promise<EffectResult | void>;
-  readonly event?: EventSpec;
+  readonly invocation: EffectInvocation;
+  readonly event?: EventSpec | undefined;
   /** True if the action is unsafe with a stale spec. The custom resource is re-read from the API server first. */
-  readonly needsLiveRead: boolean;
+  readonly needsLiveRead?: boolean;
   /**
    * If set, the action runs at most once per reconcile. This applies to deletions, which the cache may not show yet,
    * and to lookups for relabeling.
    */
-  readonly dedupeKey?: string;
+  readonly dedupeKey?: string | undefined;
 }
 
 /**
- * Returns the pending actions for the effects of the current state. A missing finalizer is added first and alone,
+ * Returns the pending work of the actors that the current state invokes. A missing finalizer is added first and alone,
  * because nothing may be created before it is set.
  */
 export function planActions(
@@ -37,55 +33,28 @@ export function planActions(
   kind: KindDefinition,
   { cr, observed, decision, writeAhead }: ReconcileEvaluation,
 ): PlannedAction[] {
-  const actions: PlannedAction[] = [];
-  // Write-ahead entries must be saved even in a state that has no effect for saving the checkpoint.
-  const savesCheckpoint = decision.effects.some(({ verb }) => verb === 'remember');
-  if (writeAhead.length > 0 && !savesCheckpoint)
-    actions.push(...planCheckpointSave(context, kind, cr, observed, writeAhead));
-  for (const effect of decision.effects) {
-    switch (effect.verb) {
-      case 'hold':
-        if (canSkipAddingFinalizer(cr, context.operatorNamespace)) break;
-        return [
-          {
-            effect,
-            needsLiveRead: false,
-            execute: (effectContext) => addFinalizer(kind.type, cr, context.operatorNamespace, effectContext),
-          },
-        ];
-      case 'release':
-        // If only other finalizers remain, the reconcile continues and updates the status.
-        if (cr.metadata.finalizers?.includes(FINALIZER) !== true) break;
-        actions.push({
-          effect,
-          needsLiveRead: false,
-          execute: (effectContext) => removeFinalizer(kind.type, cr, effectContext),
-        });
-        break;
-      case 'remember':
-        actions.push(...planCheckpointSave(context, kind, cr, observed, writeAhead));
-        break;
-      case 'generate':
-      case 'require':
-      case 'apply':
-      case 'run':
-      case 'claim':
-      case 'remove':
-        for (const action of observed.actions.get(effect.child ?? '') ?? []) {
-          if ('writeAhead' in action && writeAhead.includes(action.writeAhead)) continue;
-          const event = eventFor(action);
-          const dedupeKey = dedupeKeyFor(action);
-          actions.push({
-            effect,
+  const { operatorNamespace } = context;
+  const invokes = (verb: EffectVerb): boolean => decision.effects.some((effect) => effect.verb === verb);
+  if (invokes('addFinalizer') && !canSkipAddingFinalizer(cr, operatorNamespace))
+    return [{ invocation: { verb: 'addFinalizer', work: { type: kind.type, cr, operatorNamespace } } }];
+  const actions = decision.effects.flatMap((effect): PlannedAction[] =>
+    effect.resource === undefined
+      ? []
+      : (observed.actions.get(effect.resource) ?? [])
+          .filter((action) => !('writeAhead' in action && writeAhead.includes(action.writeAhead)))
+          .map((action) => ({
+            invocation: { verb: effect.verb, work: action },
             needsLiveRead: needsLiveRead(action) || addsControllerReference(context, action),
-            execute: (effectContext) => executeEffect(action, effectContext),
-            ...(event === undefined ? {} : { event }),
-            ...(dedupeKey === undefined ? {} : { dedupeKey }),
-          });
-        }
-        break;
-    }
-  }
+            event: eventFor(action),
+            dedupeKey: dedupeKeyFor(action),
+          })),
+  );
+  // Write-ahead entries must be saved even in a state that does not otherwise save the checkpoint.
+  if (invokes('saveCheckpoint') || writeAhead.length > 0)
+    actions.push(...planCheckpointSave(context, kind, cr, observed, writeAhead));
+  // If only other finalizers remain, the reconcile continues and updates the status.
+  if (invokes('removeFinalizer') && cr.metadata.finalizers?.includes(FINALIZER) === true)
+    actions.push({ invocation: { verb: 'removeFinalizer', work: { type: kind.type, cr } } });
   return actions;
 }
 
@@ -102,13 +71,7 @@ function planCheckpointSave(
   // Concurrent writes to the same Secret would conflict, so the checkpoint is saved in the next pass.
   if (writeAhead.length === 0 && (actions.get(kind.plan.checkpointSecret ?? '') ?? []).length > 0) return [];
   const text = serializeCheckpoint(checkpoint, sign);
-  return [
-    {
-      effect: { verb: 'remember' },
-      needsLiveRead: false,
-      execute: (effectContext) => writeCheckpointToSecret(checkpointSecret, text, effectContext),
-    },
-  ];
+  return [{ invocation: { verb: 'saveCheckpoint', work: { secret: checkpointSecret, text } } }];
 }
 
 /**
@@ -118,7 +81,7 @@ function planCheckpointSave(
 function needsLiveRead(action: Action): boolean {
   if (action.verb === 'create') return action.type === Builtin.Job;
   if (action.verb === 'apply') return isUpdate(action);
-  return action.verb !== 'generate' && action.verb !== 'reclaim';
+  return action.verb !== 'generate' && action.verb !== 'relabel';
 }
 
 /**
@@ -142,7 +105,7 @@ function isUpdate({ cause }: Extract<Action, { verb: 'apply' }>): boolean {
 
 function dedupeKeyFor(action: Action): string | undefined {
   if (action.verb === 'delete') return action.uid;
-  return action.verb === 'reclaim' ? `${action.type.kind}/${action.object.metadata.name}` : undefined;
+  return action.verb === 'relabel' ? `${action.type.kind}/${action.object.metadata.name}` : undefined;
 }
 
 function eventFor(action: Action): PlannedAction['event'] {
@@ -154,7 +117,7 @@ function eventFor(action: Action): PlannedAction['event'] {
     const message = `Secret/${action.object.metadata.name} was deleted, so the operator recreated it with newly generated values`;
     return { type: 'Warning', reason: 'SecretRegenerated', message };
   }
-  if (action.verb === 'create' || action.verb === 'generate' || action.verb === 'reclaim') return undefined;
+  if (action.verb === 'create' || action.verb === 'generate' || action.verb === 'relabel') return undefined;
   const name = 'ref' in action ? action.ref.name : action.object.metadata.name;
   const reasons = { apply: 'Repaired', rotate: 'Rotated', delete: 'Removed', patch: 'Changed' } as const;
   const isRepair = action.verb === 'patch' && (action.revertsDrift === true || !('spec' in action.patch));

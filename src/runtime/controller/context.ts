@@ -4,7 +4,8 @@ import type { Clock } from '../../kube/clock.ts';
 import type { EventSpec } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { OperatorConfig } from '../../machines/engine/render-context.ts';
-import type { TransitionRecord } from '../../machines/engine/status/stored-status.ts';
+import type { KindMachine } from '../../machines/engine/machine/machine.ts';
+import type { ReconcileTrigger, TransitionRecord } from '../../machines/engine/status/stored-status.ts';
 import type { Caches } from '../cache/caches.ts';
 import type { TerminatingNamespaces } from './terminating-namespaces.ts';
 import type { StatusRateLimiter } from './status-rate-limiter.ts';
@@ -16,6 +17,8 @@ import type { PodEventDiagnoser } from './pod-event-diagnoser.ts';
 export interface ReconcileContext {
   readonly caches: Caches;
   readonly effectContext: Omit<EffectContext, 'signal'>;
+  /** Returns the state machine of a kind, with its actor logic provided. */
+  readonly machineFor: (kind: KindDefinition) => KindMachine;
   readonly clock: Clock;
   readonly config: OperatorConfig;
   readonly recorder: EventRecorder;
@@ -38,5 +41,5 @@ export interface ReconcileContext {
   /** Called for a custom resource that another operator manages. */
   readonly onOwnershipConflict: (cr: KubeObject, message: string) => void;
   /** Enqueues a custom resource key. Watches of external objects call this. */
-  readonly enqueue: (key: string) => void;
+  readonly enqueue: (key: string, trigger: ReconcileTrigger) => void;
 }

@@ -4,14 +4,16 @@ import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.t
 import { sleep, type Clock } from '../../kube/clock.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { getControllerRef } from '../../machines/engine/ownership.ts';
+import type { ReconcileTrigger } from '../../machines/engine/status/stored-status.ts';
 import type { Caches } from '../cache/caches.ts';
 import type { StoreChange } from '../cache/store.ts';
 import { EnqueueFilter } from '../queue/enqueue-filter.ts';
-import type { WorkQueue } from '../queue/work-queue.ts';
+import type { QueuePriority, WorkQueue } from '../queue/work-queue.ts';
 import type { ReconcileContext } from './context.ts';
 import { reconcileKey, ownerReconcileKey, parseReconcileKey } from './keys.ts';
 import { statusMessageIntervalMs } from './status-rate-limiter.ts';
 import { reconcile } from './reconcile.ts';
+import { triggerFor } from './trigger.ts';
 import type { ReconcileResult } from './reconcile-state.ts';
 import {
   serializeSecretDigests,
@@ -51,6 +53,7 @@ export class Controller {
       if (key === undefined || significance === 'none') continue;
       this.#enqueueFilter.add(key, change.new, {
         priority,
+        trigger: triggerFor(change),
         afterMs: significance === 'messageOnly' ? statusMessageIntervalMs : 0,
       });
     }
@@ -84,6 +87,11 @@ export class Controller {
         for (const key of this.#dependencies(kind, version)) if (this.#isTerminating(key)) yield [key, 'significant'];
   }
 
+  /** Enqueues a custom resource immediately. */
+  enqueue(key: string, trigger: ReconcileTrigger, priority: QueuePriority = 'normal'): void {
+    this.#enqueueFilter.add(key, undefined, { priority, afterMs: 0, trigger });
+  }
+
   /** Enqueues every custom resource immediately and resets its failure backoff. */
   requeueAllNow(): void {
     const { kinds, caches, queue } = this.#options;
@@ -91,16 +99,16 @@ export class Controller {
       for (const cr of caches.all(kind.type)) {
         const key = reconcileKey(kind.declaration.kind, cr);
         queue.forget(key);
-        queue.add(key);
+        this.enqueue(key, { type: 'Resync' });
       }
     }
   }
 
   /** Enqueues every custom resource at low priority. */
   resyncAll(): void {
-    const { kinds, caches, queue } = this.#options;
+    const { kinds, caches } = this.#options;
     for (const { declaration, type } of kinds)
-      for (const cr of caches.all(type)) queue.add(reconcileKey(declaration.kind, cr), 'low');
+      for (const cr of caches.all(type)) this.enqueue(reconcileKey(declaration.kind, cr), { type: 'Resync' }, 'low');
   }
 
   /** Runs the workers until the queue is shut down. Resolves when the last reconcile has finished. */
@@ -109,12 +117,15 @@ export class Controller {
   }
 
   async #runWorker(signal: AbortSignal): Promise<void> {
-    const { queue, clock, context, onResult, timeoutMs } = this.#options;
+    const { queue, clock, onResult } = this.#options;
     for (let key = await queue.get(); key !== undefined; key = await queue.get()) {
       const kind = this.#kindOf(key);
       if (kind !== undefined && (await this.#options.waitUntilCacheTrusted())) {
         const startedAt = clock.monotonic();
-        const result = await this.#reconcileWithTimeout(kind, key, signal, context, timeoutMs);
+        const trigger = this.#enqueueFilter.takeTrigger(key);
+        const result = await this.#reconcileWithTimeout(kind, key, trigger, signal);
+        // The next reconcile continues this one, so its transitions have the same trigger.
+        if (result.result === 'requeue') this.#enqueueFilter.setDefaultTrigger(key, trigger);
         this.#schedule(key, result);
         onResult(kind, key, result, clock.monotonic() - startedAt);
       }
@@ -127,10 +138,10 @@ export class Controller {
   async #reconcileWithTimeout(
     kind: KindDefinition,
     key: string,
+    trigger: ReconcileTrigger,
     signal: AbortSignal,
-    context: ReconcileContext,
-    timeoutMs: number,
   ): Promise<ReconcileResult> {
+    const { context, timeoutMs } = this.#options;
     const timeout = new AbortController();
     const stop = () => timeout.abort();
     signal.addEventListener('abort', stop, { once: true });
@@ -145,6 +156,7 @@ export class Controller {
           { ...context, effectContext: { ...context.effectContext, updateCache: upsert } },
           kind,
           key,
+          trigger,
           timeout.signal,
         );
       });

@@ -10,6 +10,7 @@ import { readStoredStatus } from '../../machines/engine/status/stored-status.ts'
 import type { ClusterSnapshot } from '../../machines/engine/cluster-snapshot.ts';
 import { reportInvalidSpec } from './invalid-spec.ts';
 import type { ReconcileResult, ReconcileState } from './reconcile-state.ts';
+import { triggerFor } from './trigger.ts';
 import { parseCustomResource, buildClusterSnapshot } from './snapshot.ts';
 
 /**
@@ -60,15 +61,20 @@ export async function evaluateResource(
   if (pass === 0) state.hasTrustedCheckpoint = snapshot.durable !== undefined;
   else if (!state.hasTrustedCheckpoint && snapshot.durable !== undefined) return { result: 'requeue' };
   let observed = observeCustomResource(kind, parsed, snapshot);
-  const hasNewWatches = await context.caches.setWatches(key, observed.watches, context.enqueue, signal);
+  const hasNewWatches = await context.caches.setWatches(
+    key,
+    observed.watches,
+    (subscriber, change) => context.enqueue(subscriber, triggerFor(change)),
+    signal,
+  );
   const hasNewDiagnosis = await context.podEventDiagnoser.refresh(key, observed.pendingDiagnoses, signal);
   if (hasNewWatches || hasNewDiagnosis) observed = observeCustomResource(kind, parsed, snapshot);
   for (const event of observed.events) state.events.set(event.message, event);
   if (state.failure !== undefined)
     observed = { ...observed, machineInput: { ...observed.machineInput, failure: failureToStepStatus(state.failure) } };
   const decision = nextState(kind, state.machineState, observed.machineInput);
-  state.appendTransitions(buildTransitionRecords(decision, observed, context.clock.now()));
-  state.machineState = { version: kind.plan.version, state: decision.state };
+  state.appendTransitions(buildTransitionRecords(kind, decision, observed, state.trigger, context.clock.now()));
+  state.machineState = { version: kind.plan.version, value: decision.value };
   const writeAhead = pendingWriteAhead(observed, decision);
   observed = { ...observed, checkpoint: applyPatch(observed.checkpoint, ...writeAhead) };
   state.progress = { checkpoint: observed.checkpoint, attempts: observed.attempts };
@@ -81,7 +87,7 @@ function pendingWriteAhead(
   decision: MachineDecision,
 ): readonly CheckpointPatch[] {
   return decision.effects
-    .flatMap(({ child = '' }) => actions.get(child) ?? [])
+    .flatMap(({ resource = '' }) => actions.get(resource) ?? [])
     .flatMap((action) => ('writeAhead' in action ? [action.writeAhead] : []))
     .filter((patch) => !containsPatch(checkpoint, patch));
 }

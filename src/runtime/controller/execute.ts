@@ -1,6 +1,6 @@
+import { invokeActor } from '../../effects/actors.ts';
 import type { EffectContext } from '../../effects/context.ts';
 import { classifyError, isApiError, isNamespaceTerminatingError, NameConflictError } from '../../kube/errors.ts';
-import { runEffect } from '../../machines/engine/machine/run-effect.ts';
 import type { ActionFailure } from '../../machines/engine/status/status.ts';
 import { isCachedResourceCurrent, stillOwnsManagedResources } from './live-reads.ts';
 import type { ReconcileEvaluation } from './evaluate.ts';
@@ -8,7 +8,7 @@ import type { ReconcileResult, ReconcileState } from './reconcile-state.ts';
 import type { PlannedAction } from './actions.ts';
 
 /**
- * Executes the actions concurrently and records their results and errors on `state`. Returns a result only if the
+ * Runs the actors concurrently and records their results and errors on `state`. Returns a result only if the
  * reconcile must stop here.
  */
 export async function executeActions(
@@ -30,16 +30,16 @@ export async function executeActions(
     state.liveReadDone = true;
   }
   const results = await Promise.allSettled(
-    actions.map(({ effect, execute }) =>
-      runEffect(effect, (_, { signal: stop }) => execute({ ...effectContext, signal: stop }), signal),
-    ),
+    actions.map(({ invocation }) => invokeActor(context.machineFor(kind), invocation, effectContext)),
   );
   signal.throwIfAborted();
   const isRejected = (index: number): boolean => results[index]?.status === 'rejected';
-  state.hasTrustedCheckpoint ||= actions.some(({ effect }) => effect.verb === 'remember');
+  state.hasTrustedCheckpoint ||= actions.some(({ invocation }) => invocation.verb === 'saveCheckpoint');
   // The successful finalizer write returned the current custom resource, so it counts as a live read.
-  state.liveReadDone ||= actions.every(({ effect }, index) => effect.verb === 'hold' && !isRejected(index));
-  if (actions.some(({ effect }, index) => effect.verb === 'remember' && isRejected(index)))
+  state.liveReadDone ||= actions.every(
+    ({ invocation }, index) => invocation.verb === 'addFinalizer' && !isRejected(index),
+  );
+  if (actions.some(({ invocation }, index) => invocation.verb === 'saveCheckpoint' && isRejected(index)))
     state.fallbackCheckpoint = state.initialCheckpoint;
   const errors = results.flatMap((result) => (result.status === 'rejected' ? [result.reason as unknown] : []));
   if (errors.some(isNamespaceTerminatingError)) {
@@ -62,7 +62,7 @@ export async function executeActions(
     if (event !== undefined && isDone) context.recorder.record(cr, event, 'Reconcile');
   });
   // The finalizer was removed, so no status update follows. Report transitions and Events now.
-  if (decision.effects.some((effect) => effect.verb === 'release') && state.lastError === undefined) {
+  if (decision.effects.some((effect) => effect.verb === 'removeFinalizer') && state.lastError === undefined) {
     state.transitions.forEach((transition) => context.onTransition(kind, cr, transition));
     for (const event of state.events.values()) context.recorder.record(cr, event, 'Observe');
     return { result: 'done' };

@@ -1,5 +1,6 @@
 import { isApiError } from '../../kube/errors.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { toStoredValue, type PersistedState } from '../../machines/engine/machine/state-value.ts';
 import type { NotReadyCause, StoredResource } from '../../machines/engine/status/stored-status.ts';
 import type { ReconcileContext } from './context.ts';
 import type { ReconcileResult } from './reconcile-state.ts';
@@ -67,5 +68,6 @@ export async function reportInvalidSpec(
 }
 
 function toDegradedState(machine: unknown, since: string): object {
-  return { ...(machine as object), state: 'Degraded', since };
+  const stored = machine as Partial<PersistedState> | undefined;
+  return { ...stored, value: toStoredValue('Degraded', stored?.value), since };
 }

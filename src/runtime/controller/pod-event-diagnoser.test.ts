@@ -91,6 +91,6 @@ it('a deleted custom resource leaves no diagnosis or error count in memory', asy
   const transientErrorCounts = new Map([[key, 1]]);
   const caches = { get: () => undefined, removeWatches: () => {} };
   const context = { caches, podEventDiagnoser: diagnoser, transientErrorCounts } as unknown as ReconcileContext;
-  await reconcile(context, memcached, key, signal);
+  await reconcile(context, memcached, key, { type: 'Resync' }, signal);
   expect([diagnoser.waitMs(key), transientErrorCounts.size]).toEqual([undefined, 0]);
 });

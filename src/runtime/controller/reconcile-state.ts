@@ -2,9 +2,13 @@ import type { KubeObject, ObjectRef } from '../../kube/object.ts';
 import type { EventSpec } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { Checkpoint } from '../../machines/engine/checkpoint.ts';
-import type { PersistedState } from '../../machines/engine/machine/next-state.ts';
+import type { PersistedState } from '../../machines/engine/machine/state-value.ts';
 import { isOutageTransition, type ActionFailure } from '../../machines/engine/status/status.ts';
-import { readStoredStatus, type TransitionRecord } from '../../machines/engine/status/stored-status.ts';
+import {
+  readStoredStatus,
+  type ReconcileTrigger,
+  type TransitionRecord,
+} from '../../machines/engine/status/stored-status.ts';
 import type { ReconcileContext } from './context.ts';
 import { parseReconcileKey } from './keys.ts';
 import type { TerminationState, ReconcileProgress } from './snapshot.ts';
@@ -28,6 +32,7 @@ export class ReconcileState {
   readonly key: string;
   readonly ref: ObjectRef & { readonly namespace: string };
   readonly signal: AbortSignal;
+  readonly trigger: ReconcileTrigger;
   /** The custom resource at the start of the reconcile. */
   readonly initialResource: KubeObject;
   readonly initialMachineState: PersistedState | undefined;
@@ -65,7 +70,11 @@ export class ReconcileState {
     context: ReconcileContext,
     kind: KindDefinition,
     key: string,
-    resource: { readonly initialResource: KubeObject; readonly termination: TerminationState },
+    resource: {
+      readonly initialResource: KubeObject;
+      readonly termination: TerminationState;
+      readonly trigger: ReconcileTrigger;
+    },
     signal: AbortSignal,
   ) {
     this.context = context;
@@ -73,6 +82,7 @@ export class ReconcileState {
     this.key = key;
     this.ref = parseReconcileKey(key);
     this.signal = signal;
+    this.trigger = resource.trigger;
     this.initialResource = resource.initialResource;
     this.termination = resource.termination;
     this.initialMachineState = readStoredStatus(resource.initialResource)?.machine;
@@ -82,8 +92,10 @@ export class ReconcileState {
   /** Appends transitions to the history. Drops a Ready/Degraded pair that occurs within one reconcile. */
   appendTransitions(transitions: readonly TransitionRecord[]): void {
     for (const transition of transitions) {
-      const last = this.transitions.at(-1);
-      if (last !== undefined && isOutageTransition(last) && isOutageTransition(transition)) this.transitions.pop();
+      const index = this.transitions.findLastIndex(({ workflow }) => workflow === undefined);
+      const last = this.transitions[index];
+      if (last !== undefined && isOutageTransition(last) && isOutageTransition(transition))
+        this.transitions.splice(index, 1);
       else this.transitions.push(transition);
     }
   }

@@ -1,6 +1,7 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { Annotation } from '../../machines/engine/annotations.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
+import type { ReconcileTrigger } from '../../machines/engine/status/stored-status.ts';
 import { executeActions } from './execute.ts';
 import { updateStatus } from './update-status.ts';
 import type { ReconcileContext } from './context.ts';
@@ -27,6 +28,7 @@ export async function reconcile(
   context: ReconcileContext,
   kind: KindDefinition,
   key: string,
+  trigger: ReconcileTrigger,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
   const resource = context.caches.get(kind.type, parseReconcileKey(key));
@@ -41,7 +43,7 @@ export async function reconcile(
     context,
     kind,
     key,
-    { initialResource: resource, termination: await getTerminationState(context, kind, resource, signal) },
+    { initialResource: resource, trigger, termination: await getTerminationState(context, kind, resource, signal) },
     signal,
   );
   for (let pass = 0; ; pass++) {
@@ -51,8 +53,9 @@ export async function reconcile(
       ({ dedupeKey }) => dedupeKey === undefined || !state.executedKeys.has(dedupeKey),
     );
     const hasPassesLeft = pass < maxPasses;
-    // Without a checkpoint Secret, write-ahead entries are kept in memory. Evaluate again to use them.
-    if (evaluation.writeAhead.length > 0 && actions.length === 0 && hasPassesLeft) continue;
+    // Without a checkpoint Secret, new entries are kept in memory. Evaluate again if an action or workflow needs them.
+    const needsNewCheckpoint = evaluation.writeAhead.length > 0 || evaluation.observed.hasWorkflowProgress === true;
+    if (needsNewCheckpoint && actions.length === 0 && hasPassesLeft) continue;
     const hasPendingWork = actions.length > 0 && state.lastError === undefined;
     if (hasPendingWork && hasPassesLeft) {
       const earlyResult = await executeActions(state, evaluation, actions);

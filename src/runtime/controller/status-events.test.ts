@@ -8,7 +8,7 @@ import { eventsForStatusChange } from './status-events.ts';
 
 const keystone = kinds.find(({ declaration }) => declaration.kind === 'Keystone') as KindDefinition;
 const at = '2026-01-01T00:00:00Z';
-const transition = (from: string, to: string): TransitionRecord => ({ at, from, to, why: 'because' });
+const transition = (from: string, to: string): TransitionRecord => ({ at, from, to, reason: 'because' });
 
 interface StatusOptions {
   readonly state?: string;
@@ -27,7 +27,7 @@ function status({
   failures,
   outages,
 }: StatusOptions): CustomResourceStatus {
-  const machine = { version: 1, state, since: at, checkpoint: {} as never, history: [] };
+  const machine = { version: 1, value: { Provisioning: state }, since: at, checkpoint: {} as never, history: [] };
   const lastTransitionTime = at;
   return {
     conditions: [
@@ -99,7 +99,7 @@ describe('eventsForStatusChange', () => {
     });
     const outageStart = eventsForStatusChange(keystone, down, recorded, []);
     expect(outageStart.events).toMatchObject([{ type: 'Warning', reason: 'OOMKilled' }]);
-    expect(outageStart.transitions).toMatchObject([{ from: 'Ready', to: 'Degraded', why: 'Pod/p: OOMKilled' }]);
+    expect(outageStart.transitions).toMatchObject([{ from: 'Ready', to: 'Degraded', reason: 'Pod/p: OOMKilled' }]);
     const recovered = status({ outages: [{ ...outage, endTime: '2026-01-01T00:10:00Z' }] });
     const outageEnd = eventsForStatusChange(keystone, recorded, recovered, [transition('Degraded', 'Ready')]);
     expect(outageEnd.events).toMatchObject([{ type: 'Normal', reason: 'Ready' }]);

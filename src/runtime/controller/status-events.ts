@@ -20,24 +20,26 @@ export function eventsForStatusChange(
   after: CustomResourceStatus,
   takenTransitions: readonly TransitionRecord[],
 ): StatusEvents {
-  const stepTransitions = takenTransitions.filter((transition) => !isOutageTransition(transition));
+  const recorded = takenTransitions.filter((transition) => !isOutageTransition(transition));
   const outages = outageEvents(before, after);
-  const transitionEvents = stepTransitions.length === 0 ? [] : [transitionEvent(kind, after, stepTransitions)];
+  const regions = Map.groupBy(recorded, ({ workflow }) => workflow).values();
+  const transitionEvents = [...regions].map((transitions) => transitionEvent(kind, after, transitions));
   const changeEvents = [...transitionEvents, ...outages.events];
   const hasWarning = changeEvents.some(({ type }) => type === 'Warning');
   return {
-    transitions: [...stepTransitions, ...outages.transitions],
+    transitions: [...recorded, ...outages.transitions],
     events: [...changeEvents, ...(hasWarning ? [] : failureEvents(before, after))],
   };
 }
 
+/** Summarizes consecutive transitions of one region as one Event. */
 function transitionEvent(
   kind: KindDefinition,
   { cause, state }: CustomResourceStatus,
-  stepTransitions: readonly TransitionRecord[],
+  transitions: readonly TransitionRecord[],
 ): EventSpec {
-  const [from, to] = [stepTransitions[0]?.from ?? '', stepTransitions.at(-1)?.to ?? ''];
-  const message = `${from} → ${to}: ${stepTransitions.map(({ why }) => why).join('; ')}`;
+  const [from, to] = [transitions[0]?.from ?? '', transitions.at(-1)?.to ?? ''];
+  const message = `${from} → ${to}: ${transitions.map(({ reason }) => reason).join('; ')}`;
   const order = ['Pending', ...kind.stepNames, 'Ready', 'Degraded'];
   const isRegression = order.indexOf(to) >= 0 && order.indexOf(to) < order.indexOf(from);
   if (!isRegression || cause === undefined || state === 'Paused')
@@ -57,7 +59,7 @@ function outageEvents(
   const { startTime, endTime, reason, message, kind, name } = latest;
   const causeText = `${kind}/${name}: ${reason}`;
   if (endTime === undefined) {
-    const transition = { at: startTime ?? '', from: 'Ready', to: 'Degraded', why: message };
+    const transition = { at: startTime ?? '', from: 'Ready', to: 'Degraded', reason: message };
     const availabilityNote = latest.remainedAvailable === true ? ' (still available)' : '';
     return {
       transitions: [transition],
@@ -67,7 +69,7 @@ function outageEvents(
   if (reason === 'Unobserved') return { transitions: [], events: [{ type: 'Warning', reason, message }] };
   if (state !== 'Ready') return { transitions: [], events: [] };
   const recoveryMessage = `The custom resource recovered from an outage that lasted from ${startTime ?? 'an unknown time'} to ${endTime} (${causeText})`;
-  const transition = { at: endTime, from: 'Degraded', to: 'Ready', why: recoveryMessage };
+  const transition = { at: endTime, from: 'Degraded', to: 'Ready', reason: recoveryMessage };
   return {
     transitions: [transition],
     events: [{ type: 'Normal', reason: 'Ready', message: `Degraded → Ready: ${recoveryMessage}` }],

@@ -28,7 +28,7 @@ describe('isMessageOnlyChange', () => {
 
   const withCompleted = (completedImages: object) => ({
     ...status('one'),
-    machine: { state: 'Deployed', checkpoint: { completed: completedImages } },
+    machine: { value: { Provisioning: 'Deployed' }, checkpoint: { completed: completedImages } },
   });
 
   it.each([

@@ -20,7 +20,7 @@ async function queueLengthAfter(reconcile: Reconcile): Promise<number> {
   const queue = new WorkQueue({ clock: new VirtualClock() });
   const filter = new EnqueueFilter(queue);
   const emitEvent = (changed: KubeObject | undefined, key = 'own') =>
-    filter.add(key, changed, { priority: 'normal', afterMs: 0 });
+    filter.add(key, changed, { priority: 'normal', afterMs: 0, trigger: { type: 'Resync' } });
   await filter.runReconcile('own', async (recordWrite) => reconcile(emitEvent, recordWrite)).catch(() => {});
   return queue.length;
 }
@@ -67,5 +67,32 @@ describe('a watch event during a reconcile', () => {
     ],
   ])('is enqueued if %s', async (_, reconcile) => {
     expect(await queueLengthAfter(reconcile)).toBe(1);
+  });
+});
+
+describe('the trigger of a reconcile', () => {
+  const watch = (object: string) => ({ type: 'Watch', object, change: 'Modified' }) as const;
+  const createFilter = () => new EnqueueFilter(new WorkQueue({ clock: new VirtualClock() }));
+
+  it('is the latest immediate watch event, and a timer if no event arrived since the last reconcile', () => {
+    const filter = createFilter();
+    for (const [trigger, afterMs] of [
+      [watch('Pod/first'), 0],
+      [watch('Pod/latest'), 0],
+      [watch('Pod/delayed'), 1000],
+      [{ type: 'Resync' }, 0],
+    ] as const)
+      filter.add('own', undefined, { priority: 'normal', afterMs, trigger });
+    expect(filter.takeTrigger('own')).toEqual(watch('Pod/latest'));
+    expect(filter.takeTrigger('own')).toEqual({ type: 'Timer' });
+  });
+
+  it('is never an own write', async () => {
+    const filter = createFilter();
+    await filter.runReconcile('own', async (recordWrite) => {
+      filter.add('own', secret('2'), { priority: 'normal', afterMs: 0, trigger: watch('Secret/password') });
+      recordWrite(secret('2'));
+    });
+    expect(filter.takeTrigger('own')).toEqual({ type: 'Timer' });
   });
 });

@@ -1,10 +1,12 @@
 import type { KubeObject } from '../../kube/object.ts';
+import type { ReconcileTrigger } from '../../machines/engine/status/stored-status.ts';
 import type { QueuePriority, WorkQueue } from './work-queue.ts';
 
-/** The priority and delay with which a key is enqueued. */
+/** The priority and delay with which a key is enqueued, and the reason for it. */
 export interface EnqueueOptions {
   readonly priority: QueuePriority;
   readonly afterMs: number;
+  readonly trigger: ReconcileTrigger;
 }
 
 /** The maximum number of buffered events per key. Further events are enqueued without filtering. */
@@ -19,17 +21,37 @@ const maxBufferedPerKey = 200;
 export class EnqueueFilter {
   readonly #queue: WorkQueue;
   readonly #buffered = new Map<string, (EnqueueOptions & { readonly version: string })[]>();
+  readonly #triggers = new Map<string, ReconcileTrigger>();
 
   constructor(queue: WorkQueue) {
     this.#queue = queue;
   }
 
   /** Enqueues `key` or buffers the event. `changed` is the current object, or undefined if it was deleted. */
-  add(key: string, changed: KubeObject | undefined, { priority, afterMs }: EnqueueOptions): void {
+  add(key: string, changed: KubeObject | undefined, options: EnqueueOptions): void {
     const buffered = this.#buffered.get(key);
     if (changed === undefined || buffered === undefined || buffered.length >= maxBufferedPerKey)
-      this.#queue.addAfter(key, afterMs, priority);
-    else buffered.push({ version: versionOf(changed), priority, afterMs });
+      this.#enqueue(key, options);
+    else buffered.push({ ...options, version: versionOf(changed) });
+  }
+
+  /** Returns and forgets the trigger of a dequeued key. A key without one was requeued by an earlier reconcile. */
+  takeTrigger(key: string): ReconcileTrigger {
+    const trigger = this.#triggers.get(key) ?? { type: 'Timer' };
+    this.#triggers.delete(key);
+    return trigger;
+  }
+
+  /** Records the trigger for the next reconcile of `key`, unless it already has one. */
+  setDefaultTrigger(key: string, trigger: ReconcileTrigger): void {
+    if (!this.#triggers.has(key)) this.#triggers.set(key, trigger);
+  }
+
+  #enqueue(key: string, { priority, afterMs, trigger }: EnqueueOptions): void {
+    // A resync or a delayed event does not replace the change that the key is already queued for.
+    if (trigger.type === 'Watch' && afterMs === 0) this.#triggers.set(key, trigger);
+    else this.setDefaultTrigger(key, trigger);
+    this.#queue.addAfter(key, afterMs, priority);
   }
 
   /**
@@ -47,7 +69,7 @@ export class EnqueueFilter {
     } finally {
       const externalChanges = this.#buffered.get(key)?.filter(({ version }) => !written.has(version)) ?? [];
       this.#buffered.delete(key);
-      for (const { priority, afterMs } of externalChanges) this.#queue.addAfter(key, afterMs, priority);
+      for (const options of externalChanges) this.#enqueue(key, options);
     }
   }
 }

@@ -110,7 +110,7 @@ export function createOperatorView(context: ViewContext): {
       const snapshot = await buildClusterSnapshot(context, kind, parsed, undefined, termination, signal);
       const { machineInput, actions } = observeCustomResource(kind, parsed, snapshot);
       const decision = nextState(kind, readStoredStatus(cr)?.machine, machineInput);
-      const activeIds = new Set(decision.effects.map(({ child }) => child));
+      const activeIds = new Set(decision.effects.map(({ resource }) => resource));
       const resourceRefs = Object.values(kind.plan.dependencies ?? {}).flatMap((dependency) => {
         const name = dependency.ref(parsed.spec);
         return name === undefined ? [] : [{ kind: dependency.kind, name }];
@@ -122,7 +122,7 @@ export function createOperatorView(context: ViewContext): {
       return {
         machineInput,
         decision,
-        actions: [...actions].flatMap(([child, actionsOfResource]) => (activeIds.has(child) ? actionsOfResource : [])),
+        actions: [...actions].flatMap(([id, actionsOfResource]) => (activeIds.has(id) ? actionsOfResource : [])),
         dependencies: [...resourceRefs, ...secrets],
       };
     },

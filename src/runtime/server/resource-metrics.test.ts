@@ -15,9 +15,12 @@ const condition = (type: string, status: string) => ({ type, status, lastTransit
 it('reports the state, conditions and unavailable time of each resource', () => {
   const down = {
     conditions: [condition('Ready', 'False'), condition('Available', 'False'), condition('DBSynced', 'True')],
-    machine: { version: 1, state: 'Degraded', attempts: { 'db-sync': { key: 'k', failures: 2 } } },
+    machine: { version: 1, value: { Provisioning: 'Degraded' }, attempts: { 'db-sync': { key: 'k', failures: 2 } } },
   };
-  const up = { conditions: [condition('Available', 'True')], machine: { version: 1, state: 'Ready' } };
+  const up = {
+    conditions: [condition('Available', 'True')],
+    machine: { version: 1, value: { Provisioning: 'Ready' } },
+  };
   const text = renderResourceMetrics(keystones, () => [keystone('a', down), keystone('b', up), keystone('c')], now);
   const samples = text.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
   const a = 'kind="Keystone",namespace="cloud",name="a"';
@@ -36,7 +39,7 @@ it('reports the state, conditions and unavailable time of each resource', () => 
 });
 
 it('produces valid output for arbitrary text in a status', () => {
-  const malformed = { machine: { version: 1, state: 'Re"ady\n# TYPE x' } };
+  const malformed = { machine: { version: 1, value: { Provisioning: 'Re"ady\n# TYPE x' } } };
   expect(renderResourceMetrics(keystones, () => [keystone('a', malformed)], now)).toContain(
     'state="Re_ady_# TYPE x"} 1\n',
   );

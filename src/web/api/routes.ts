@@ -1,5 +1,7 @@
 import { json, type Express, type NextFunction, type Request, type Response } from 'express';
 import { z } from 'zod';
+import { getCompiledMachine, toPersistedSnapshot } from '../../machines/engine/machine/next-state.ts';
+import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import { findForbiddenKinds, type Authorizer } from '../access/access.ts';
 import { ChildSummary, summarizeChild } from '../children.ts';
 import {
@@ -61,6 +63,13 @@ export const apiRoutes: readonly ApiRoute[] = [
     readsOnlyCache: true,
     responseSchema: StateMachineResponse,
     handle: ({ context, authorizer, params }) => describeStateMachine(context, authorizer, params['kind'] ?? ''),
+  },
+  {
+    method: 'get',
+    path: '/statemachines/{kind}/config',
+    description: 'Get the state machine of a kind as an XState configuration, for createMachine or the Stately editor.',
+    responseSchema: z.looseObject({ id: z.string(), states: z.record(z.string(), z.unknown()) }),
+    handle: ({ context, params }) => getCompiledMachine(requireStateMachine(context, params['kind'] ?? '').kind).config,
   },
   {
     method: 'get',
@@ -129,17 +138,19 @@ export const apiRoutes: readonly ApiRoute[] = [
       };
     },
   },
-  resourceRoute('', 'Get the status summary and conditions of a resource.', ResourceResponse, ({ cr, summary }) => {
-    const { conditions } = cr.status ?? {};
-    const value = summary.state
-      .split('.')
-      .reduceRight<unknown>((inner, name) => (inner === undefined ? name : { [name]: inner }), undefined);
-    return {
-      ...summary,
-      conditions: Array.isArray(conditions) ? conditions : [],
-      snapshot: { value, status: 'active', context: {} },
-    };
-  }),
+  resourceRoute(
+    '',
+    'Get the status summary and conditions of a resource.',
+    ResourceResponse,
+    ({ kind, cr, summary }) => {
+      const { conditions } = cr.status ?? {};
+      return {
+        ...summary,
+        conditions: Array.isArray(conditions) ? conditions : [],
+        snapshot: toPersistedSnapshot(kind, readStoredStatus(cr)?.machine),
+      };
+    },
+  ),
   resourceRoute(
     '/why',
     'Explain the current state of a resource: each outgoing transition, its guards, and the values that they read.',
@@ -195,7 +206,10 @@ export const apiRoutes: readonly ApiRoute[] = [
         diagnoseTransitions(kind, evaluation),
         getTransitionHistory(cr),
       );
-      sendDiagram(apiRequest.response, apiRequest.params['format'], geometry, overlay, [summary.state]);
+      sendDiagram(apiRequest.response, apiRequest.params['format'], geometry, overlay, [
+        summary.state,
+        ...(summary.workflowStates ?? []),
+      ]);
     },
   ),
   {
@@ -254,9 +268,9 @@ function describeStateMachine(
   );
   const testCoverage = context.coverage.get(geometry.id);
   const coverage = testCoverage && {
-    transitions: testCoverage.arrows,
-    byClusterChange: testCoverage.byFacts.length,
-    byStatusRestore: testCoverage.restored.length,
+    transitions: testCoverage.transitions,
+    byClusterChange: testCoverage.byClusterChange.length,
+    byStatusRestore: testCoverage.byStatusRestore.length,
   };
   const { id, version, hash } = geometry;
   return {

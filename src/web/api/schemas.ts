@@ -18,7 +18,23 @@ export const StateMachineResponse = z.object({
   counts: z.record(z.string(), z.int()).describe('Number of resources in each state'),
 });
 export const TransitionHistoryResponse = z.object({
-  items: z.array(z.object({ at: z.string(), from: z.string(), to: z.string(), why: z.string() })),
+  items: z.array(
+    z.object({
+      at: z.string(),
+      from: z.string(),
+      to: z.string(),
+      workflow: z.string().optional().describe('Workflow that the states belong to. Omitted for provisioning states.'),
+      reason: z.string().describe('Observation that satisfied the guard'),
+      trigger: z
+        .object({
+          type: z.enum(['Watch', 'Timer', 'Resync']),
+          object: z.string().optional().describe('Object that changed, as Kind/name'),
+          change: z.enum(['Added', 'Modified', 'Deleted']).optional(),
+        })
+        .optional()
+        .describe('Event that started the reconciliation in which the transition occurred'),
+    }),
+  ),
 });
 export const hiddenKindsSchema = z
   .array(z.string())
@@ -35,8 +51,8 @@ export const ResourceResponse = ResourceSummary.extend({
     }),
   ),
   snapshot: z
-    .object({ value: z.unknown(), status: z.string(), context: z.object({}) })
-    .describe('Current state as an XState snapshot'),
+    .looseObject({ value: z.record(z.string(), z.unknown()), status: z.string() })
+    .describe('Persisted XState snapshot. Restore it with createActor(machine, { snapshot }).'),
 });
 export const ResourceListResponse = z.object({
   items: z.array(ResourceSummary),

@@ -1,4 +1,9 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { createMachine } from 'xstate';
+import { listTransitions } from '../../../test/model/graph.ts';
+import { descendantStates, transitionsOf } from '../../machines/engine/machine/machine.ts';
 import { getCompiledMachine } from '../../machines/engine/machine/next-state.ts';
 import { kinds } from '../../machines/index.ts';
 import { findDiagramDirectory, loadTransitionCoverage, loadDiagrams } from '../diagrams.ts';
@@ -21,21 +26,21 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
   ({ name, kind }) => {
     const graph = buildStateMachineGraph(kind);
     const geometry = diagrams.get(name) as DiagramLayout;
-    const states = geometry.nodes.filter(({ is }) => is === 'state');
-    const frames = geometry.nodes.filter(({ is }) => is !== 'state');
+    const states = geometry.nodes.filter(({ type }) => type === 'state');
+    const frames = geometry.nodes.filter(({ type }) => type !== 'state');
 
     it('matches the current state machine', () => expect(geometry.hash).toBe(graph.hash));
 
-    it('has current model test coverage (update with: npx node test/model/run.ts --arrows --write)', () => {
-      const { arrows, byFacts, restored } = loadTransitionCoverage(diagrams, folder).get(name) ?? {
-        arrows: 0,
-        byFacts: [],
-        restored: [],
+    it('has current model test coverage (update with: npx node test/model/run.ts --transitions --write)', () => {
+      const { transitions, byClusterChange, byStatusRestore } = loadTransitionCoverage(diagrams, folder).get(name) ?? {
+        transitions: 0,
+        byClusterChange: [],
+        byStatusRestore: [],
       };
-      const drawn = graph.edges.flatMap((edge) => edge.arrows.map(({ from, to }) => `${from}>${to}`));
-      expect(drawn).toHaveLength(arrows);
-      expect([...byFacts, ...restored].filter((transition) => !drawn.includes(transition))).toEqual([]);
-      expect(byFacts.length).toBeGreaterThan(arrows / 2);
+      const drawn = listTransitions(getCompiledMachine(kind)).map(({ from, to }) => `${from}>${to}`);
+      expect(drawn).toHaveLength(transitions);
+      expect([...byClusterChange, ...byStatusRestore].filter((transition) => !drawn.includes(transition))).toEqual([]);
+      expect(byClusterChange.length).toBeGreaterThan(transitions / 2);
     });
 
     it('contains each transition of the state machine exactly once', () => {
@@ -47,13 +52,24 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
       const actual: string[] = [];
       const walk = (node: Node): void => {
         for (const transition of node.always ?? [])
-          actual.push(`${node.path.join('.')}>${transition.target?.[0]?.path.join('.')}`);
+          actual.push(
+            `${node.path.join('.')}>${transition.target?.[0]?.path.join('.')}`.replaceAll('Provisioning.', ''),
+          );
         Object.values(node.states).forEach(walk);
       };
       walk(getCompiledMachine(kind).root as unknown as Node);
-      const drawn = graph.edges.flatMap(({ arrows }) => arrows.map(({ from, to }) => `${from}>${to}`));
+      const drawn = graph.edges.flatMap(({ transitions }) => transitions.map(({ from, to }) => `${from}>${to}`));
       expect(drawn.sort()).toEqual(actual.sort());
       expect(new Set(drawn).size).toBe(drawn.length);
+    });
+
+    it('is exported as a complete XState configuration that createMachine accepts', () => {
+      const config = JSON.parse(readFileSync(join(folder, `${name.toLowerCase()}.xstate.json`), 'utf8')) as object;
+      const machine = getCompiledMachine(kind);
+      expect(config).toEqual(machine.config);
+      expect(descendantStates(createMachine(config).root).flatMap(transitionsOf)).toEqual(
+        descendantStates(machine.root).flatMap(transitionsOf),
+      );
     });
 
     it('keeps every node inside the canvas and inside its parent frame', () => {
@@ -111,7 +127,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
     it('escapes all overlay text', () => {
       const svg = renderSvg(geometry, {
         title: '<img src=x>',
-        states: { Ready: { is: 'failed', note: '"><script>', href: '" onclick="x' } },
+        states: { Ready: { health: 'failed', note: '"><script>', href: '" onclick="x' } },
       });
       expect(svg).not.toMatch(/<img|<script|" onclick/);
     });

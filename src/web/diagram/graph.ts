@@ -1,8 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { getCompiledMachine } from '../../machines/engine/machine/next-state.ts';
-import type { TakenTransition, MachineEffect } from '../../machines/engine/machine/machine.ts';
-import { formatGuardClause } from '../../machines/engine/machine/guards.ts';
+import { descendantStates, effectsOf, statePath, transitionsOf } from '../../machines/engine/machine/machine.ts';
 
 /**
  * The states and transitions of a state machine, prepared for drawing. Transitions with the same target and guard are
@@ -22,53 +21,47 @@ export interface GraphNode {
   /** The state path, such as `Deleting.Stopped`. For a frame around states that share a tag, this is the tag. */
   readonly id: string;
   readonly parent?: string;
-  readonly is: 'state' | 'compound' | 'frame';
+  readonly type: 'state' | 'compound' | 'frame';
   readonly isInitial: boolean;
   readonly description: string;
   /** The effects that the state invokes, such as `apply api`. */
-  readonly ensures: readonly string[];
+  readonly effects: readonly string[];
 }
 
 export interface GraphEdge {
   readonly id: string;
   readonly from: string;
   readonly to: string;
-  /** The guard condition. Empty for an unconditional transition. */
+  /** The name of the guard. Empty for an unconditional transition. */
   readonly label: string;
-  /** The label as drawn. It omits the step name if that is the name of the source or target state. */
+  /** The label as drawn. It omits a leading state name if the edge starts or ends at that state. */
   readonly text: string;
-  /** `forward` leads toward Ready, `back` leads to an earlier state, and `aside` leaves the sequence of steps. */
-  readonly goes: 'forward' | 'back' | 'aside';
+  /** `forward` leads to a later state, `backward` to an earlier one, and `other` leaves the sequence of steps. */
+  readonly direction: 'forward' | 'backward' | 'other';
   /** The transitions that this edge represents. */
-  readonly arrows: readonly { readonly from: string; readonly to: string }[];
+  readonly transitions: readonly { readonly from: string; readonly to: string }[];
 }
 
-interface StateNode {
-  readonly path: readonly string[];
-  readonly states: Readonly<Record<string, StateNode>>;
-  readonly tags: readonly string[];
-  readonly description?: string;
-  readonly config: { readonly initial?: string };
-  readonly invoke: readonly unknown[];
-  readonly always?: readonly unknown[];
-}
+type StateNode = ReturnType<typeof descendantStates>[number];
 
 const liveFrameId = 'live';
+/** Every state of a workflow can return to the initial state. These transitions are drawn as one edge. */
+const workflowReturnLabel = 'current state no longer applies';
 
 /** Builds the graph from the kind's compiled XState machine, so the diagram shows exactly what runs. */
 export function buildStateMachineGraph(kind: KindDefinition): StateMachineGraph {
-  const root = getCompiledMachine(kind).root as unknown as StateNode;
-  const states = descendants(root);
+  // The provisioning region has an empty path and is not drawn. Each workflow is drawn as a compound state beside it.
+  const states = descendantStates(getCompiledMachine(kind).root).filter((state) => pathOf(state) !== '');
   const live = states.filter((state) => state.tags.includes(liveFrameId)).map(pathOf);
   const nodes: GraphNode[] = [
     {
       id: liveFrameId,
-      is: 'frame',
+      type: 'frame',
       isInitial: false,
       description: 'States of a resource that is neither paused nor being deleted.',
-      ensures: [],
+      effects: [],
     },
-    ...states.map((state) => toGraphNode(root, state)),
+    ...states.map(toGraphNode),
   ];
   const edges = bundleTransitions(states, live);
   const { version } = kind.plan;
@@ -77,29 +70,19 @@ export function buildStateMachineGraph(kind: KindDefinition): StateMachineGraph 
   return { id: kind.declaration.kind, version, hash, nodes, edges };
 }
 
-function descendants(node: StateNode): StateNode[] {
-  return Object.values(node.states).flatMap((state) => [state, ...descendants(state)]);
-}
-
 function pathOf({ path }: StateNode): string {
-  return path.join('.');
+  return statePath(path);
 }
 
-function toGraphNode(root: StateNode, state: StateNode): GraphNode {
-  const parentPath = state.path.slice(0, -1);
-  const parentNode = parentPath.reduce((node, name) => node.states[name] ?? node, root);
-  const parent =
-    parentPath.length > 0 ? parentPath.join('.') : state.tags.includes(liveFrameId) ? liveFrameId : undefined;
+function toGraphNode(state: StateNode): GraphNode {
+  const parent = state.tags.includes(liveFrameId) ? liveFrameId : statePath(state.path.slice(0, -1));
   return {
     id: pathOf(state),
-    ...(parent === undefined ? {} : { parent }),
-    is: Object.keys(state.states).length > 0 ? 'compound' : 'state',
-    isInitial: parentNode.config.initial === state.path.at(-1),
+    ...(parent === '' ? {} : { parent }),
+    type: state.type === 'compound' ? 'compound' : 'state',
+    isInitial: state.parent?.config.initial === state.key,
     description: state.description ?? '',
-    ensures: state.invoke.map((invoke) => {
-      const { verb, child } = (invoke as { input: MachineEffect }).input;
-      return child === undefined ? verb : `${verb} ${child}`;
-    }),
+    effects: effectsOf(state).map(({ verb, resource }) => (resource === undefined ? verb : `${verb} ${resource}`)),
   };
 }
 
@@ -110,14 +93,11 @@ function toGraphNode(root: StateNode, state: StateNode): GraphNode {
 function bundleTransitions(states: readonly StateNode[], live: readonly string[]): GraphEdge[] {
   const order = states.map(pathOf);
   const bundles = new Map<string, { to: string; label: string; from: string[] }>();
-  for (const state of states) {
-    for (const transition of state.always ?? []) {
-      const { to, clauses } = (transition as { actions: readonly { params: TakenTransition }[] }).actions[0]!.params;
-      const label = clauses.map(formatGuardClause).join(' and ');
-      const bundle = bundles.get(`${to} ${label}`) ?? { to, label, from: [] };
-      bundle.from.push(pathOf(state));
-      bundles.set(`${to} ${label}`, bundle);
-    }
+  for (const { from, to, guard = '', workflow } of states.flatMap(transitionsOf)) {
+    const label = workflow !== undefined && order.indexOf(to) < order.indexOf(from) ? workflowReturnLabel : guard;
+    const bundle = bundles.get(`${to} ${label}`) ?? { to, label, from: [] };
+    bundle.from.push(from);
+    bundles.set(`${to} ${label}`, bundle);
   }
   const groupOf = (state: string): string =>
     live.includes(state) ? liveFrameId : state.split('.').slice(0, -1).join('.');
@@ -128,9 +108,11 @@ function bundleTransitions(states: readonly StateNode[], live: readonly string[]
       // Top-level states outside the frame are not bundled.
       const groups = name === '' ? members.map((state) => [state]) : [members];
       return groups.map((group): GraphEdge => {
-        const source = coversWholeFrame ? liveFrameId : findNearestState(group, to, order);
+        const source = coversWholeFrame
+          ? liveFrameId
+          : findNearestState(label === workflowReturnLabel ? group.slice(-1) : group, to, order);
         const isInSequence = name !== '' && !coversWholeFrame && name === groupOf(to);
-        const goes = !isInSequence ? 'aside' : order.indexOf(to) > order.indexOf(source) ? 'forward' : 'back';
+        const direction = !isInSequence ? 'other' : order.indexOf(to) > order.indexOf(source) ? 'forward' : 'backward';
         const text = shortenLabel(label, source, to);
         return {
           id: `${source}>${to}`,
@@ -138,21 +120,18 @@ function bundleTransitions(states: readonly StateNode[], live: readonly string[]
           to,
           label,
           text,
-          goes,
-          arrows: group.map((state) => ({ from: state, to })),
+          direction,
+          transitions: group.map((state) => ({ from: state, to })),
         };
       });
     });
   });
 }
 
-/**
- * Removes a redundant step name from a label. For example, `done(DBSynced)` becomes `done` on an edge to or from
- * DBSynced.
- */
+/** Removes a redundant state name from a label: `DBSynced incomplete` becomes `incomplete` on an edge from DBSynced. */
 function shortenLabel(label: string, from: string, to: string): string {
-  const [, term, step] = /^(\w+)\((\w+)\)$/.exec(label) ?? [];
-  return term !== undefined && [from, to].some((state) => state.split('.').at(-1) === step) ? term : label;
+  const [first, ...rest] = label.split(' ');
+  return [from, to].some((state) => state === first || state.endsWith(`.${first}`)) ? rest.join(' ') : label;
 }
 
 function findNearestState(states: readonly string[], to: string, order: readonly string[]): string {

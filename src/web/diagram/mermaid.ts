@@ -8,7 +8,7 @@ export function renderMermaid(graph: StateMachineGraph, highlightedStates: reado
   const writeStates = (parent: string | undefined, indent: string): void => {
     for (const node of graph.nodes.filter((candidate) => candidate.parent === parent)) {
       if (node.isInitial) lines.push(`${indent}[*] --> ${toMermaidId(node.id)}`);
-      if (node.is === 'state') lines.push(`${indent}state "${titleOf(node)}" as ${toMermaidId(node.id)}`);
+      if (node.type === 'state') lines.push(`${indent}state "${titleOf(node)}" as ${toMermaidId(node.id)}`);
       else {
         lines.push(`${indent}state "${titleOf(node)}" as ${toMermaidId(node.id)} {`);
         writeStates(node.id, `${indent}  `);
@@ -31,5 +31,5 @@ function toMermaidId(state: string): string {
 }
 
 function titleOf(node: GraphNode): string {
-  return node.is === 'frame' ? 'Active' : (node.id.split('.').at(-1) ?? node.id);
+  return node.type === 'frame' ? 'Active' : (node.id.split('.').at(-1) ?? node.id);
 }

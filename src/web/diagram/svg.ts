@@ -11,12 +11,12 @@ import {
 import { healthIconPaths } from './icons.ts';
 
 export interface StateAnnotation {
-  readonly is?: ResourceHealth;
+  readonly health?: ResourceHealth;
   /** A word or number shown below the state name. */
   readonly note?: string;
   readonly href?: string;
   /** True if this is the resource's current state. */
-  readonly isHere?: boolean;
+  readonly isCurrent?: boolean;
 }
 
 /** Dynamic information that is drawn on top of a state machine diagram. */
@@ -24,10 +24,10 @@ export interface DiagramOverlay {
   /** The health and note of each state, keyed by state ID. */
   readonly states?: Readonly<Record<string, StateAnnotation>>;
   /**
-   * The marking of each edge, keyed by edge ID: `taken` was recently followed, `open` will be followed next, and `held`
-   * is blocked by its guard.
+   * The marking of each edge, keyed by edge ID: `taken` was recently followed, `enabled` will be followed next, and `blocked`
+   * waits for its guard.
    */
-  readonly edges?: Readonly<Record<string, 'taken' | 'open' | 'held'>>;
+  readonly edges?: Readonly<Record<string, 'taken' | 'enabled' | 'blocked'>>;
   /** Accessible title for screen readers. */
   readonly title?: string;
   /** Whether to embed the style sheet, so that the SVG can be viewed as a separate file. */
@@ -41,8 +41,8 @@ export interface DiagramOverlay {
 export function renderSvg(geometry: DiagramLayout, overlay: DiagramOverlay = {}): string {
   const { width, height, nodes, edges } = geometry;
   const title = overlay.title ?? `${geometry.id} state machine`;
-  const frames = nodes.filter((node) => node.is !== 'state');
-  const states = nodes.filter((node) => node.is === 'state');
+  const frames = nodes.filter((node) => node.type !== 'state');
+  const states = nodes.filter((node) => node.type === 'state');
   return html`<svg
     xmlns="http://www.w3.org/2000/svg"
     class="diagram"
@@ -61,7 +61,7 @@ export function renderSvg(geometry: DiagramLayout, overlay: DiagramOverlay = {})
         : ''
     }
     <defs>
-      ${['plain', 'taken', 'open', 'held'].map(
+      ${['plain', 'taken', 'enabled', 'blocked'].map(
         (name) =>
           html`<marker
             id="tip-${name}"
@@ -82,9 +82,9 @@ export function renderSvg(geometry: DiagramLayout, overlay: DiagramOverlay = {})
 }
 
 function renderFrame(node: PositionedNode, { states = {} }: DiagramOverlay): Html {
-  const { is, note } = states[node.id] ?? {};
-  const name = node.is === 'frame' ? 'Active' : node.id;
-  return html`<g class="${node.is} ${is ?? ''}" data-frame="${node.id}">
+  const { health, note } = states[node.id] ?? {};
+  const name = node.type === 'frame' ? 'Active' : node.id;
+  return html`<g class="${node.type} ${health ?? ''}" data-frame="${node.id}">
     <title>${node.description}</title>
     <rect x="${node.x}" y="${node.y}" width="${node.width}" height="${node.height}" rx="10" />
     <text class="name" x="${node.x + 16}" y="${node.y + 26}">${name}${note === undefined ? '' : ` ${note}`}</text>
@@ -92,35 +92,35 @@ function renderFrame(node: PositionedNode, { states = {} }: DiagramOverlay): Htm
 }
 
 function renderState(node: PositionedNode, { states = {} }: DiagramOverlay): Html {
-  const { is, note, href, isHere = false } = states[node.id] ?? {};
+  const { health, note, href, isCurrent = false } = states[node.id] ?? {};
   const centerX = node.x + node.width / 2;
   const name = node.id.split('.').at(-1) ?? node.id;
   const noteText = note ?? '';
-  const iconWidth = is !== undefined && noteText !== '' ? 16 : 0;
+  const iconWidth = health !== undefined && noteText !== '' ? 16 : 0;
   const left = centerX - (estimateTextWidth(noteText, fontSizesPx.note) + iconWidth) / 2;
   const body = html`<title>${node.description}</title>
     <rect x="${node.x}" y="${node.y}" width="${node.width}" height="${node.height}" rx="8" />
     <text class="name" x="${centerX}" y="${node.y + (noteText === '' ? 31 : 22)}">${name}</text>
     ${noteText === '' ? '' : html`<text class="note" x="${centerX + iconWidth / 2}" y="${node.y + 40}">${noteText}</text>`}
-    ${iconWidth === 0 || is === undefined ? '' : html`<path class="icon" transform="translate(${left} ${node.y + 29}) scale(0.85)" d="${healthIconPaths[is]}" />`}
+    ${iconWidth === 0 || health === undefined ? '' : html`<path class="icon" transform="translate(${left} ${node.y + 29}) scale(0.85)" d="${healthIconPaths[health]}" />`}
     ${node.isInitial ? html`<circle class="initial" cx="${node.x}" cy="${node.y}" r="5" />` : ''}`;
   const label = [name, noteText].filter((word) => word !== '').join(', ');
   return href === undefined
     ? html`<g
-        class="${['state', is, isHere && 'here'].filter(Boolean).join(' ')}"
+        class="${['state', health, isCurrent && 'here'].filter(Boolean).join(' ')}"
         data-state="${node.id}"
         role="img"
-        tabindex="${isHere ? 0 : -1}"
-        aria-label="${isHere ? `${label}, current state` : label}"
+        tabindex="${isCurrent ? 0 : -1}"
+        aria-label="${isCurrent ? `${label}, current state` : label}"
         >${body}</g
       >`
-    : html`<a href="${href}" class="state ${is ?? ''}" data-state="${node.id}" aria-label="${label}">${body}</a>`;
+    : html`<a href="${href}" class="state ${health ?? ''}" data-state="${node.id}" aria-label="${label}">${body}</a>`;
 }
 
 function renderEdge(edge: PositionedEdge, { edges = {} }: DiagramOverlay): Html {
   const mark = edges[edge.id];
   return html`<path
-    class="edge ${edge.goes} ${mark ?? ''}"
+    class="edge ${edge.direction} ${mark ?? ''}"
     data-edge="${edge.id}"
     d="${roundedPath(edge.points)}"
     marker-end="url(#tip-${mark ?? 'plain'})"
@@ -130,8 +130,8 @@ function renderEdge(edge: PositionedEdge, { edges = {} }: DiagramOverlay): Html 
 function renderEdgeLabel(edge: PositionedEdge, { edges = {} }: DiagramOverlay): Html | '' {
   const { labelBox: box, label, text } = edge;
   if (box === undefined) return '';
-  const sources = edge.arrows.length > 1 ? `, from ${edge.arrows.map(({ from }) => from).join(', ')}` : '';
-  return html`<g class="label ${edge.goes} ${edges[edge.id] ?? ''}" data-label="${edge.id}">
+  const sources = edge.transitions.length > 1 ? `, from ${edge.transitions.map(({ from }) => from).join(', ')}` : '';
+  return html`<g class="label ${edge.direction} ${edges[edge.id] ?? ''}" data-label="${edge.id}">
     <title>${label}${sources}</title>
     <rect x="${box.x}" y="${box.y}" width="${box.width}" height="${box.height}" rx="3" />
     <text x="${box.x + box.width / 2}" y="${box.y + box.height - 5}">${text}</text>
@@ -177,7 +177,7 @@ export const diagramCss = `
 .diagram .paper { fill: var(--paper); stroke: none; }
 .diagram .initial { fill: var(--line); }
 .diagram .edge { fill: none; stroke: var(--line); stroke-width: 1.25; }
-.diagram .edge.back, .diagram .edge.aside { stroke-opacity: 0.55; }
+.diagram .edge.backward, .diagram .edge.other { stroke-opacity: 0.55; }
 .diagram .tip { fill: var(--line); }
 .diagram .active > rect { fill: var(--active-tint); stroke: var(--active); stroke-width: 3; }
 .diagram .active > .note { fill: var(--active); }
@@ -190,12 +190,12 @@ export const diagramCss = `
 .diagram .paused > rect { fill: var(--paused-tint); stroke: var(--paused); stroke-width: 3; stroke-dasharray: 1 5; stroke-linecap: round; }
 .diagram .paused > .note { fill: var(--paused); }
 .diagram .edge.taken { stroke: var(--done); stroke-width: 2; stroke-opacity: 1; }
-.diagram .edge.open { stroke: var(--active); stroke-width: 2.5; stroke-opacity: 1; }
-.diagram .edge.held { stroke: var(--waiting); stroke-width: 2; stroke-dasharray: 6 4; stroke-opacity: 1; }
+.diagram .edge.enabled { stroke: var(--active); stroke-width: 2.5; stroke-opacity: 1; }
+.diagram .edge.blocked { stroke: var(--waiting); stroke-width: 2; stroke-dasharray: 6 4; stroke-opacity: 1; }
 .diagram .tip.taken { fill: var(--done); }
-.diagram .tip.open { fill: var(--active); }
-.diagram .tip.held { fill: var(--waiting); }
-.diagram .label.held text { fill: var(--waiting); }
+.diagram .tip.enabled { fill: var(--active); }
+.diagram .tip.blocked { fill: var(--waiting); }
+.diagram .label.blocked text { fill: var(--waiting); }
 `;
 
 type ColorPalette = Readonly<Record<string, string>>;

@@ -8,7 +8,7 @@ function resourceWithHistory(
   name: string,
   ...transitions: [at: string, from: string, to: string][]
 ): { kind: string; cr: KubeObject } {
-  const history = transitions.map(([at, from, to]) => ({ at, from, to, why: 'test transition' }));
+  const history = transitions.map(([at, from, to]) => ({ at, from, to, reason: 'test transition' }));
   const state = history.at(-1)?.to ?? 'Pending';
   return {
     kind: 'Memcached',
@@ -19,7 +19,13 @@ function resourceWithHistory(
       status: {
         state,
         conditions: [],
-        machine: { version: 1, state, since: '2026-01-01T00:00:00.000Z', checkpoint: {}, history },
+        machine: {
+          version: 1,
+          value: { Provisioning: state },
+          since: '2026-01-01T00:00:00.000Z',
+          checkpoint: {},
+          history,
+        },
       },
     },
   };
@@ -68,7 +74,7 @@ describe('an outage', () => {
     ]);
     expect(outages[1]).toMatchObject({
       at: night.startTime,
-      why: 'Pod/db-0 is unhealthy',
+      reason: 'Pod/db-0 is unhealthy',
       outage: { ...night, count: 3 },
     });
   });
@@ -76,7 +82,7 @@ describe('an outage', () => {
   it('names its root cause if only the affected resource is requested', () => {
     expect(buildActivityTimeline([indirectDependent], all)[0]).toMatchObject({
       name: 'n',
-      why: mentioning('MariaDB/db', 'Degraded', 'Pod/db-0 is unhealthy'),
+      reason: mentioning('MariaDB/db', 'Degraded', 'Pod/db-0 is unhealthy'),
       outage: { startTime: '2026-01-01T02:00:09Z' },
     });
   });

@@ -48,7 +48,7 @@ export function buildActivityTimeline(
         at: startTime ?? endTime ?? '',
         from: 'Ready',
         to: 'Degraded',
-        why:
+        reason:
           root === current
             ? outage.message
             : `${nameOf(root)} ${root.outage.endTime === undefined ? 'is' : 'was'} Degraded: ${root.outage.message}`,

@@ -35,9 +35,10 @@ export function getTimelineStartMs(crs: readonly KubeObject[], now: number): num
 export function buildAvailabilitySpans(cr: KubeObject, now: number): AvailabilitySpan[] {
   const status = readStoredStatus(cr);
   if (status === undefined) return [];
-  const { history, state, since } = status.machine;
+  const { state, machine } = status;
+  const history = machine.history.filter(({ workflow }) => workflow === undefined);
   const transitions = history.map(({ at, to }) => ({ at: Date.parse(at), to }));
-  const createdAt = Date.parse(cr.metadata.creationTimestamp ?? since);
+  const createdAt = Date.parse(cr.metadata.creationTimestamp ?? machine.since);
   const all = [
     { at: Math.min(createdAt, transitions[0]?.at ?? createdAt), to: history[0]?.from ?? state },
     ...transitions,

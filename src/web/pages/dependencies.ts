@@ -87,7 +87,7 @@ function renderDependencyGraph(members: readonly ResourceSummary[], edges: reado
     role="group"
     aria-label="Dependency graph"
   >
-    ${edgesInDrawOrder.map((edge) => html`<path class="edge ${isBlocking(edge) ? 'held' : ''}" d="${curvedPath(edge)}" />`)}
+    ${edgesInDrawOrder.map((edge) => html`<path class="edge ${isBlocking(edge) ? 'blocked' : ''}" d="${curvedPath(edge)}" />`)}
     ${[...boxes].map(([key, { x, y, ...size }]) => {
       const { kind, name } = parseResourceKey(key);
       const summary = known.get(key);

@@ -68,8 +68,8 @@ export function renderTransitionHistory(
   const stateAndInitialChild = (state: string): readonly string[] =>
     nodes.filter(({ id, parent, isInitial }) => id === state || (parent === state && isInitial)).map(({ id }) => id);
   const isKnown = (from: string, to: string): boolean =>
-    edges.some(({ arrows }) =>
-      arrows.some(
+    edges.some(({ transitions }) =>
+      transitions.some(
         (transition) =>
           (transition.from === from || from.startsWith(`${transition.from}.`)) &&
           (transition.to === to || stateAndInitialChild(transition.to).includes(to)),
@@ -79,10 +79,10 @@ export function renderTransitionHistory(
     ${[...history.entries()]
       .reverse()
       .map(
-        ([index, { at, from, to, why }]) =>
+        ([index, { at, from, to, reason, trigger }]) =>
           html`<li id="${at}-${to}" ${index === seq ? html` aria-current="true"` : ''}>
             <a href="${resourcePath}?seq=${index}">${renderTimestamp(at)}</a> ${from} → <strong>${to}</strong>:
-            ${why}${isKnown(from, to) ? '' : html` <em class="no">(this transition does not exist in the current state machine)</em>`}
+            ${reason}${trigger === undefined ? '' : html` <span class="note">(trigger: ${trigger.type === 'Watch' ? `${trigger.object} ${trigger.change.toLowerCase()}` : trigger.type.toLowerCase()})</span>`}${isKnown(from, to) ? '' : html` <em class="no">(this transition does not exist in the current state machine)</em>`}
           </li>`,
       )}
   </ol>`;

@@ -20,7 +20,7 @@ export function renderStateMachineListPage({ view, diagrams }: WebContext): WebP
           <strong><a href="/statemachines/${kind}">${kind}</a></strong>
           <p>${description}</p>
           <span class="note"
-            >${geometry?.nodes.filter(({ is }) => is === 'state').length} states · definition
+            >${geometry?.nodes.filter(({ type }) => type === 'state').length} states · definition
             <code>${geometry?.hash}</code></span
           >
         </div>`;
@@ -59,17 +59,17 @@ export function renderStateMachinePage(
     <div class="diagram-container">
       ${unescapedHtml(renderSvg(geometry, { ...buildStateCountOverlay(counts, link), ...(withCoverage && coverage !== undefined ? buildCoverageOverlay(geometry, coverage) : {}) }))}
     </div>
-    ${coverage === undefined ? '' : html`<p class="note">Model-based tests cover ${coverage.byFacts.length} of ${coverage.arrows} transitions by changing cluster objects, and ${coverage.restored.length} more by restoring an earlier status. <a href="/statemachines/${geometry.id}${withCoverage ? '' : '?overlay=coverage'}">${withCoverage ? 'Hide test coverage' : 'Show test coverage'}</a></p>`}
+    ${coverage === undefined ? '' : html`<p class="note">Model-based tests cover ${coverage.byClusterChange.length} of ${coverage.transitions} transitions by changing cluster objects, and ${coverage.byStatusRestore.length} more by restoring an earlier status. <a href="/statemachines/${geometry.id}${withCoverage ? '' : '?overlay=coverage'}">${withCoverage ? 'Hide test coverage' : 'Show test coverage'}</a></p>`}
     <h2>States</h2>
     ${renderHtmlTable(
       ['State', 'Resources', 'Description', 'Operator actions'],
       geometry.nodes
-        .filter(({ is }) => is === 'state')
-        .map(({ id, description, ensures }) => [
+        .filter(({ type }) => type === 'state')
+        .map(({ id, description, effects }) => [
           html`<span class="mono">${id}</span>`,
           html`<a href="${link(id)}">${counts[id] ?? 0}</a>`,
           description,
-          html`<span class="mono">${ensures.join(', ')}</span>`,
+          html`<span class="mono">${effects.join(', ')}</span>`,
         ]),
     )}
     <h2>Resources</h2>

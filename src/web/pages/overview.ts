@@ -235,11 +235,11 @@ function renderRecentActivity(context: WebContext, authorizer: Authorizer): Html
 }
 
 function renderActivityEntry(entry: TimelineEntry, now: number): Html {
-  const { at, kind, name, from, to, why, outage } = entry;
+  const { at, kind, name, from, to, reason, outage } = entry;
   const description =
     outage === undefined
-      ? html`${from} → <strong>${to}</strong>: ${why}`
-      : html`<strong class="no">${describeOutageSeverity(outage)}</strong> ${renderOutagePeriod(outage, now)}: ${why}`;
+      ? html`${from} → <strong>${to}</strong>: ${reason}`
+      : html`<strong class="no">${describeOutageSeverity(outage)}</strong> ${renderOutagePeriod(outage, now)}: ${reason}`;
   // The stable ID lets DOM morphing match this entry when a newer one is inserted before it.
   return html`<li id="${at}-${formatResourceKey(entry)}-${to}">
     ${renderTimestamp(at)} · <a href="${resourcePagePath(entry)}">${kind}/${name}</a> ${description}

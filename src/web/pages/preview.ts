@@ -58,11 +58,11 @@ function imagesOf(children: readonly WithPodTemplate[]): string[] {
 
 /** Describes the state that the resource would move to, and the states that it would pass through afterward. */
 function renderPreviewHeadline({ from, to, steps, transitions }: ChangePreview, order: readonly string[]): Html {
-  const onward = transitions.filter(({ leads }) => leads === 'on');
+  const onward = transitions.filter(({ direction, workflow }) => direction === 'forward' && workflow === undefined);
   if (from === to) {
-    const because = onward.flatMap(({ terms }) => terms).find(({ holds }) => !holds)?.because ?? '';
+    const message = onward.find(({ satisfied }) => !satisfied)?.guard?.message ?? '';
     return html`The resource would stay in state
-      <strong>${to}</strong>${because === '' ? '.' : `. The next step is not complete: ${because}`}`;
+      <strong>${to}</strong>${message === '' ? '.' : `. The next step is not complete: ${message}`}`;
   }
   const stages = ['Pending', ...order, 'Ready'];
   const [start, target] = [stages.indexOf(from), stages.indexOf(to)];

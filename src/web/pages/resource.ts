@@ -15,7 +15,7 @@ import { getTransitionHistory, buildResourceOverlay } from '../overlay.ts';
 import { diagnoseResource, type TransitionDiagnosis, type ResourceDiagnosis } from '../diagnosis.ts';
 import { renderChildrenTable } from './children.ts';
 import { linkifyResourceNames } from './linkify.ts';
-import { renderServicesSection } from './services.ts';
+import { renderOwnedResourcesSection } from './services.ts';
 import type { WebPage } from './page.ts';
 import { renderTransitionHistory, renderOutagesSection } from './history.ts';
 import {
@@ -51,10 +51,7 @@ export async function renderResourcePage(
   const diagnosis = diagnoseResource(context.view, authorizer, kind, cr, evaluation);
   const history = getTransitionHistory(cr);
   const pastTransition = seq === undefined ? undefined : history[seq];
-  const shown: ResourceSummary =
-    pastTransition === undefined
-      ? summary
-      : { ...summary, state: pastTransition.to, health: pastTransition.to === 'Ready' ? 'done' : 'active' };
+  const shown = seq === undefined || pastTransition === undefined ? summary : summaryAfter(summary, history, seq);
   const overlay = buildResourceOverlay(
     geometry,
     shown,
@@ -88,7 +85,7 @@ export async function renderResourcePage(
       >
       · <a href="${resourcePath}/events">Events</a>
     </p>
-    ${pastTransition === undefined ? renderServicesSection(context, authorizer, kind, cr) : ''}
+    ${pastTransition === undefined ? renderOwnedResourcesSection(context, authorizer, kind, cr) : ''}
     ${
       pastTransition === undefined
         ? renderOutagesSection(
@@ -101,7 +98,7 @@ export async function renderResourcePage(
     }
     <div class="columns">
       <section aria-label="Diagram">
-        ${pastTransition === undefined ? renderDownloadLinks(`/api/v1${resourcePath}/graph`, `${summary.kind}-${summary.name}`) : html`<p class="message active">Past state at ${renderTimestamp(pastTransition.at)}, after the transition ${pastTransition.from} → ${pastTransition.to}: ${pastTransition.why}. <a href="${resourcePath}">Show the current state</a></p>`}
+        ${pastTransition === undefined ? renderDownloadLinks(`/api/v1${resourcePath}/graph`, `${summary.kind}-${summary.name}`) : html`<p class="message active">Past state at ${renderTimestamp(pastTransition.at)}, after the transition ${pastTransition.from} → ${pastTransition.to}: ${pastTransition.reason}. <a href="${resourcePath}">Show the current state</a></p>`}
         <div class="diagram-container" id="diagram">${unescapedHtml(renderSvg(geometry, overlay))}</div>
         <h2>Transition history</h2>
         ${renderTransitionHistory(resourcePath, history, seq, geometry)}
@@ -174,13 +171,28 @@ function describeAvailability({ available, ready, state }: ResourceSummary): str
   return state === 'Degraded' ? 'Unavailable.' : 'Not available.';
 }
 
+/** Returns the summary as it was after the history entry with the index `seq`. */
+function summaryAfter(
+  summary: ResourceSummary,
+  history: ReturnType<typeof getTransitionHistory>,
+  seq: number,
+): ResourceSummary {
+  const stateOf = (region: string | undefined, current: string): string =>
+    history.findLast(({ workflow }, index) => index <= seq && workflow === region)?.to ??
+    history.find(({ workflow }) => workflow === region)?.from ??
+    current;
+  const state = stateOf(undefined, summary.state);
+  const workflowStates = summary.workflowStates?.map((current) => stateOf(current.split('.')[0], current));
+  return { ...summary, state, workflowStates, health: state === 'Ready' ? 'done' : 'active' };
+}
+
 function renderDiagnosisPanel(
   diagnosis: ResourceDiagnosis,
   summary: ResourceSummary,
   customKinds: readonly string[],
 ): Html {
-  const forward = diagnosis.transitions.filter(({ leads }) => leads === 'on');
-  const others = diagnosis.transitions.filter(({ leads }) => leads !== 'on');
+  const forward = diagnosis.transitions.filter(({ direction }) => direction === 'forward');
+  const others = diagnosis.transitions.filter(({ direction }) => direction !== 'forward');
   return html`<div class="card">
     <h2>Diagnosis</h2>
     ${forward.length === 0 ? html`<p>${explainNoTransition(summary)}</p>` : forward.map(renderTransition)}
@@ -205,18 +217,17 @@ function explainNoTransition({ ready, state, health }: ResourceSummary): string 
     : 'The resource does not leave this state automatically.';
 }
 
-function renderTransition({ to, terms }: TransitionDiagnosis): Html {
+function renderTransition({ to, satisfied, guard }: TransitionDiagnosis): Html {
+  if (guard === undefined) return html`<div>→ <strong>${to}</strong> (unconditional)</div>`;
+  const { name, path, value, expected, message } = guard;
   return html`<div>
-    → <strong>${to}</strong>${terms.length === 0 ? ' (unconditional)' : ' requires:'}
-    <ul class="terms">
-      ${terms.map(
-        ({ term, holds, read, because }) =>
-          html`<li class="${holds ? 'yes' : 'no'}">
-            ${renderHealthIcon(holds ? 'done' : 'failed')} <code>${term}</code>: <code>${read.path}</code> is
-            <code>${read.value}</code
-            >${holds ? '' : html`, expected <code>${read.wanted}</code>`}${because === '' ? '' : html` · ${because}`}
-          </li>`,
-      )}
+    → <strong>${to}</strong> requires:
+    <ul class="guards">
+      <li class="${satisfied ? 'yes' : 'no'}">
+        ${renderHealthIcon(satisfied ? 'done' : 'failed')} <code>${name}</code>: <code>${path}</code> is
+        <code>${value}</code
+        >${satisfied ? '' : html`, expected <code>${expected}</code>`}${message === '' || message === name ? '' : html` · ${message}`}
+      </li>
     </ul>
   </div>`;
 }

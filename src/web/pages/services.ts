@@ -17,7 +17,7 @@ import { linkifyResourceNames } from './linkify.ts';
 import { resourcePagePath, renderHealthBadge } from './components.ts';
 
 /** Renders the custom resources that `cr` owns, with one column per step. Returns an empty string if it owns none. */
-export function renderServicesSection(
+export function renderOwnedResourcesSection(
   context: WebContext,
   authorizer: Authorizer,
   kind: KindDefinition,

@@ -1,6 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { KubeObject } from '../../../src/kube/object.ts';
 import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
+import {
+  descendantStates,
+  transitionsOf as outgoingTransitionsOf,
+} from '../../../src/machines/engine/machine/machine.ts';
+import { provisioningState } from '../../../src/machines/engine/machine/state-value.ts';
 import { getCompiledMachine } from '../../../src/machines/engine/machine/next-state.ts';
 import {
   getPath,
@@ -30,25 +35,21 @@ export function createStatusChecker(ctx: InvariantContext): InvariantChecker {
   function transitionsOf(kind: KindDefinition): Set<string> {
     const cached = transitionsByKind.get(kind.declaration.kind);
     if (cached !== undefined) return cached;
-    const found = new Set<string>();
-    const visit = (node: { states?: object; config: { always?: unknown } }): void => {
-      for (const transition of (node.config.always ?? []) as { actions: { params: { from: string; to: string } } }[])
-        found.add(`${transition.actions.params.from} → ${transition.actions.params.to}`);
-      Object.values(node.states ?? {}).forEach((child) => visit(child as never));
-    };
-    visit(getCompiledMachine(kind).root as never);
+    const transitions = descendantStates(getCompiledMachine(kind).root).flatMap(outgoingTransitionsOf);
+    const found = new Set(transitions.map(({ from, to }) => `${from} → ${to}`));
     transitionsByKind.set(kind.declaration.kind, found);
     return found;
   }
 
   function checkTransitions(kind: KindDefinition, before: KubeObject, after: KubeObject): void {
     const report = (message: string): void => ctx.reportViolation('I13', `${formatKindAndName(after)}: ${message}`);
-    const from = String(getPath(before, 'status', 'machine', 'state') ?? 'Pending');
-    const to = String(getPath(after, 'status', 'machine', 'state') ?? 'Pending');
+    const from = provisioningState(getPath(before, 'status', 'machine', 'value')) ?? 'Pending';
+    const to = provisioningState(getPath(after, 'status', 'machine', 'value')) ?? 'Pending';
     let currentState = from;
     for (const step of newHistoryEntries(before, after)) {
       if (!transitionsOf(kind).has(`${step.from} → ${step.to}`))
         report(`the state machine has no transition ${step.from} → ${step.to}`);
+      if ('workflow' in step) continue;
       if (!isSameOrNested(currentState, step.from) && !areReadyOrDegraded(currentState, step.from))
         report(`it was in ${currentState} and left ${step.from}`);
       currentState = step.to;

@@ -1,14 +1,7 @@
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { mentioning } from '../../../../test/support/messages.ts';
-import {
-  deletionSteps,
-  createStepStatus,
-  lifecyclePhases,
-  stepProgressValues,
-  type MachineInput,
-} from './machine-input.ts';
-import { formatGuardClause, evaluateGuardClause } from './guards.ts';
+import { createStepStatus, stepProgressValues, type MachineInput } from './machine-input.ts';
+import { deletionRequested, notBeingDeleted, pauseRequested, resumed, stepComplete, stepIncomplete } from './guards.ts';
 
 const machineInput = (
   lifecycle: MachineInput['lifecycle'],
@@ -26,65 +19,44 @@ const machineInput = (
   },
 });
 
-describe('evaluateGuardClause', () => {
-  it.each(lifecyclePhases.flatMap((is) => lifecyclePhases.map((current) => ({ is, current }))))(
-    'compares the lifecycle phase $current with $is',
-    ({ is, current }) => {
-      expect(evaluateGuardClause({ name: 'lifecycle', is }, machineInput(current)).holds).toBe(is === current);
-      expect(evaluateGuardClause({ name: 'not', is }, machineInput(current)).holds).toBe(is !== current);
-    },
-  );
+describe('the guards of the provisioning region', () => {
+  it.each([
+    { lifecycle: 'live', satisfied: ['resumed', 'not being deleted'] },
+    { lifecycle: 'paused', satisfied: ['pause requested', 'not being deleted'] },
+    { lifecycle: 'deleting', satisfied: ['deletion requested'] },
+  ] as const)('satisfy only $satisfied in the lifecycle phase $lifecycle', ({ lifecycle, satisfied }) => {
+    const guards = [resumed, pauseRequested, deletionRequested, notBeingDeleted];
+    const names = guards.filter(({ evaluate }) => evaluate(machineInput(lifecycle)).satisfied).map(({ name }) => name);
+    expect(names).toEqual(satisfied);
+  });
 
-  it.each(stepProgressValues)('treats a step that is %s as either done or incomplete', (progress) => {
+  it.each(stepProgressValues)('treat a step that is %s as either complete or incomplete', (progress) => {
     for (const step of ['DBSynced', 'Stopped']) {
-      expect(evaluateGuardClause({ name: 'done', step }, machineInput('live', progress)).holds).toBe(
-        progress === 'done',
-      );
-      expect(evaluateGuardClause({ name: 'lost', step }, machineInput('live', progress)).holds).toBe(
-        progress !== 'done',
-      );
+      expect(stepComplete(step).evaluate(machineInput('live', progress)).satisfied).toBe(progress === 'done');
+      expect(stepIncomplete(step).evaluate(machineInput('live', progress)).satisfied).toBe(progress !== 'done');
     }
   });
 
-  it('reports the value that it read, the involved object and the expected value', () => {
-    expect(evaluateGuardClause({ name: 'done', step: 'DBSynced' }, machineInput('live', 'working'))).toEqual({
-      term: 'done(DBSynced)',
-      holds: false,
-      read: { path: 'DBSynced.progress', value: 'working', wanted: 'done', object: 'Job/x' },
-      because: 'Job/x is running',
+  it('report the value that they read, the involved object and the expected value', () => {
+    expect(stepComplete('DBSynced').evaluate(machineInput('live', 'working'))).toEqual({
+      satisfied: false,
+      path: 'DBSynced.progress',
+      value: 'working',
+      expected: 'done',
+      object: 'Job/x',
+      message: 'Job/x is running',
     });
-    expect(evaluateGuardClause({ name: 'not', is: 'deleting' }, machineInput('paused'))).toEqual({
-      term: 'not deleting',
-      holds: true,
-      read: { path: 'lifecycle', value: 'paused', wanted: 'not deleting' },
-      because: mentioning('paused'),
+    expect(notBeingDeleted.evaluate(machineInput('paused'))).toEqual({
+      satisfied: true,
+      path: 'lifecycle',
+      value: 'paused',
+      expected: 'not deleting',
+      message: mentioning('paused'),
     });
-    expect(
-      evaluateGuardClause({ name: 'done', step: 'Stopped' }, machineInput('deleting', 'done')).read,
-    ).not.toHaveProperty('object');
+    expect(stepComplete('Stopped').evaluate(machineInput('deleting', 'done'))).not.toHaveProperty('object');
   });
 
-  it('throws for an unknown step', () => {
-    expect(() => evaluateGuardClause({ name: 'done', step: 'Nonsense' }, machineInput('live'))).toThrow('Nonsense');
-  });
-});
-
-describe('formatGuardClause', () => {
-  it('gives different clauses different labels', () => {
-    const clause = fc.oneof(
-      fc.record({
-        name: fc.constantFrom('lifecycle' as const, 'not' as const),
-        is: fc.constantFrom(...lifecyclePhases),
-      }),
-      fc.record({
-        name: fc.constantFrom('done' as const, 'lost' as const),
-        step: fc.constantFrom('DBSynced', ...deletionSteps),
-      }),
-    );
-    fc.assert(
-      fc.property(clause, clause, (a, b) => {
-        expect(formatGuardClause(a) === formatGuardClause(b)).toBe(JSON.stringify(a) === JSON.stringify(b));
-      }),
-    );
+  it('throw for an unknown step', () => {
+    expect(() => stepComplete('Nonsense').evaluate(machineInput('live'))).toThrow('Nonsense');
   });
 });

@@ -1,112 +1,139 @@
-import {
-  firstUnhealthyStep,
-  type DeletionStep,
-  type MachineInput,
-  type LifecyclePhase,
-  type StepStatus,
-} from './machine-input.ts';
+import type { Workflow } from '../workflow.ts';
+import { firstUnhealthyStep, type LifecyclePhase, type MachineInput, type StepStatus } from './machine-input.ts';
 
-/** One named predicate on the machine input. A guard is a list of clauses that must all be true. */
-export type GuardClause =
-  | { readonly name: 'lifecycle'; readonly is: LifecyclePhase }
-  | { readonly name: 'not'; readonly is: LifecyclePhase }
-  | { readonly name: 'done'; readonly step: string }
-  | { readonly name: 'lost'; readonly step: string }
-  | { readonly name: 'well' }
-  | { readonly name: 'ill' };
+/** A named predicate on the machine input. Transitions and their explanations use the same evaluation. */
+export interface Guard {
+  /** The name under which XState knows the guard. It is also the label in the diagram. */
+  readonly name: string;
+  /** The step whose progress the guard reads, if any. */
+  readonly step?: string;
+  readonly evaluate: (input: MachineInput) => GuardResult;
+}
 
-/**
- * The result of a guard clause and the value that it read. Transitions and their explanations use the same evaluation.
- */
+/** The result of a guard, with the value that it read. */
 export interface GuardResult {
-  readonly term: string;
-  readonly holds: boolean;
-  readonly read: { readonly path: string; readonly value: string; readonly wanted: string; readonly object?: string };
-  readonly because: string;
+  readonly satisfied: boolean;
+  readonly path: string;
+  readonly value: string;
+  readonly expected: string;
+  /** The object that determines the value, as `Kind/name`. */
+  readonly object?: string;
+  readonly message: string;
 }
 
 const lifecycleMessages: Readonly<Record<LifecyclePhase, string>> = {
-  live: 'The resource is neither paused nor being deleted',
-  paused: 'The resource is paused',
+  live: 'Reconciliation is active',
+  paused: 'Reconciliation is paused',
   deleting: 'The resource is being deleted',
 };
 
-/** Evaluates a guard clause against the machine input. Throws if the clause names an unknown step. */
-export function evaluateGuardClause(clause: GuardClause, input: MachineInput): GuardResult {
-  switch (clause.name) {
-    case 'lifecycle':
-    case 'not': {
-      const holds = (input.lifecycle === clause.is) === (clause.name === 'lifecycle');
-      return {
-        term: formatGuardClause(clause),
-        holds,
-        read: {
-          path: 'lifecycle',
-          value: input.lifecycle,
-          wanted: clause.name === 'not' ? `not ${clause.is}` : clause.is,
-        },
-        because: lifecycleMessages[input.lifecycle],
+export const deletionRequested = lifecycleGuard('deletion requested', 'deleting', true);
+export const notBeingDeleted = lifecycleGuard('not being deleted', 'deleting', false);
+export const pauseRequested = lifecycleGuard('pause requested', 'paused', true);
+export const resumed = lifecycleGuard('resumed', 'live', true);
+export const allHealthy = healthGuard('all healthy', true);
+export const componentUnhealthy = healthGuard('component unhealthy', false);
+
+/** Satisfied if the step is done. Its evaluation throws if the input has no such step. */
+export function stepComplete(step: string, name = `${step} complete`): Guard {
+  return stepGuard(name, step, true);
+}
+
+/** Satisfied if the step is not done. Its evaluation throws if the input has no such step. */
+export function stepIncomplete(step: string): Guard {
+  return stepGuard(`${step} incomplete`, step, false);
+}
+
+/** Satisfied if the workflow's guard of the same name was satisfied when the cluster was observed. */
+export function workflowGuard(workflow: string, name: string): Guard {
+  return {
+    name,
+    evaluate: ({ workflows }) => {
+      const { satisfied = false, message = name } = workflows?.[workflow]?.[name] ?? {};
+      return { satisfied, path: workflow, value: String(satisfied), expected: 'true', message };
+    },
+  };
+}
+
+/**
+ * Guards the return from a workflow state to the initial state. It is satisfied if continuing from `state` would end in
+ * another state than starting over. This makes the final state independent of the stored one.
+ */
+export function stateNoLongerApplies({ name, states }: Workflow<never>, state: string): Guard {
+  const [initial = ''] = Object.keys(states);
+  return {
+    name: `${name}.${state} no longer applies`,
+    evaluate: ({ workflows }) => {
+      const follow = (from: string): string => {
+        const next = states[from]?.transitions?.find(({ guard }) => workflows?.[name]?.[guard]?.satisfied === true);
+        return next === undefined ? from : follow(next.target);
       };
-    }
-    case 'well':
-    case 'ill': {
+      const [value, continued] = [follow(initial), follow(state)];
+      const message = `The cluster matches the state ${value} of the ${name} workflow`;
+      return { satisfied: value !== continued, path: name, value, expected: `not ${continued}`, message };
+    },
+  };
+}
+
+function lifecycleGuard(name: string, phase: LifecyclePhase, isExpected: boolean): Guard {
+  const expected = isExpected ? phase : `not ${phase}`;
+  return {
+    name,
+    evaluate: ({ lifecycle: value }) => ({
+      satisfied: (value === phase) === isExpected,
+      path: 'lifecycle',
+      value,
+      expected,
+      message: lifecycleMessages[value],
+    }),
+  };
+}
+
+function healthGuard(name: string, isExpected: boolean): Guard {
+  return {
+    name,
+    evaluate: (input) => {
       const [step, status] = firstUnhealthyStep(input) ?? ['steps'];
       return {
-        term: formatGuardClause(clause),
-        holds: (status === undefined) === (clause.name === 'well'),
-        read: {
-          path: `${step}.healthy`,
-          value: String(status === undefined),
-          wanted: String(clause.name === 'well'),
-          ...involvedObjectField(status),
-        },
-        because: status?.message ?? 'All steps are complete and healthy',
+        satisfied: (status === undefined) === isExpected,
+        path: `${step}.healthy`,
+        value: String(status === undefined),
+        expected: String(isExpected),
+        message: status?.message ?? 'All steps are complete and healthy',
+        ...involvedObjectField(status),
       };
-    }
-    case 'done':
-    case 'lost': {
-      const status = getStepStatus(clause.step, input);
+    },
+  };
+}
+
+function stepGuard(name: string, step: string, isExpected: boolean): Guard {
+  const path = `${step}.progress`;
+  return {
+    name,
+    step,
+    evaluate: (input) => {
+      const deletion: MachineInput['steps'] = input.deletion;
+      const status = input.steps[step] ?? deletion[step];
+      if (status === undefined) throw new Error(`Step '${step}' has no observed state`);
+      const isDone = status.progress === 'done';
       return {
-        term: formatGuardClause(clause),
-        holds: (status.progress === 'done') === (clause.name === 'done'),
-        read: {
-          path: `${clause.step}.progress`,
-          value: status.progress,
-          wanted: clause.name === 'done' ? 'done' : 'not done',
-          ...involvedObjectField(status),
-        },
-        because: status.message,
+        satisfied: isDone === isExpected,
+        path,
+        value: status.progress,
+        expected: isExpected ? 'done' : 'not done',
+        // The message of a step that is done but unhealthy describes the problem, so it needs a prefix.
+        message:
+          isDone && !status.healthy
+            ? `Step ${step} completed earlier but is unhealthy now (${status.message})`
+            : status.message,
+        ...involvedObjectField(status),
       };
-    }
-  }
+    },
+  };
 }
 
 function involvedObjectField(status: StepStatus | undefined): { readonly object?: string } {
   return status?.involvedObject === undefined
     ? {}
     : { object: `${status.involvedObject.kind}/${status.involvedObject.name}` };
-}
-
-/** Returns the label of a clause in a state diagram, such as `done(DBSynced)`. */
-export function formatGuardClause(clause: GuardClause): string {
-  switch (clause.name) {
-    case 'lifecycle':
-      return clause.is === 'live' ? 'resumed' : clause.is;
-    case 'not':
-      return `not ${clause.is}`;
-    case 'done':
-      return `done(${clause.step})`;
-    case 'lost':
-      return `stepIncomplete(${clause.step})`;
-    case 'well':
-      return 'healthy';
-    case 'ill':
-      return 'unhealthy';
-  }
-}
-
-function getStepStatus(step: string, input: MachineInput): StepStatus {
-  const status = input.steps[step] ?? input.deletion[step as DeletionStep];
-  if (status === undefined) throw new Error(`Step '${step}' has no observed state`);
-  return status;
 }

@@ -46,7 +46,20 @@ export interface MachineInput {
   readonly deletion: Readonly<Record<DeletionStep, StepStatus>>;
   /** The error from an action of the current reconcile, if one failed. */
   readonly failure?: StepStatus | undefined;
+  /** Keyed by workflow name. A guard without a result counts as not satisfied. */
+  readonly workflows?: Readonly<Record<string, WorkflowGuardResults>> | undefined;
 }
+
+/** The results of a workflow's guards, by guard name. */
+export type WorkflowGuardResults = Readonly<Record<string, { readonly satisfied: boolean; readonly message?: string }>>;
+
+/** The deletion steps of a custom resource that is not being deleted. */
+export const deletionNotStarted: MachineInput['deletion'] = {
+  Unreferenced: createStepStatus('todo'),
+  Stopped: createStepStatus('todo'),
+  CleanedUp: createStepStatus('todo'),
+  Removed: createStepStatus('todo'),
+};
 
 /**
  * Returns the name and status of the first step that is done but unhealthy. A failed action takes precedence and has

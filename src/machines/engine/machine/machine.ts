@@ -1,216 +1,338 @@
-import { assign, fromPromise, setup } from 'xstate';
-import type { ManagedResource, EffectVerb } from '../managed-resource.ts';
+import {
+  assign,
+  fromPromise,
+  setup,
+  type AnyActorLogic,
+  type AnyStateNode,
+  type MetaObject,
+  type StateNodeConfig,
+} from 'xstate';
 import type { KindDefinition, ReconcileStep } from '../kind.ts';
-import { deletionSteps, createStepStatus, type MachineInput } from './machine-input.ts';
-import { formatGuardClause, evaluateGuardClause, type GuardClause } from './guards.ts';
+import { effectVerbs, type EffectVerb, type ManagedResourceVerb } from '../managed-resource.ts';
+import type { Workflow } from '../workflow.ts';
+import {
+  allHealthy,
+  componentUnhealthy,
+  deletionRequested,
+  notBeingDeleted,
+  pauseRequested,
+  resumed,
+  stateNoLongerApplies,
+  stepComplete,
+  stepIncomplete,
+  workflowGuard,
+  type Guard,
+} from './guards.ts';
+import { deletionSteps, type DeletionStep, type MachineInput } from './machine-input.ts';
+import { PROVISIONING } from './state-value.ts';
 
 /**
- * An operation that a state keeps invoking while it is active. It targets one managed resource or the custom resource
- * itself.
+ * An actor that a state invokes. The operator runs it in every reconcile in which it has pending work. `verb` names the
+ * actor logic in `src/effects/actors.ts`, and `resource` is the ID of a managed resource or a deletion step.
  */
-export interface MachineEffect {
-  readonly verb: EffectVerb;
-  /** The ID of the managed resource or deletion step. Omitted if the effect targets the custom resource itself. */
-  readonly child?: string;
-}
+export type MachineEffect =
+  | { readonly verb: ManagedResourceVerb | 'remove'; readonly resource: string }
+  | { readonly verb: 'addFinalizer' | 'removeFinalizer' | 'saveCheckpoint'; readonly resource?: undefined };
 
-/** A transition that the machine took, with the clauses of its guard. */
-export interface TakenTransition {
+/** A transition of a machine. States are paths such as `DBSynced`, `Deleting.Stopped` or `Upgrade.Migrating`. */
+export interface MachineTransition {
   readonly from: string;
   readonly to: string;
-  readonly clauses: readonly GuardClause[];
+  /** The name of the guard. Omitted if the transition is unconditional. */
+  readonly guard?: string;
+  /** The workflow that the states belong to. Omitted for provisioning states. */
+  readonly workflow?: string;
 }
 
-const initialInput: MachineInput = {
-  lifecycle: 'live',
-  steps: {},
-  deletion: {
-    Unreferenced: createStepStatus('todo'),
-    Stopped: createStepStatus('todo'),
-    CleanedUp: createStepStatus('todo'),
-    Removed: createStepStatus('todo'),
-  },
-};
+/** Both fields are absent until the first event. A restored snapshot therefore needs no context. */
+export interface MachineContext {
+  readonly input?: MachineInput;
+  /** The transitions that the latest event caused, in order. */
+  readonly transitions?: readonly MachineTransition[];
+}
+
+/** The only event. It delivers the result of observing the cluster. */
+export interface ObservedEvent {
+  readonly type: 'OBSERVED';
+  readonly input: MachineInput;
+}
+
+type ActionParams = { storeInput: undefined; recordTransition: MachineTransition };
+
+type StateConfig = StateNodeConfig<
+  MachineContext,
+  ObservedEvent,
+  { [Verb in EffectVerb]: { src: Verb; logic: AnyActorLogic; id: string } }[EffectVerb],
+  { [Type in keyof ActionParams]: { type: Type; params: ActionParams[Type] } }[keyof ActionParams],
+  { type: string; params: undefined },
+  never,
+  string,
+  unknown,
+  ObservedEvent,
+  MetaObject
+>;
+
+/** The declaration of a state, from which its XState configuration is generated. */
+interface State {
+  readonly description: string;
+  readonly tags?: string[];
+  readonly effects?: readonly MachineEffect[];
+  /** Each target is a sibling state. The first transition whose guard is satisfied is taken. */
+  readonly transitions?: readonly { readonly target: string; readonly guard?: Guard }[];
+  /** The first nested state is the initial one. */
+  readonly states?: Readonly<Record<string, State>>;
+}
+
+/** An XState machine, with its guards by name. */
+export type CompiledMachine = ReturnType<typeof compile>;
+export type KindMachine = CompiledMachine['machine'];
 
 /**
- * Builds the XState machine of a kind.
+ * Builds the XState machine of a kind. It has one parallel region for provisioning and one for each workflow. Its
+ * actors are only named here, and the operator binds their logic with `provide`.
  *
- * The steps become a chain of states between Pending and Ready. Paused and Deleting are separate states, and Deleting
- * has its own steps. Each live state has a forward transition for when the next step is done, and a backward transition
- * for each earlier step that is no longer done. The input alone therefore determines the final state.
+ * @throws Error if two guards have the same name.
+ */
+export function buildKindMachine(kind: KindDefinition): CompiledMachine {
+  const workflows = (kind.plan.workflows ?? []).map((workflow) => [workflow.name, workflowRegion(workflow)] as const);
+  const regions = { [PROVISIONING]: provisioningRegion(kind), ...Object.fromEntries(workflows) };
+  return compile(kind.declaration.kind, kind.plan.version, regions);
+}
+
+/** Builds a machine that has only the region of one workflow. */
+export function buildWorkflowMachine(workflow: Workflow<never>): CompiledMachine {
+  return compile(workflow.name, 1, { [workflow.name]: workflowRegion(workflow) });
+}
+
+/** XState warns about an invoked actor that has no logic. This logic fails if an actor is run without `provide`. */
+const unbound = fromPromise(() => Promise.reject(new Error('The logic of this actor was not provided')));
+const unboundActors = Object.fromEntries(effectVerbs.map((verb) => [verb, unbound])) as Record<
+  EffectVerb,
+  typeof unbound
+>;
+
+function compile(id: string, version: number, regions: Readonly<Record<string, State>>) {
+  const guards = new Map<string, Guard>();
+  const toConfigs = (states: Readonly<Record<string, State>>, parent: readonly string[]): Record<string, StateConfig> =>
+    mapValues(states, ({ effects, transitions, states: nested, ...rest }, name): StateConfig => {
+      const always = transitions?.map(({ target, guard }) => {
+        if (guard !== undefined && (guards.get(guard.name) ?? guard) !== guard)
+          throw new Error(`${id} has two guards with the name '${guard.name}'`);
+        if (guard !== undefined) guards.set(guard.name, guard);
+        const params = describeTransition([...parent, name], [...parent, target], guard?.name);
+        return { target, ...(guard && { guard: guard.name }), actions: { type: 'recordTransition', params } as const };
+      });
+      const invoke = effects?.map((effect) => ({
+        id: effect.resource === undefined ? effect.verb : `${effect.verb}:${effect.resource}`,
+        src: effect.verb,
+      }));
+      return {
+        ...rest,
+        ...(invoke && { invoke }),
+        ...(always && { always }),
+        ...(nested && { initial: Object.keys(nested)[0], states: toConfigs(nested, [...parent, name]) }),
+      };
+    });
+  const states = toConfigs(regions, []);
+  const machine = setup<
+    MachineContext,
+    ObservedEvent,
+    Record<EffectVerb, AnyActorLogic>,
+    Record<string, EffectVerb>,
+    ActionParams,
+    Record<string, undefined>
+  >({
+    actors: unboundActors,
+    guards: mapValues(
+      Object.fromEntries(guards),
+      ({ evaluate }) =>
+        ({ context: { input } }: { context: MachineContext }) =>
+          input !== undefined && evaluate(input).satisfied,
+    ),
+    actions: {
+      storeInput: assign(({ event }) => ({ input: event.input, transitions: [] })),
+      recordTransition: assign(({ context: { transitions = [] } }, taken) => ({
+        transitions: [...transitions, taken],
+      })),
+    },
+  }).createMachine({
+    id,
+    version: String(version),
+    type: 'parallel',
+    context: {},
+    on: { OBSERVED: { actions: 'storeInput' } },
+    states,
+    // No plan needs this many transitions. The limit stops an accidental loop from hanging the operator.
+    options: { maxIterations: 100 },
+  });
+  return { machine, guards };
+}
+
+/**
+ * The steps become a chain of states between Pending and Ready.
  *
  * - Pending → SecretsReady → … → Ready ⇄ Degraded
  * - Paused ⇄ Pending
  * - any state → Deleting.Requested → … → Deleting.Removed
  */
-export function buildKindMachine(kind: KindDefinition) {
-  const steps = kind.stepNames;
-  const liveStates = ['Pending', ...steps];
-  const states: Record<string, object> = {};
-  liveStates.forEach((name, index) => {
-    const next = steps[index];
-    states[name] = {
-      description: index === 0 ? 'Initial state. The first step is not complete yet.' : stepDescription(kind, name),
-      tags: ['live'],
-      invoke: toInvokeConfigs([{ verb: 'hold' }, ...effectsForSteps(kind, index + 1)]),
-      always: [
-        ...lifecycleTransitions(name),
-        ...steps
-          .slice(0, index)
-          .map((step, stepIndex) =>
-            guardedTransition(name, liveStates[stepIndex] ?? 'Pending', [{ name: 'lost', step }]),
-          ),
-        next === undefined
-          ? guardedTransition(name, 'Ready', [])
-          : guardedTransition(name, next, [{ name: 'done', step: next }]),
-      ],
-    };
-  });
-  const finalState = (name: string, to: string, clause: GuardClause, description: string): object => ({
+function provisioningRegion(kind: KindDefinition): State {
+  const { stepNames, plan } = kind;
+  const chain = stepChain('Pending', stepNames, (step) => plan.steps[step]?.completeWhen);
+  const liveState = (description: string, doneCount: number, next: { target: string; guard?: Guard }): State => ({
     description,
     tags: ['live'],
-    invoke: toInvokeConfigs([{ verb: 'hold' }, ...effectsForSteps(kind, steps.length)]),
-    always: [
-      ...lifecycleTransitions(name),
-      ...steps.map((step, stepIndex) =>
-        guardedTransition(name, liveStates[stepIndex] ?? 'Pending', [{ name: 'lost', step }]),
-      ),
-      guardedTransition(name, to, [clause]),
+    effects: [{ verb: 'addFinalizer' }, ...resourceEffects(kind, doneCount), { verb: 'saveCheckpoint' }],
+    transitions: [
+      { target: 'Deleting', guard: deletionRequested },
+      { target: 'Paused', guard: pauseRequested },
+      ...chain.backward.slice(0, doneCount),
+      next,
     ],
   });
-  states['Ready'] = finalState('Ready', 'Degraded', { name: 'ill' }, 'All steps are complete and healthy.');
-  states['Degraded'] = finalState(
-    'Degraded',
-    'Ready',
-    { name: 'well' },
-    'All steps are complete, but a component is unhealthy or is being updated.',
-  );
-  states['Paused'] = {
-    description: 'Reconciliation is paused. The operator still reports status, but changes no objects.',
-    always: [
-      guardedTransition('Paused', 'Deleting', [{ name: 'lifecycle', is: 'deleting' }]),
-      guardedTransition('Paused', 'Pending', [{ name: 'lifecycle', is: 'live' }]),
-    ],
-  };
-  states['Deleting'] = deletingState();
-
-  return setup({
-    types: {
-      context: {} as { facts: MachineInput },
-      events: {} as { type: 'OBSERVED'; facts: MachineInput },
-    },
-    guards: {
-      hold: ({ context }, params: { terms: readonly GuardClause[] }) =>
-        params.terms.map((clause) => evaluateGuardClause(clause, context.facts)).every((result) => result.holds),
-    },
-    actions: {
-      observe: assign(({ event }) => ({ facts: event.facts })),
-      crossed: (_, _params: TakenTransition) => {},
-    },
-    actors: Object.fromEntries(
-      ['generate', 'require', 'apply', 'run', 'claim', 'hold', 'remember', 'remove', 'release'].map((verb) => [
-        verb,
-        fromPromise<void, MachineEffect>(() => Promise.resolve()),
-      ]),
-    ),
-  }).createMachine({
-    id: kind.declaration.kind,
-    version: String(kind.plan.version),
-    context: { facts: initialInput },
-    initial: 'Pending',
-    on: { OBSERVED: { actions: 'observe' } },
-    states,
-    // No plan needs this many transitions. The limit stops an accidental loop from hanging the operator.
-    options: { maxIterations: 100 },
-  } as never);
-}
-
-export type KindMachine = ReturnType<typeof buildKindMachine>;
-
-function lifecycleTransitions(from: string): object[] {
-  return [
-    guardedTransition(from, 'Deleting', [{ name: 'lifecycle', is: 'deleting' }]),
-    guardedTransition(from, 'Paused', [{ name: 'lifecycle', is: 'paused' }]),
-  ];
-}
-
-function deletingState(): object {
-  const names = ['Requested', ...deletionSteps];
-  const descriptions: Record<string, string> = {
-    Requested:
-      'Deletion was requested. The operator waits until no other custom resource refers to the one being deleted.',
-    Unreferenced: 'No other custom resource refers to the one being deleted. The operator is stopping its workloads.',
-    Stopped: 'The workloads have stopped. The operator is running the cleanup Jobs, if there are any.',
-    CleanedUp: 'Cleanup is complete. The operator is deleting or retaining the data according to the deletion policy.',
-    Removed: 'All deletion steps are complete. The operator is removing the finalizer.',
-  };
+  const stepStates = chain.names.map((name, index) => {
+    const description = plan.steps[name]?.description ?? 'Initial state. The first step is not complete yet.';
+    return [name, liveState(description, index, chain.forward[index] ?? { target: 'Ready' })] as const;
+  });
   return {
-    description: 'The custom resource is being deleted. Each nested state is one step of the deletion.',
-    initial: 'Requested',
-    always: [guardedTransition('Deleting', 'Pending', [{ name: 'not', is: 'deleting' }])],
-    states: Object.fromEntries(
-      names.map((name, index) => {
-        const next = deletionSteps[index];
-        return [
-          name,
-          {
-            description: descriptions[name],
-            invoke: toInvokeConfigs([
-              ...(next === 'Stopped' ? [{ verb: 'remember' } as const] : []),
-              next === undefined ? { verb: 'release' } : { verb: 'remove', child: next },
-            ]),
-            always: [
-              ...deletionSteps
-                .slice(0, index)
-                .map((step, stepIndex) =>
-                  guardedTransition(`Deleting.${name}`, `Deleting.${names[stepIndex]}`, [{ name: 'lost', step }]),
-                ),
-              ...(next === undefined
-                ? []
-                : [guardedTransition(`Deleting.${name}`, `Deleting.${next}`, [{ name: 'done', step: next }])]),
-            ],
-          },
-        ];
+    description: 'Creates, updates and deletes the objects of the custom resource.',
+    states: {
+      ...Object.fromEntries(stepStates),
+      Ready: liveState('All steps are complete and healthy.', stepNames.length, {
+        target: 'Degraded',
+        guard: componentUnhealthy,
       }),
-    ),
+      Degraded: liveState(
+        'All steps are complete, but a component is unhealthy or is being updated.',
+        stepNames.length,
+        { target: 'Ready', guard: allHealthy },
+      ),
+      Paused: {
+        description: 'Reconciliation is paused. The operator still reports status, but changes no objects.',
+        transitions: [
+          { target: 'Deleting', guard: deletionRequested },
+          { target: 'Pending', guard: resumed },
+        ],
+      },
+      Deleting: deletingState(),
+    },
   };
 }
 
 /**
- * Returns the effects of the state that works on step number `count`, counted from 1. They cover that step, all earlier
- * steps, and any later step whose `order` allows it to start early.
+ * Returns the states of a sequence of steps, with one forward and one backward transition for each step. A state has
+ * the backward transitions of all completed steps, so the input alone determines where the machine stops.
  */
-function effectsForSteps(kind: KindDefinition, count: number): MachineEffect[] {
-  const completedSteps = kind.stepNames.slice(0, Math.max(0, count - 1));
-  const canStartEarly = (order: ReconcileStep<unknown>['order'] = 'sequential'): boolean =>
-    typeof order === 'object' ? completedSteps.includes(order.after) : order !== 'sequential';
-  const steps = Object.values(kind.plan.steps).filter(({ order }, index) => index < count || canStartEarly(order));
-  return [
-    ...steps.flatMap((step) =>
-      step.resources.map((child: ManagedResource<unknown>) => ({ verb: child.verb, child: child.id })),
-    ),
-    { verb: 'remember' },
-  ];
-}
-
-function toInvokeConfigs(effects: readonly MachineEffect[]): object[] {
-  return effects.map((effect) => ({
-    id: effect.child === undefined ? effect.verb : `${effect.verb}:${effect.child}`,
-    src: effect.verb,
-    input: effect,
-  }));
-}
-
-function guardedTransition(from: string, to: string, clauses: readonly GuardClause[]): object {
-  const inDeleting = from.startsWith('Deleting.');
+function stepChain(first: string, steps: readonly string[], guardName: (step: string) => string | undefined) {
+  const names = [first, ...steps];
   return {
-    target: inDeleting ? to.replace('Deleting.', '') : to,
-    ...(clauses.length === 0 ? {} : { guard: { type: 'hold', params: { terms: clauses } } }),
-    actions: { type: 'crossed', params: { from, to, clauses } satisfies TakenTransition },
-    description: clauses.map(formatGuardClause).join(' and '),
+    names,
+    forward: steps.map((step) => ({ target: step, guard: stepComplete(step, guardName(step)) })),
+    backward: steps.map((step, index) => ({ target: names[index] ?? first, guard: stepIncomplete(step) })),
   };
 }
 
-function stepDescription(kind: KindDefinition, name: string): string {
-  return kind.plan.steps[name]?.description ?? '';
+const deletionGuardNames: Readonly<Record<string, string>> = {
+  Unreferenced: 'no dependents',
+  Stopped: 'workloads stopped',
+  CleanedUp: 'cleanup Jobs succeeded',
+  Removed: 'data deleted or retained',
+} satisfies Record<DeletionStep, string>;
+
+const deletionDescriptions: Readonly<Record<string, string>> = {
+  Requested:
+    'Deletion was requested. The operator waits until no other custom resource refers to the one being deleted.',
+  Unreferenced: 'No other custom resource refers to the one being deleted. The operator is stopping its workloads.',
+  Stopped: 'The workloads have stopped. The operator is running the cleanup Jobs, if there are any.',
+  CleanedUp: 'Cleanup is complete. The operator is deleting or retaining the data according to the deletion policy.',
+  Removed: 'All deletion steps are complete. The operator is removing the finalizer.',
+} satisfies Record<'Requested' | DeletionStep, string>;
+
+function deletingState(): State {
+  const { names, forward, backward } = stepChain('Requested', deletionSteps, (step) => deletionGuardNames[step]);
+  const states = names.map((name, index): [string, State] => {
+    const next = deletionSteps[index];
+    const effect: MachineEffect = next === undefined ? { verb: 'removeFinalizer' } : { verb: 'remove', resource: next };
+    return [
+      name,
+      {
+        description: deletionDescriptions[name] ?? '',
+        effects: next === 'Stopped' ? [effect, { verb: 'saveCheckpoint' }] : [effect],
+        transitions: [...backward.slice(0, index), ...forward.slice(index, index + 1)],
+      },
+    ];
+  });
+  return {
+    description: 'The custom resource is being deleted. Each nested state is one step of the deletion.',
+    transitions: [{ target: 'Pending', guard: notBeingDeleted }],
+    states: Object.fromEntries(states),
+  };
+}
+
+/**
+ * Returns the effects of the state in which `doneCount` steps are done. They cover those steps, the next step, and any
+ * later step whose `order` allows it to start early.
+ */
+function resourceEffects({ stepNames, plan }: KindDefinition, doneCount: number): MachineEffect[] {
+  const canStartEarly = (order: ReconcileStep<unknown>['order'] = 'sequential'): boolean =>
+    typeof order === 'object' ? stepNames.slice(0, doneCount).includes(order.after) : order !== 'sequential';
+  return Object.values(plan.steps)
+    .filter(({ order }, index) => index <= doneCount || canStartEarly(order))
+    .flatMap(({ resources }) => resources.map(({ verb, id }) => ({ verb, resource: id })));
+}
+
+/** Every state but the initial one gets a transition back to the initial state, which has the highest priority. */
+function workflowRegion(workflow: Workflow<never>): State {
+  const [initial = ''] = Object.keys(workflow.states);
+  const guards = mapValues(workflow.guards, (_, name) => workflowGuard(workflow.name, name));
+  return {
+    description: workflow.description,
+    states: mapValues(workflow.states, ({ description, transitions = [] }, name) => ({
+      description,
+      transitions: [
+        ...(name === initial ? [] : [{ target: initial, guard: stateNoLongerApplies(workflow, name) }]),
+        ...transitions.map(({ target, guard }) => ({ target, guard: guards[guard] ?? unknownGuard(workflow, guard) })),
+      ],
+    })),
+  };
+}
+
+function unknownGuard({ name }: Workflow<never>, guard: string): never {
+  throw new Error(`The ${name} workflow has no guard '${guard}'`);
+}
+
+/** Returns the path of a state, such as `Deleting.Stopped`. It omits the name of the provisioning region. */
+export function statePath(path: readonly string[]): string {
+  return (path[0] === PROVISIONING ? path.slice(1) : path).join('.');
+}
+
+function describeTransition(from: readonly string[], to: readonly string[], guard: unknown): MachineTransition {
+  const [region = PROVISIONING] = from;
+  return {
+    from: statePath(from),
+    to: statePath(to),
+    ...(typeof guard === 'string' && { guard }),
+    ...(region !== PROVISIONING && { workflow: region }),
+  };
+}
+
+/** Returns all states below `node`, parents first. */
+export function descendantStates(node: AnyStateNode): AnyStateNode[] {
+  return Object.values(node.states).flatMap((state) => [state, ...descendantStates(state)]);
+}
+
+/** Returns the outgoing transitions of a state. XState's `toJSON()` and `toDirectedGraph()` omit eventless ones. */
+export function transitionsOf({ path, always = [] }: AnyStateNode): MachineTransition[] {
+  return always.map(({ target, guard }) => describeTransition(path, target?.[0]?.path ?? path, guard));
+}
+
+/** Returns the actors that a state invokes. */
+export function effectsOf({ invoke }: AnyStateNode): MachineEffect[] {
+  // XState does not type the invocations of a state node. `compile` generates each ID from one effect.
+  return invoke.map(
+    ({ id, src }) => ({ verb: src, ...(id !== src && { resource: id.slice(id.indexOf(':') + 1) }) }) as MachineEffect,
+  );
+}
+
+function mapValues<T, U>(record: Readonly<Record<string, T>>, map: (value: T, key: string) => U): Record<string, U> {
+  return Object.fromEntries(Object.entries(record).map(([key, value]) => [key, map(value, key)]));
 }

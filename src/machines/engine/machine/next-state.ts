@@ -1,162 +1,144 @@
-import { createActor, getStateNodes, type AnyActorScope, type ExecutableActionObject, type StateValue } from 'xstate';
+import { getStateNodes, transition } from 'xstate';
 import type { KindDefinition } from '../kind.ts';
-import type { MachineInput } from './machine-input.ts';
-import { buildKindMachine, type TakenTransition, type MachineEffect, type KindMachine } from './machine.ts';
-import { evaluateGuardClause, type GuardResult, type GuardClause } from './guards.ts';
+import type { Workflow } from '../workflow.ts';
+import type { Guard, GuardResult } from './guards.ts';
+import { deletionNotStarted, type MachineInput, type WorkflowGuardResults } from './machine-input.ts';
+import {
+  buildKindMachine,
+  buildWorkflowMachine,
+  effectsOf,
+  transitionsOf,
+  type CompiledMachine,
+  type KindMachine,
+  type MachineEffect,
+  type MachineTransition,
+} from './machine.ts';
+import {
+  PROVISIONING,
+  provisioningState,
+  toMachineValue,
+  type MachineValue,
+  type PersistedState,
+} from './state-value.ts';
 
-/**
- * The stored state of a resource's machine: a state path such as `DBSynced` or `Deleting.Stopped`, and the plan
- * version.
- */
-export interface PersistedState {
-  readonly version: number;
-  readonly state: string;
-}
-
-/** The result of running a state machine on one input. */
+/** The result of running a state machine on one input. Equal results can be the same object, so never modify one. */
 export interface MachineDecision {
+  readonly value: MachineValue;
+  /** The provisioning state in `value`, such as `Ready` or `Deleting.Stopped`. */
   readonly state: string;
   /** The transitions that were taken, in order. Empty if the state did not change. */
-  readonly transitions: readonly TakenTransition[];
+  readonly transitions: readonly MachineTransition[];
   /** The effects that the resulting state invokes, in order. */
   readonly effects: readonly MachineEffect[];
-  /** Every outgoing transition of the resulting state, with its evaluated guard. */
-  readonly candidates: readonly CandidateTransition[];
-}
-
-/** An outgoing transition and the result of each clause of its guard. */
-export interface CandidateTransition {
-  readonly to: string;
-  readonly guardResults: readonly GuardResult[];
 }
 
 /**
  * Computes the next state of a resource's machine. The function is pure.
  *
- * The persisted state is only a starting point. An old state is mapped through `migrate`, and an unknown one restarts
- * at Pending. The machine reaches the same final state either way.
+ * The persisted state is only a starting point. An old state is mapped through `migrate`, and a region with an unknown
+ * state restarts at its initial state. The machine reaches the same final state either way.
  */
 export function nextState(
   kind: KindDefinition,
   persisted: PersistedState | undefined,
   input: MachineInput,
 ): MachineDecision {
-  const machine = getCompiledMachine(kind);
-  return nextStateFrom(machine, resolveInitialState(kind, machine, persisted), input);
+  return decide(compiled(kind, buildKindMachine), restoreValue(kind, persisted), input);
 }
 
-/** Computes the next state from a valid state path of the given machine. */
-export function nextStateFrom(machine: KindMachine, state: string, input: MachineInput): MachineDecision {
-  const start = machine.resolveState({ value: toStateValue(state), context: { facts: input } });
-  const [snapshot, actions] = computeTransition(machine, start, { type: 'OBSERVED', facts: input });
-  if (snapshot.status === 'error') {
-    throw new Error(`The ${machine.id} state machine failed in state ${state}`, { cause: snapshot.error });
-  }
-  const nodes = getStateNodes(machine.root, snapshot.value);
+/** Computes the state of a workflow from its guard results. `nextState` puts its region in the same state. */
+export function nextWorkflowState(workflow: Workflow<never>, results: WorkflowGuardResults): string {
+  const workflows = { [workflow.name]: results };
+  const input: MachineInput = { lifecycle: 'live', steps: {}, deletion: deletionNotStarted, workflows };
+  return String(decide(compiled(workflow, buildWorkflowMachine), {}, input).value[workflow.name]);
+}
+
+/** Runs a machine from a valid state value, without the cache. Omitted regions start in their initial state. */
+export function nextStateFrom(machine: KindMachine, from: MachineValue, input: MachineInput): MachineDecision {
+  const start = machine.resolveState({ value: from, context: {} });
+  const [{ value, context }] = transition(machine, start, { type: 'OBSERVED', input });
   return {
-    state: toStatePath(snapshot.value),
-    transitions: actions.flatMap((action) =>
-      action.type === 'crossed' ? [action.params as unknown as TakenTransition] : [],
-    ),
-    effects: nodes.flatMap((node) =>
-      node.invoke.map((invoke) => (invoke as unknown as { input: MachineEffect }).input),
-    ),
-    candidates: nodes.flatMap((node) =>
-      (node.always ?? []).map((definition) => evaluateCandidate(definition as unknown as TransitionDefinition, input)),
-    ),
+    value,
+    state: provisioningState(value) ?? '',
+    transitions: context.transitions ?? [],
+    effects: getStateNodes(machine.root, value).flatMap(effectsOf),
   };
 }
-
-const actorScopes = new WeakMap<KindMachine, AnyActorScope>();
-
-/**
- * Returns the next snapshot and its actions, like XState's `transition`. That function creates an actor and computes
- * the initial snapshot on every call, which takes most of its time. This version reuses one actor that is never
- * started.
- */
-function computeTransition(
-  machine: KindMachine,
-  start: ReturnType<KindMachine['resolveState']>,
-  event: { type: 'OBSERVED'; facts: MachineInput },
-): [ReturnType<KindMachine['resolveState']>, ExecutableActionObject[]] {
-  let scope = actorScopes.get(machine);
-  if (scope === undefined) actorScopes.set(machine, (scope = inertScope(machine)));
-  const actions: ExecutableActionObject[] = [];
-  const actionExecutor = (action: ExecutableActionObject): void => void actions.push(action);
-  return [machine.transition(start, event, { ...scope, actionExecutor }), actions];
-}
-
-function inertScope(machine: KindMachine): AnyActorScope {
-  const self = createActor(machine);
-  const noop = (): void => {};
-  return {
-    self,
-    system: self.system,
-    id: '',
-    sessionId: '',
-    logger: noop,
-    defer: noop,
-    emit: noop,
-    stopChild: noop,
-    actionExecutor: noop,
-  };
-}
-
-interface TransitionDefinition {
-  readonly actions: readonly { readonly params: TakenTransition }[];
-}
-
-function evaluateCandidate(definition: TransitionDefinition, input: MachineInput): CandidateTransition {
-  const transition = definition.actions[0]?.params;
-  const clauses: readonly GuardClause[] = transition?.clauses ?? [];
-  return { to: transition?.to ?? '', guardResults: clauses.map((clause) => evaluateGuardClause(clause, input)) };
-}
-
-const machines = new WeakMap<KindDefinition, KindMachine>();
 
 /** Returns the state machine of a kind. It is built on first use and then cached. */
 export function getCompiledMachine(kind: KindDefinition): KindMachine {
-  let machine = machines.get(kind);
-  if (machine === undefined) {
-    machine = buildKindMachine(kind);
-    machines.set(kind, machine);
-  }
-  return machine;
+  return compiled(kind, buildKindMachine).machine;
 }
 
-function resolveInitialState(
-  kind: KindDefinition,
-  machine: KindMachine,
-  persisted: PersistedState | undefined,
-): string {
-  if (persisted === undefined) return 'Pending';
-  const state = persisted.version === kind.plan.version ? persisted.state : kind.plan.migrate?.[persisted.state];
-  return state !== undefined && hasState(machine, state) ? state : 'Pending';
+/** Returns the guards of the kind's machine, by name. */
+export function getGuards(kind: KindDefinition): ReadonlyMap<string, Guard> {
+  return compiled(kind, buildKindMachine).guards;
 }
 
-function hasState(machine: KindMachine, path: string): boolean {
-  let node = machine.root;
-  for (const name of path.split('.')) {
-    const child = Object.hasOwn(node.states, name) ? node.states[name] : undefined;
-    if (child === undefined) return false;
-    node = child as typeof node;
-  }
-  return true;
+/** Evaluates a guard of the kind's machine. Throws if the machine has no guard with that name. */
+export function evaluateGuard(kind: KindDefinition, name: string, input: MachineInput): GuardResult {
+  const guard = getGuards(kind).get(name);
+  if (guard === undefined) throw new Error(`${kind.declaration.kind} has no guard '${name}'`);
+  return guard.evaluate(input);
 }
 
-function toStateValue(path: string): StateValue {
-  return (
-    path
-      .split('.')
-      .reduceRight<StateValue | undefined>(
-        (value, name) => (value === undefined ? name : { [name]: value }),
-        undefined,
-      ) ?? 'Pending'
-  );
+/** Returns the transitions that leave the states of a valid state value. */
+export function outgoingTransitions(kind: KindDefinition, value: MachineValue): MachineTransition[] {
+  return getStateNodes(getCompiledMachine(kind).root, value).flatMap(transitionsOf);
 }
 
-function toStatePath(value: StateValue): string {
-  if (typeof value === 'string') return value;
-  const [name, inner] = Object.entries(value)[0] ?? ['Pending', undefined];
-  return inner === undefined ? name : `${name}.${toStatePath(inner)}`;
+/**
+ * Returns a persisted XState snapshot for `createActor(machine, { snapshot })`. It has no context and no running
+ * actors, because the next `OBSERVED` event provides everything that the machine reads.
+ */
+export function toPersistedSnapshot(kind: KindDefinition, persisted: PersistedState | undefined) {
+  const machine = getCompiledMachine(kind);
+  return machine.getPersistedSnapshot(machine.resolveState({ value: restoreValue(kind, persisted), context: {} }));
+}
+
+interface CachedMachine extends CompiledMachine {
+  readonly decisions: Map<string, MachineDecision>;
+}
+
+const machines = new WeakMap<object, CachedMachine>();
+
+function compiled<Source extends object>(source: Source, build: (source: Source) => CompiledMachine): CachedMachine {
+  const cached = machines.get(source) ?? { ...build(source), decisions: new Map() };
+  machines.set(source, cached);
+  return cached;
+}
+
+/** Limits the memory of the cache for each machine. Normal operation produces a few dozen distinct decisions. */
+const maxCachedDecisions = 500;
+
+/**
+ * XState's `transition` creates an actor on every call, which takes most of its time. A machine reads its input only
+ * through its guards, so a decision is cached by the start value and the guard results.
+ */
+function decide({ machine, guards, decisions }: CachedMachine, from: MachineValue, input: MachineInput) {
+  let key = JSON.stringify(from);
+  for (const guard of guards.values()) key += guard.evaluate(input).satisfied ? '1' : '0';
+  if (decisions.size >= maxCachedDecisions) decisions.clear();
+  const decision = decisions.get(key) ?? nextStateFrom(machine, from, input);
+  decisions.set(key, decision);
+  return decision;
+}
+
+/** Returns the regions of a stored value whose states exist in the current machine. */
+function restoreValue(kind: KindDefinition, persisted: PersistedState | undefined): MachineValue {
+  if (persisted === undefined) return {};
+  const { version, migrate = {} } = kind.plan;
+  const stored = provisioningState(persisted.value) ?? '';
+  const migrated = Object.hasOwn(migrate, stored) ? migrate[stored] : undefined;
+  const value = persisted.version === version ? persisted.value : toMachineValue(migrated ?? '');
+  const { root } = getCompiledMachine(kind);
+  const exists = (path: readonly unknown[]): boolean =>
+    path.reduce<typeof root | undefined>(
+      (node, name) =>
+        typeof name === 'string' && node && Object.hasOwn(node.states, name) ? node.states[name] : undefined,
+      root,
+    ) !== undefined;
+  const state = provisioningState(value) ?? '';
+  const workflows = Object.fromEntries(Object.entries(value).filter((entry) => exists(entry)));
+  return exists([PROVISIONING, ...state.split('.')]) ? toMachineValue(state, workflows) : workflows;
 }

@@ -5,6 +5,7 @@ import type { Condition, KubeObject } from '../../../kube/object.ts';
 import { kinds } from '../../index.ts';
 import type { KindDefinition } from '../kind.ts';
 import { emptyCheckpoint } from '../checkpoint.ts';
+import { toMachineValue } from '../machine/state-value.ts';
 import type { MachineDecision } from '../machine/next-state.ts';
 import { createStepStatus, type MachineInput, type StepProgress, type StepStatus } from '../machine/machine-input.ts';
 import type { ObservedState } from '../observe.ts';
@@ -45,8 +46,10 @@ function observedState(
   };
 }
 
-function decisionTo(state: string, transitions: MachineDecision['transitions'] = []): MachineDecision {
-  return { state, transitions, effects: [], candidates: [] };
+const guardTo = (step: string): string => keystone.plan.steps[step]?.completeWhen ?? `${step} complete`;
+
+function decisionTo(state: string): MachineDecision {
+  return { value: toMachineValue(state), state, transitions: [], effects: [] };
 }
 
 const cr = (status?: CustomResourceStatus, generation = 1): KubeObject => ({
@@ -71,11 +74,11 @@ const conditionOf = (status: CustomResourceStatus, type: string): Condition => {
   return found;
 };
 
-const transitionRecord = (to: string, why = 'because'): TransitionRecord => ({
+const transitionRecord = (to: string, reason = 'because'): TransitionRecord => ({
   at: new Date(now).toISOString(),
   from: 'x',
   to,
-  why,
+  reason,
 });
 const unhealthy: StepStatus = {
   progress: 'done',
@@ -216,7 +219,7 @@ describe('conditions', () => {
     });
     expect(status.waitingFor).toBe(blocked.message);
     expect(status.state).toBe('Deleting');
-    expect(status.machine.state).toBe('Deleting.Requested');
+    expect(status.machine.value).toEqual({ Provisioning: 'Deleting.Requested' });
     expect(
       findReadinessBlocker(keystone, {
         ...observed,
@@ -283,15 +286,13 @@ describe('history', () => {
   it('records the cause of each transition from its guard', () => {
     const observed = observedState({ DBCreated: createStepStatus('done', 'Job/keystone-db-create has succeeded') });
     const transitions = [
-      { from: 'SecretsReady', to: 'DBCreated', clauses: [{ name: 'done', step: 'DBCreated' }] as const },
-      { from: 'DBCreated', to: 'Paused', clauses: [{ name: 'lifecycle', is: 'paused' }] as const },
-      { from: 'Bootstrapped', to: 'Ready', clauses: [] },
+      { from: 'SecretsReady', to: 'DBCreated', guard: guardTo('DBCreated') },
+      { from: 'DBCreated', to: 'Paused', guard: 'pause requested' },
+      { from: 'Bootstrapped', to: 'Ready' },
     ];
-    expect(buildTransitionRecords(decisionTo('Ready', transitions), observed, now).map((each) => each.why)).toEqual([
-      'Job/keystone-db-create has succeeded',
-      mentioning('active'),
-      expect.stringMatching(/\S/),
-    ]);
+    expect(
+      buildTransitionRecords(keystone, { transitions }, observed, { type: 'Timer' }, now).map((each) => each.reason),
+    ).toEqual(['Job/keystone-db-create has succeeded', mentioning('active'), expect.stringMatching(/\S/)]);
   });
 });
 
@@ -311,10 +312,16 @@ describe('size', () => {
     const transitions = Array.from({ length: 25 }, () => ({
       from: 'Pending',
       to: 'SecretsReady',
-      clauses: [{ name: 'done', step: 'SecretsReady' }] as const,
+      guard: guardTo('SecretsReady'),
     }));
     const observed = observedState(all);
-    const takenTransitions = buildTransitionRecords(decisionTo('Pending', transitions), observed, now);
+    const takenTransitions = buildTransitionRecords(
+      keystone,
+      { transitions },
+      observed,
+      { type: 'Watch', object: `PersistentVolumeClaim/${'x'.repeat(253)}`, change: 'Modified' },
+      now,
+    );
     const status = statusOf(observed, undefined, now, takenTransitions, failure, 'Pending');
     expect(Buffer.byteLength(JSON.stringify(status))).toBeLessThan(32 * 1024);
     expect(conditionOf(status, 'Ready').message.length).toBeGreaterThan(100);
@@ -336,18 +343,21 @@ describe('readStoredStatus', () => {
     'x',
     {},
     { machine: null },
-    { machine: { state: 7, version: 1 } },
-    { machine: { state: 'Ready' } },
+    { machine: { value: { Provisioning: 7 }, version: 1 } },
+    { machine: { value: { Provisioning: 'Ready' } } },
   ])('returns undefined for the status %j', (status) => {
     expect(readStoredStatus({ ...cr(), status })).toBeUndefined();
   });
 
   it('keeps the valid fields of a corrupted status', () => {
-    const corrupted = { conditions: 'x', machine: { state: 'Ready', version: 1, since: 5, history: {} } };
+    const corrupted = {
+      conditions: 'x',
+      machine: { value: { Provisioning: 'Ready' }, version: 1, since: 5, history: {} },
+    };
     expect(readStoredStatus({ ...cr(), status: corrupted })).toMatchObject({
       conditions: [],
       observedGeneration: 0,
-      machine: { state: 'Ready', version: 1, history: [] },
+      machine: { value: { Provisioning: 'Ready' }, version: 1, history: [] },
     });
   });
 

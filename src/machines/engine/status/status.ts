@@ -2,7 +2,8 @@ import type { KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../annotations.ts';
 import type { KindDefinition, ConditionInput } from '../kind.ts';
 import { type Checkpoint } from '../checkpoint.ts';
-import type { MachineDecision } from '../machine/next-state.ts';
+import { evaluateGuard, type MachineDecision } from '../machine/next-state.ts';
+import { toStoredValue } from '../machine/state-value.ts';
 import type { StepStatus } from '../machine/machine-input.ts';
 import type { ObservedState } from '../observe.ts';
 import { outageRecordingTime, updateOutages, type OutageInput } from './outages.ts';
@@ -10,6 +11,7 @@ import { classifyBlocker } from './blocker-category.ts';
 import { truncateMessage } from './truncate.ts';
 import {
   type NotReadyCause,
+  type ReconcileTrigger,
   type TransitionRecord,
   type CustomResourceStatus,
   readStoredStatus,
@@ -28,12 +30,6 @@ export function failureToStepStatus({ reason, message, terminal }: ActionFailure
 }
 
 const maxHistoryLength = 20;
-
-const lifecycleMessages = {
-  live: 'Reconciliation is active',
-  paused: 'Reconciliation is paused',
-  deleting: 'This custom resource is being deleted',
-} as const;
 
 /**
  * Builds the complete status from the observed state and the machine's decision. Timestamps of unchanged values are
@@ -54,7 +50,8 @@ export function buildStatus(
   const at = new Date(now).toISOString();
   const blocker = findReadinessBlocker(kind, observed, failure);
   const desiredConditions = buildConditions(kind, observed, blocker, failure);
-  const hasMoved = previous?.machine.state !== decision.state || takenTransitions.length > 0;
+  const hasMoved =
+    previous?.state !== decision.state || takenTransitions.some(({ workflow }) => workflow === undefined);
   const since = hasMoved ? at : (previous?.machine.since ?? at);
   const cause = blocker === undefined ? undefined : buildCause(cr, blocker, previous?.cause, now);
   const outageInput = buildOutageInput(cr, observed, decision, now, since, blocker);
@@ -78,7 +75,7 @@ export function buildStatus(
     ...observed.kindStatus,
     machine: {
       version: kind.plan.version,
-      state: decision.state,
+      value: toStoredValue(decision.state, decision.value),
       since,
       ...servingAndRetryFields(observed),
       checkpoint: observed.checkpoint,
@@ -142,8 +139,8 @@ function buildOutageInput(
   since: string,
   blocker: Blocker | undefined,
 ): OutageInput {
-  const previous = readStoredStatus(cr)?.machine;
-  const previousAvailableSince = Date.parse(previous?.servingSince ?? '');
+  const previous = readStoredStatus(cr);
+  const previousAvailableSince = Date.parse(previous?.machine.servingSince ?? '');
   return {
     isDegraded: decision.state === 'Degraded',
     wasReady: previous?.state === 'Ready',
@@ -285,45 +282,16 @@ function stepCondition(kind: KindDefinition, name: string, observed: ObservedSta
 
 /** Builds a history entry for each transition that was taken. The cause comes from the input that its guard read. */
 export function buildTransitionRecords(
-  decision: MachineDecision,
-  observed: ObservedState,
+  kind: KindDefinition,
+  { transitions }: Pick<MachineDecision, 'transitions'>,
+  { machineInput }: Pick<ObservedState, 'machineInput'>,
+  trigger: ReconcileTrigger,
   now: number,
 ): TransitionRecord[] {
-  const at = new Date(now).toISOString();
-  return decision.transitions.map(({ from, to, clauses }) => ({
-    at,
-    from,
-    to,
-    why: truncateMessage(
-      clauses.length === 0
-        ? 'All steps are complete'
-        : clauses
-            .map((clause) =>
-              'step' in clause
-                ? describeStepCause(clause.step, findStepStatus(observed, clause.step))
-                : lifecycleMessages[observed.machineInput.lifecycle],
-            )
-            .join('; '),
-      200,
-    ),
-  }));
-}
-
-/**
- * A step that is done but unhealthy still satisfies its guard. Its message describes the problem, so it needs a prefix.
- */
-function describeStepCause(conditionType: string, status: StepStatus | undefined): string {
-  if (status === undefined) return conditionType;
-  return status.progress === 'done' && !status.healthy
-    ? `The ${conditionType} condition is no longer True (${status.message})`
-    : status.message;
-}
-
-function findStepStatus(observed: ObservedState, step: string): StepStatus | undefined {
-  return (
-    observed.machineInput.steps[step] ??
-    observed.machineInput.deletion[step as keyof ObservedState['machineInput']['deletion']]
-  );
+  return transitions.map(({ guard, ...states }) => {
+    const reason = guard === undefined ? 'All steps are complete' : evaluateGuard(kind, guard, machineInput).message;
+    return { at: new Date(now).toISOString(), ...states, reason: truncateMessage(reason, 200), trigger };
+  });
 }
 
 /** Formats a time like `metav1.Time`, with a precision of one second. */

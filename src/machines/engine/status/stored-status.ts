@@ -1,13 +1,11 @@
 import type { CommonSpec } from '../custom-resource.ts';
 import type { Condition, KubeObject } from '../../../kube/object.ts';
 import { readCheckpoint, type Checkpoint } from '../checkpoint.ts';
+import { provisioningState, type PersistedState } from '../machine/state-value.ts';
 import type { BlockerCategory } from './blocker-category.ts';
 
 /** The field `status.machine`: the state that the machine resumes from, and its recent history. */
-export interface MachineStatus {
-  /** The `version` of the reconcile plan that `state` belongs to. */
-  readonly version: number;
-  readonly state: string;
+export interface MachineStatus extends PersistedState {
   readonly since: string;
   readonly attempts?: FailedJobAttempts;
   readonly retryAt?: string;
@@ -44,8 +42,23 @@ export interface TransitionRecord {
   readonly at: string;
   readonly from: string;
   readonly to: string;
-  readonly why: string;
+  /** The workflow that the states belong to. Omitted for provisioning states. */
+  readonly workflow?: string;
+  readonly reason: string;
+  /** What started the reconcile that took the transition. Omitted for a transition that is derived from an outage. */
+  readonly trigger?: ReconcileTrigger;
 }
+
+/**
+ * The reason why a reconcile ran. If several changes are handled by one reconcile, it is the latest one.
+ *
+ * - `Watch`: a Kubernetes object changed. `object` has the form `Kind/name`.
+ * - `Timer`: a delay that an earlier reconcile requested has expired, such as a retry backoff.
+ * - `Resync`: the operator started, recovered from an etcd restore or ran its periodic resync.
+ */
+export type ReconcileTrigger =
+  | { readonly type: 'Watch'; readonly object: string; readonly change: 'Added' | 'Modified' | 'Deleted' }
+  | { readonly type: 'Timer' | 'Resync' };
 
 /** The status fields that all kinds share. Each kind can add more. */
 export interface CustomResourceStatus {
@@ -91,17 +104,18 @@ export function readStatusCheckpoint(cr: KubeObject): Checkpoint | undefined {
 
 /**
  * Returns the stored status with defaults for invalid fields. Returns undefined if it has no valid machine state and
- * version.
+ * version. The returned `state` is the full provisioning state, such as `Deleting.Stopped`.
  */
 export function readStoredStatus(cr: KubeObject): CustomResourceStatus | undefined {
   const { status }: StoredResource = cr;
   const machine = status?.machine;
-  if (typeof machine?.state !== 'string' || typeof machine.version !== 'number') return undefined;
+  const state = provisioningState(machine?.value);
+  if (state === undefined || typeof machine?.version !== 'number') return undefined;
   return {
     ...status,
     conditions: Array.isArray(status?.conditions) ? status.conditions : [],
     observedGeneration: status?.observedGeneration ?? 0,
-    state: machine.state,
+    state,
     machine: {
       ...machine,
       since: typeof machine.since === 'string' ? machine.since : new Date(0).toISOString(),

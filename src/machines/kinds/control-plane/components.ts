@@ -1,5 +1,4 @@
 import type { KubeObject, ResourceType } from '../../../kube/object.ts';
-import type { KindDefinition } from '../../engine/kind.ts';
 import { managedResourceName, type RenderContext, type Cached } from '../../engine/render-context.ts';
 import { releaseForNewResources, type ImageSpec } from '../../openstack/releases.ts';
 import { isOpenStackService, type OpenStackService } from '../../openstack/service-descriptor.ts';
@@ -10,7 +9,7 @@ import { ovnNetwork } from '../ovn/index.ts';
 import { rabbitmq } from '../rabbitmq/index.ts';
 import { needsPlainHttpPorts } from './backend-tls.ts';
 import { currentComponentRelease, type ControlPlaneComponent } from './component-resource.ts';
-import { haRolloutOrder, haSpecOverrides } from './ha-rollout.ts';
+import { defineHaRollout, haRolloutOrder, type HaRollout } from './ha-rollout.ts';
 import type { PublicApi } from './public-endpoints-spec.ts';
 import { publicEndpointSpecFields } from './public-endpoints.ts';
 import { sortCallersFirst } from './service-order.ts';
@@ -38,7 +37,7 @@ export function listComponentSections(services: readonly OpenStackService[]): re
 }
 
 export function getComponent<T extends KubeObject>(
-  scope: Scope,
+  scope: RenderContext<unknown>,
   { type }: { readonly type: ResourceType<T> },
   id: string,
 ): Cached<T> | undefined {
@@ -56,6 +55,15 @@ export function targetRelease(scope: Scope): string {
   );
 }
 
+/** Defines the conversion of the infrastructure and the services to high availability. */
+export function haRolloutFor(services: readonly OpenStackService[]): HaRollout {
+  const sections = new Map(listComponentSections(services).map((section) => [section.kind.type.kind, section]));
+  return defineHaRollout(haRolloutOrder(services), (scope, kind) => {
+    const section = sections.get(kind);
+    return section && getComponent(scope, section.kind, section.id);
+  });
+}
+
 /**
  * Defines the components of a control plane. The spec of each combines its section with the fields that the control
  * plane sets. `services` must be in upgrade order.
@@ -63,18 +71,11 @@ export function targetRelease(scope: Scope): string {
 export function defineComponents(
   services: readonly OpenStackService[],
   apis: readonly PublicApi[],
+  haRollout: HaRollout,
 ): readonly ControlPlaneComponent<ControlPlaneSpec>[] {
   const sections = listComponentSections(services);
-  const haOrder = haRolloutOrder(services);
   const callersFirst = sortCallersFirst(services);
 
-  const availabilityFields = (scope: Scope, kind: KindDefinition, configured: object): object => {
-    if (scope.cr.spec.availability !== 'HA') return {};
-    return haSpecOverrides(haOrder, kind.type.kind, configured, (name) => {
-      const other = sections.find((component) => component.kind.type.kind === name);
-      return other && getComponent(scope, other.kind, other.id);
-    });
-  };
   const serviceFields = (scope: Scope, { service }: OpenStackService): object => {
     const managed = Object.entries(service.controlPlane.managedFields ?? {}).map(([name, get]) => [name, get(scope)]);
     return {
@@ -113,7 +114,7 @@ export function defineComponents(
           ...Object.fromEntries(referencedIds.map((other) => [`${other}Ref`, managedResourceName(scope, other)])),
           ...releaseFields(scope, services, component),
           ...configured,
-          ...availabilityFields(scope, kind, configured),
+          ...haRollout.specOverrides(scope, kind.type.kind, configured),
           ...(isOpenStackService(kind) && serviceFields(scope, kind)),
         };
       },

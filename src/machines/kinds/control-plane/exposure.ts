@@ -1,11 +1,11 @@
 import { Builtin, HTTPRoute, type KubeObject, type ResourceType, ofType } from '../../../kube/object.ts';
 import { currentConditionsOfType } from '../../resources/conditions.ts';
-import type { exposureMethodFields, PublicEndpointsSpec } from './public-endpoints-spec.ts';
+import type { exposureMethodFieldNames, PublicEndpointsSpec } from './public-endpoints-spec.ts';
 
 /** A method of exposing the APIs outside the cluster. It has one object for each API. */
 export interface ExposureMethod {
   /** The field of `spec.endpoints.public` that enables this method. */
-  readonly field: (typeof exposureMethodFields)[number];
+  readonly field: (typeof exposureMethodFieldNames)[number];
   /** The prefix of the IDs of this method's managed resources. */
   readonly id: string;
   readonly type: ResourceType;

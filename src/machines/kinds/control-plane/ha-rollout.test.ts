@@ -1,9 +1,11 @@
 import { expect, it } from 'vitest';
 import { conditionOf } from '../../../../test/support/test-cluster.ts';
 import { startClusteredResourceFixture } from '../../../../test/support/clustered-resource.ts';
+import { createRenderContext } from '../../../../test/support/render-context.ts';
 import { Builtin } from '../../../kube/object.ts';
+import { readStoredStatus } from '../../engine/status/stored-status.ts';
 import { nova } from '../nova/index.ts';
-import { haRolloutOrder, haSpecOverrides } from './ha-rollout.ts';
+import { defineHaRollout, haRolloutOrder } from './ha-rollout.ts';
 
 const kind = 'OpenStackControlPlane';
 
@@ -22,8 +24,14 @@ it('switches the components of a running control plane to HA in order, and stops
   await cluster.clock.advance(600_000);
   expect(restartedComponents()).toEqual(['mariadb']);
   expect(conditionOf(cr(), 'Ready')?.message).toContain('MariaDB/c-mariadb');
+  const machine = () => readStoredStatus(cr()!)?.machine;
+  expect(machine()?.value['HARollout']).toBe('SwitchingMariaDB');
   clearFault();
   await waitUntilSettled();
+  expect(machine()?.value).toEqual({ Provisioning: 'Ready', HARollout: 'Idle' });
+  expect(machine()?.history).toContainEqual(
+    expect.objectContaining({ from: 'HARollout.SwitchingMariaDB', to: 'HARollout.SwitchingRabbitMQ' }),
+  );
   // Neutron restarts out of order, because it receives the new OVN addresses as soon as they exist.
   const order = 'mariadb rabbitmq ovn keystone glance placement nova memcached';
   expect(
@@ -34,24 +42,29 @@ it('switches the components of a running control plane to HA in order, and stops
   expect(JSON.stringify(cluster.get(Builtin.Deployment, 'c-keystone-api'))).toContain('"cpu":"300m"');
 });
 
-const rollout = haRolloutOrder([nova]);
-const liveComponents = (specs: Record<string, object>) => (name: string) =>
-  specs[name] && { apiVersion: '', kind: name, metadata: { name }, spec: specs[name] };
+/** Returns the overrides for a component, given the specs of the existing components by kind. */
+function haSpecOverrides(component: string, configured: object, specs: Record<string, object> = {}): object {
+  const { specOverrides } = defineHaRollout(
+    haRolloutOrder([nova]),
+    (_, name) => specs[name] && { apiVersion: '', kind: name, metadata: { name }, spec: specs[name] },
+  );
+  return specOverrides(createRenderContext({ spec: { availability: 'HA' } }), component, configured);
+}
 
 it('does not cluster the database before the services are pinned to Single', () => {
-  expect(haSpecOverrides(rollout, 'MariaDB', {}, liveComponents({ MariaDB: {}, Nova: {} }))).toEqual({});
-  const pinned = liveComponents({ MariaDB: {}, Nova: { availability: 'Single' } });
-  expect(haSpecOverrides(rollout, 'MariaDB', {}, pinned)).toMatchObject({ replicas: 3 });
+  expect(haSpecOverrides('MariaDB', {}, { MariaDB: {}, Nova: {} })).toEqual({});
+  const pinned = { MariaDB: {}, Nova: { availability: 'Single' } };
+  expect(haSpecOverrides('MariaDB', {}, pinned)).toMatchObject({ replicas: 3 });
 });
 
 it('keeps a service in HA mode that has already switched with its database, even if the database is not Ready', () => {
-  const components = liveComponents({ MariaDB: { galeraEnabled: true }, Nova: { replicas: 2 } });
-  expect(haSpecOverrides(rollout, 'Nova', {}, components)).toEqual({ availability: 'HA', replicas: 2 });
+  const components = { MariaDB: { galeraEnabled: true }, Nova: { replicas: 2 } };
+  expect(haSpecOverrides('Nova', {}, components)).toEqual({ availability: 'HA', replicas: 2 });
 });
 
 it('keeps the tolerations that the user configured for Memcached', () => {
   const tolerations = [{ key: 'control' }, { key: 'node.kubernetes.io/not-ready' }];
-  expect(haSpecOverrides(rollout, 'Memcached', { tolerations }, liveComponents({}))).toMatchObject({
+  expect(haSpecOverrides('Memcached', { tolerations }, {})).toMatchObject({
     tolerations: [...tolerations, { key: 'node.kubernetes.io/unreachable' }],
   });
 });
@@ -61,14 +74,14 @@ it.each([
   [{ northboundDBReplicas: 1 }, 1],
   [{ northboundDBReplicas: 5 }, 5],
 ])('runs OVN configured as %o with %i northbound members', (componentSpec, northboundDBReplicas) => {
-  expect(haSpecOverrides(rollout, 'OVNNetwork', componentSpec, () => undefined)).toMatchObject({
+  expect(haSpecOverrides('OVNNetwork', componentSpec)).toMatchObject({
     northboundDBReplicas,
   });
 });
 
 it('a highly available control plane keeps the northdReplicas of its spec', () => {
-  expect(haSpecOverrides(rollout, 'OVNNetwork', { northdReplicas: 3 }, () => undefined)).toMatchObject({
+  expect(haSpecOverrides('OVNNetwork', { northdReplicas: 3 })).toMatchObject({
     northdReplicas: 3,
   });
-  expect(haSpecOverrides(rollout, 'OVNNetwork', {}, () => undefined)).toMatchObject({ northdReplicas: 2 });
+  expect(haSpecOverrides('OVNNetwork', {})).toMatchObject({ northdReplicas: 2 });
 });

@@ -1,7 +1,15 @@
 import type { KubeObject } from '../../../kube/object.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
+import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
 import { clusterEnabledFields, specFields } from '../../openstack/availability.ts';
 import type { OpenStackService } from '../../openstack/service-descriptor.ts';
+
+interface AvailabilitySpec {
+  readonly availability?: string | undefined;
+}
+
+type Scope = RenderContext<AvailabilitySpec>;
 
 /**
  * Tolerations for a stateless single Pod. The Pod is evicted from a lost node immediately, instead of after the default
@@ -85,32 +93,78 @@ export const haRolloutOrder = (services: readonly OpenStackService[]): HaRollout
   },
 });
 
+/** The conversion of a control plane to high availability. */
+export interface HaRollout {
+  readonly workflow: Workflow<AvailabilitySpec>;
+  /** Returns the fields that a highly available control plane adds to the spec of one component. */
+  readonly specOverrides: (scope: Scope, kind: string, configured: object) => object;
+}
+
+const switchingState = (kind: string): string => `Switching${kind}`;
+const switchedGuard = (kind: string): string => `${kind} is HA and Ready`;
+
 /**
- * Returns the fields that a highly available control plane adds to the spec of one component.
+ * Defines the conversion: Idle → PinningServices → SwitchingMariaDB → … → SwitchingMemcached.
  *
- * A component switches to HA only after all earlier components have switched and are Ready. Switching all of them
- * together caused an outage of several minutes. A new component, or one that has already switched, does not wait.
+ * An existing component switches to HA only in its own state, which follows when all earlier components have switched
+ * and are Ready. Switching all of them together caused an outage of several minutes. A new component, or one that has
+ * already switched, does not wait.
  */
-export function haSpecOverrides(
+export function defineHaRollout(
   order: HaRolloutOrder,
-  kind: string,
-  configured: ComponentSpec,
-  getLiveComponent: (kind: string) => KubeObject | undefined,
-): object {
-  const isDatabaseClustered = specFields(getLiveComponent('MariaDB'))[clusterEnabledFields.database] === true;
-  const existing = Object.entries(order).flatMap(([name, step]) => {
-    const live = getLiveComponent(name);
-    return live === undefined ? [] : [{ live, step, isApplied: step.isApplied(specFields(live), isDatabaseClustered) }];
+  getLiveComponent: (scope: Scope, kind: string) => KubeObject | undefined,
+): HaRollout {
+  const kinds = Object.keys(order);
+  /** Returns true if the component exists and does not run in HA mode. */
+  const isPending = (scope: Scope, kind: string, assumeClusteredDatabase = false): boolean => {
+    const live = getLiveComponent(scope, kind);
+    const isDatabaseClustered = specFields(getLiveComponent(scope, 'MariaDB'))[clusterEnabledFields.database] === true;
+    return (
+      live !== undefined &&
+      order[kind]?.isApplied(specFields(live), assumeClusteredDatabase || isDatabaseClustered) === false
+    );
+  };
+  const ifHa = (guard: (scope: Scope) => boolean) => (scope: Scope) =>
+    scope.cr.spec.availability === 'HA' && guard(scope);
+  const hasSwitched = (kind: string) =>
+    ifHa((scope) => {
+      const live = getLiveComponent(scope, kind);
+      return live === undefined || !(isPending(scope, kind) || isResourceNotReady(live));
+    });
+  const switchingStates = kinds.map((kind, index) => {
+    const next = kinds[index + 1];
+    const transitions = next === undefined ? [] : [{ guard: switchedGuard(kind), target: switchingState(next) }];
+    return [switchingState(kind), { description: `${kind} switches to high availability.`, transitions }] as const;
   });
-  const pendingIndex = existing.findIndex(({ live, isApplied }) => live.kind === kind && !isApplied);
-  // Services must be pinned to `availability: Single` first. Otherwise they would switch to HA as soon as the database
-  // does.
-  const areServicesPinned = existing.every(
-    ({ live, step, isApplied }) => isApplied || !step.isApplied(specFields(live), true),
-  );
-  const canSwitchToHa =
-    pendingIndex < 0 ||
-    (areServicesPinned &&
-      existing.slice(0, pendingIndex).every(({ live, isApplied }) => isApplied && !isResourceNotReady(live)));
-  return order[kind]?.[canSwitchToHa ? 'haOverrides' : 'pendingOverrides'](configured) ?? {};
+  const workflow = defineWorkflow<AvailabilitySpec, string, string>({
+    name: 'HARollout',
+    description: 'Switches the components of a running control plane to high availability, one at a time.',
+    guards: {
+      'HA conversion pending': ifHa((scope) => kinds.some((kind) => isPending(scope, kind))),
+      'services pinned': ifHa((scope) =>
+        kinds.every((kind) => isPending(scope, kind) === isPending(scope, kind, true)),
+      ),
+      ...Object.fromEntries(kinds.slice(0, -1).map((kind) => [switchedGuard(kind), hasSwitched(kind)])),
+    },
+    states: {
+      Idle: {
+        description: 'High availability is not requested, or all components have switched to it.',
+        transitions: [{ guard: 'HA conversion pending', target: 'PinningServices' }],
+      },
+      PinningServices: {
+        description:
+          'The services are set to availability Single, so that they do not switch together with the database.',
+        transitions: [{ guard: 'services pinned', target: switchingState(kinds[0] ?? '') }],
+      },
+      ...Object.fromEntries(switchingStates),
+    },
+  });
+  return {
+    workflow,
+    specOverrides: (scope, kind, configured) => {
+      if (scope.cr.spec.availability !== 'HA') return {};
+      const mustWait = isPending(scope, kind) && scope.workflowState(workflow) !== switchingState(kind);
+      return order[kind]?.[mustWait ? 'pendingOverrides' : 'haOverrides'](configured) ?? {};
+    },
+  };
 }

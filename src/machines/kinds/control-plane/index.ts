@@ -21,7 +21,7 @@ import {
   getComponentStatus,
   type ControlPlaneComponent,
 } from './component-resource.ts';
-import { defineComponents, getComponent, listComponentSections, targetRelease } from './components.ts';
+import { defineComponents, getComponent, haRolloutFor, listComponentSections, targetRelease } from './components.ts';
 import { listPublicApis, optionalApiHostnameRule } from './public-endpoints-spec.ts';
 import { publicEndpointResources } from './public-endpoints.ts';
 import { controlPlaneSpecSchema, joinWithAnd, type ControlPlaneSpec } from './spec.ts';
@@ -73,12 +73,14 @@ const statusSchema = z.object({
  * later phases, and also while an earlier phase is incomplete.
  */
 function phaseStep(
+  completeWhen: string,
   description: string,
   components: readonly ControlPlaneComponent<Spec>[],
   ...extraResources: readonly ManagedResource<Spec>[]
 ): ReconcileStep<Spec, never> {
   return {
     description,
+    completeWhen,
     order: 'sticky',
     resources: [...extraResources, ...components.map((component) => componentResource<Spec>(component))],
   };
@@ -105,7 +107,8 @@ function phaseOf({ kind }: ControlPlaneComponent<Spec>) {
 export function defineControlPlane(services: readonly OpenStackService[]): KindDefinition {
   const sections = listComponentSections(services);
   const apis = listPublicApis(services);
-  const components = defineComponents(services, apis);
+  const haRollout = haRolloutFor(services);
+  const components = defineComponents(services, apis, haRollout);
   const inPhase = (phase: ReturnType<typeof phaseOf>) => components.filter((component) => phaseOf(component) === phase);
   const optionalNames = services.flatMap(({ service }) => (service.controlPlane.isRequired ? [] : [service.name]));
   const requiredCoreKinds = inPhase('CoreServices').flatMap(({ id, kind }) =>
@@ -132,20 +135,24 @@ export function defineControlPlane(services: readonly OpenStackService[]): KindD
     },
     {
       version: 1,
+      workflows: [haRollout.workflow],
       steps: {
         InfrastructureReady: phaseStep(
+          'infrastructure deployed',
           'MariaDB, RabbitMQ, Memcached and OVN have each become Ready at least once.',
           inPhase('Infrastructure'),
           controlPlaneCASecret,
         ),
-        IdentityReady: phaseStep('Keystone has become Ready at least once.', inPhase('Identity')),
+        IdentityReady: phaseStep('Keystone deployed', 'Keystone has become Ready at least once.', inPhase('Identity')),
         CoreServicesReady: phaseStep(
+          'core services deployed',
           `${joinWithAnd(requiredCoreKinds)} have each become Ready at least once.`,
           inPhase('CoreServices'),
         ),
         PublicEndpointsReady: {
           description:
             'The OpenStack APIs are exposed outside the cluster as configured in spec.endpoints.public. If that field is omitted, nothing is exposed.',
+          completeWhen: 'APIs exposed',
           order: 'parallel',
           resources: [...publicEndpointResources(apis), ...backendTlsResources(apis)],
         },

@@ -90,7 +90,7 @@ const service = z.strictObject({
 });
 
 /** The fields of `spec.endpoints.public` that each enable one exposure method. */
-export const exposureMethodFields = ['gateway', 'ingress', 'service'] as const;
+export const exposureMethodFieldNames = ['gateway', 'ingress', 'service'] as const;
 
 const routesByHost = '(has(self.gateway) || has(self.ingress))';
 const hasLoadBalancer = "(has(self.service) && self.service.type == 'LoadBalancer')";
@@ -148,7 +148,7 @@ export function publicEndpointsSchema(services: readonly OpenStackService[]) {
     .meta(
       celValidations(
         {
-          rule: exposureMethodFields.map((field) => `has(self.${field})`).join(' || '),
+          rule: exposureMethodFieldNames.map((field) => `has(self.${field})`).join(' || '),
           message:
             'endpoints.public must set at least one of gateway, ingress and service, to select how the APIs are exposed',
         },

@@ -165,6 +165,7 @@ export const keystone = defineOpenStackService({
     ...standard,
     Bootstrapped: {
       description: 'The admin user, the service project and the catalog endpoints of Keystone exist.',
+      completeWhen: 'bootstrap Job succeeded',
       dependsOn: ['database'],
       // The Job starts in parallel with the API. Both take about as long to load, and the Job calls the API only in
       // its last stage.

@@ -107,6 +107,7 @@ export const mariadb = defineKind(
     steps: {
       SecretsReady: {
         description: 'The Secrets that contain the root password, the TLS certificate and the configuration exist.',
+        completeWhen: 'Secrets exist',
         resources: [
           ingressNetworkPolicy<Spec>(),
           generatedSecret<Spec>({
@@ -132,6 +133,7 @@ export const mariadb = defineKind(
       },
       Deployed: {
         description: 'MariaDB is running and responds to queries, and its data volumes are bound.',
+        completeWhen: 'Pods ready',
         resources: [
           serviceResource<Spec>({
             id: 'service',

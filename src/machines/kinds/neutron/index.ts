@@ -172,6 +172,7 @@ export const neutron = defineOpenStackService({
     ...earlierSteps,
     OVNSynced: {
       description: 'The OVN northbound database is synchronized with the Neutron database.',
+      completeWhen: 'OVN sync Job succeeded',
       dependsOn: ['database', 'network'],
       resources: [
         ovnDatabaseSyncJob<Spec>((scope) =>

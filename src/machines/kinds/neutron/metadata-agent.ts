@@ -5,7 +5,7 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import { iniTemplate } from '../../engine/secret-template.ts';
 import { configSourceDigest } from '../../openstack/config-secret.ts';
 import { relatedServiceImage } from '../../openstack/images.ts';
-import { kollaConfigFiles, kollaPodSpec, type KollaContainer } from '../../openstack/kolla-pod.ts';
+import { renderKollaConfigJsonFiles, kollaPodSpec, type KollaContainer } from '../../openstack/kolla-pod.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/node-agent.ts';
 import {
   getOvnConnectionInfo,
@@ -51,7 +51,7 @@ const novaMetadataTlsOptions = {
 export function metadataAgentConfigFiles<Spec extends MetadataAgentSpec>(scope: RenderContext<Spec>): FileTemplates {
   const { novaMetadataProtocol: protocol = shouldClientsUseTls(scope.cr.spec) ? 'https' : 'http' } = scope.cr.spec;
   return {
-    ...kollaConfigFiles([agentContainer(scope)]),
+    ...renderKollaConfigJsonFiles([agentContainer(scope)]),
     [agentConfigKey]: iniTemplate({
       DEFAULT: {
         use_stderr: true,

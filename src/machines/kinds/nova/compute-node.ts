@@ -7,7 +7,7 @@ import { configSourceDigest } from '../../openstack/config-secret.ts';
 import { caFilesByMountPath } from '../../tls/server-tls.ts';
 import { qemuVncTlsConfig, computeVncEnv, type VncConsoleSpec } from './consoles.ts';
 import {
-  kollaConfigFiles,
+  renderKollaConfigJsonFiles,
   kollaPodSpec,
   type KollaFile,
   type KollaContainer,
@@ -43,7 +43,7 @@ export function libvirtConfigSections(virtType: string): IniSections {
 export function computeNodeConfigFiles<Spec extends ComputeNodeSpec>(scope: RenderContext<Spec>): FileTemplates {
   const { qemuConfLines, files } = qemuVncTlsConfig(scope);
   return {
-    ...kollaConfigFiles(computeContainers(scope)),
+    ...renderKollaConfigJsonFiles(computeContainers(scope)),
     'libvirtd.conf': [libvirtdConf],
     'qemu.conf': [qemuConf + qemuConfLines],
     ...files,

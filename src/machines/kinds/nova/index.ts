@@ -54,7 +54,7 @@ import {
   novaUpgradeCheckScript,
   onlineDataMigrationResources,
   rpcPinEnv,
-  upgradedAfter,
+  withUpgradeHeldUntil,
   withReleaseRecorded,
 } from './upgrade.ts';
 
@@ -144,7 +144,7 @@ const frontends = [
 
 const controlServiceWorkloads = [
   ...rpcServers,
-  ...frontends.map((frontend) => upgradedAfter(rpcServers, frontend)),
+  ...frontends.map((frontend) => withUpgradeHeldUntil(rpcServers, frontend)),
 ].map(withReleaseRecorded);
 
 const upgradeOptions = {
@@ -216,6 +216,7 @@ export const nova = defineServiceKind({
     CellReady: {
       description:
         'The Nova cell (a group of compute hosts that share a database and a message queue) is registered in the Nova API database.',
+      completeWhen: 'cell-setup Job succeeded',
       dependsOn: ['database'],
       resources: [cellSetupJob],
     },
@@ -223,6 +224,7 @@ export const nova = defineServiceKind({
     Bootstrapped,
     ComputesReady: {
       description: 'All compute hosts are mapped to the Nova cell, and the online data migrations have completed.',
+      completeWhen: 'compute hosts ready',
       dependsOn: ['database', 'identity', 'messaging', 'placement'],
       resources: [
         ...onlineDataMigrationResources<Spec>(upgradeOptions),

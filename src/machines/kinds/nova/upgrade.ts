@@ -48,7 +48,7 @@ export function rpcPinEnv<Spec extends ImageSpec>(scope: RenderContext<Spec>): R
 /**
  * Wraps `workload` so that, during a release upgrade, it is updated only after all `predecessors` run the new release.
  */
-export function upgradedAfter<Spec extends ImageSpec>(
+export function withUpgradeHeldUntil<Spec extends ImageSpec>(
   predecessors: readonly ManagedResource<Spec>[],
   workload: ManagedResource<Spec>,
 ): ManagedResource<Spec> {

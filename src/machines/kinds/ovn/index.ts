@@ -167,6 +167,7 @@ export const ovnNetwork = defineKind(
       Deployed: {
         description:
           'The OVN northbound and southbound databases accept connections, and ovn-northd is connected to both.',
+        completeWhen: 'Pods ready',
         resources: [
           ingressNetworkPolicy<Spec>(),
           ...clusterMutualTlsSecrets<Spec>(() => true),

@@ -4,7 +4,12 @@ import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { configSecret, configSourceDigest } from '../../openstack/config-secret.ts';
 import { ovnControllerLivenessCommand } from '../../openstack/ovn-liveness-probes.ts';
 import { transportSecretName } from '../../tls/transport-certificate.ts';
-import { kollaConfigFiles, kollaPodSpec, type KollaContainer, type HostMount } from '../../openstack/kolla-pod.ts';
+import {
+  renderKollaConfigJsonFiles,
+  kollaPodSpec,
+  type KollaContainer,
+  type HostMount,
+} from '../../openstack/kolla-pod.ts';
 import type { ImageSpec } from '../../openstack/releases.ts';
 import { daemonSetResource } from '../../resources/daemon-set.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/node-agent.ts';
@@ -52,12 +57,12 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
     ovnControllerContainer(image(scope, 'ovn-controller')),
   ];
   const files = (scope: RenderContext<Spec>): FileTemplates => ({
-    ...kollaConfigFiles([...openVSwitchContainers(scope), ...controllerContainers(scope)]),
+    ...renderKollaConfigJsonFiles([...openVSwitchContainers(scope), ...controllerContainers(scope)]),
     ...clientCertificateFiles(scope),
   });
   const configSourceFor =
     (programs: (scope: RenderContext<Spec>) => KollaContainer[]) => (scope: RenderContext<Spec>) =>
-      configSourceDigest(scope, () => kollaConfigFiles(programs(scope)));
+      configSourceDigest(scope, () => renderKollaConfigJsonFiles(programs(scope)));
   return [
     configSecret<Spec>({ id: 'config', files }),
     privilegedNodeAgent(

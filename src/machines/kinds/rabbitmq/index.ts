@@ -100,6 +100,7 @@ export const rabbitmq = defineKind(
       SecretsReady: {
         description:
           'The Secrets that contain the credentials, the Erlang cookie, the TLS certificate and the configuration exist.',
+        completeWhen: 'Secrets exist',
         resources: [
           ingressNetworkPolicy<Spec>(),
           generatedSecret<Spec>({
@@ -121,6 +122,7 @@ export const rabbitmq = defineKind(
       },
       Deployed: {
         description: 'RabbitMQ is running and accepts messages, and its data volumes are bound.',
+        completeWhen: 'Pods ready',
         resources: [
           serviceResource<Spec>({
             id: 'service',

@@ -1,0 +1,68 @@
+import type { WorkflowGuardResults } from './machine/machine-input.ts';
+import type { RenderContext } from './render-context.ts';
+
+/**
+ * A day-2 process, such as an upgrade. It is a parallel region of the kind's state machine, and managed resources read
+ * its state with `scope.workflowState(workflow)`. See docs/contributing/workflows.md.
+ *
+ * The current state is the one that the transitions lead to from the first state, given the guard results. It
+ * therefore depends only on the cluster, and never on the stored status.
+ */
+export interface Workflow<Spec, State extends string = string, GuardName extends string = string> {
+  /** The name of the region, in CamelCase. */
+  readonly name: string;
+  readonly description: string;
+  /** Keyed by the label in the diagram, such as `migration Job succeeded`. Labels must be unique within the kind. */
+  readonly guards: Readonly<Record<GuardName, WorkflowGuard<Spec>>>;
+  /** The first state is the initial state. */
+  readonly states: Readonly<Record<State, WorkflowState<NoInfer<State>, NoInfer<GuardName>>>>;
+}
+
+/**
+ * A pure predicate on the observed cluster. All guards are evaluated in every state, so a guard must not throw if an
+ * object is missing. The optional message appears in the history and the HTTP API, so it must not contain Secret data.
+ */
+export type WorkflowGuard<Spec> = (
+  scope: RenderContext<Spec>,
+) => boolean | { readonly satisfied: boolean; readonly message: string };
+
+export interface WorkflowState<State extends string, GuardName extends string> {
+  /** Describes what the operator does in this state. It is shown in the state diagram. */
+  readonly description: string;
+  /**
+   * The first transition whose guard is satisfied is taken. Each target must be declared after this state. The engine
+   * adds the transition back to the initial state.
+   */
+  readonly transitions?: readonly { readonly guard: GuardName; readonly target: State }[];
+}
+
+/**
+ * Defines a workflow. The names of states and guards are inferred, so a misspelled name is a type error.
+ *
+ * @throws Error if a transition does not target a later state, because the machine could then loop.
+ */
+export function defineWorkflow<Spec, State extends string, GuardName extends string>(
+  workflow: Workflow<Spec, State, GuardName>,
+): Workflow<Spec, State, GuardName> {
+  const states = Object.entries<WorkflowState<string, string>>(workflow.states);
+  states.forEach(([name, { transitions = [] }], index) => {
+    const targets = transitions.map(({ target }) => target);
+    const laterStates = states.slice(index + 1).map(([later]) => later);
+    if (new Set(targets).size < targets.length || targets.some((target) => !laterStates.includes(target)))
+      throw new Error(`${workflow.name}: each transition from ${name} must target a different, later state`);
+  });
+  return workflow;
+}
+
+/** Evaluates all guards of a workflow. */
+export function evaluateWorkflowGuards<Spec>(
+  { guards }: Workflow<Spec>,
+  scope: RenderContext<Spec>,
+): WorkflowGuardResults {
+  return Object.fromEntries(
+    Object.entries(guards).map(([name, guard]) => {
+      const result = guard(scope);
+      return [name, typeof result === 'boolean' ? { satisfied: result } : result];
+    }),
+  );
+}

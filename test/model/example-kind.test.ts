@@ -1,0 +1,175 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { build } from 'esbuild';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { guestbook } from '../../examples/guestbook.ts';
+import { buildCrd } from '../../src/codegen/crd.ts';
+import { effectActor } from '../../src/effects/actors.ts';
+import { Builtin } from '../../src/kube/object.ts';
+import type { Action } from '../../src/machines/engine/managed-resource.ts';
+import { readStoredStatus } from '../../src/machines/engine/status/stored-status.ts';
+import type { OperatorOptions } from '../../src/runtime/operator.ts';
+import { buildStateMachineGraph } from '../../src/web/diagram/graph.ts';
+import { renderMermaid } from '../../src/web/diagram/mermaid.ts';
+import { createTestCluster, isReady, namespace } from '../support/test-cluster.ts';
+import { openSandboxCluster } from './cluster.ts';
+import { runModelTest } from './report.ts';
+import { unreachableWithoutCleanUp } from './unreachable.ts';
+
+/** Starts an operator that knows only the example kind, and creates the Guestbook `book`. */
+async function deployGuestbook(options: Partial<OperatorOptions> = {}) {
+  const cluster = await createTestCluster({ kinds: [guestbook] });
+  let operator = await cluster.start(options);
+  onTestFinished(() => (operator.kill(), cluster.world.stop()));
+  await cluster.apply('Guestbook', 'book');
+  const cr = () => cluster.cr('Guestbook', 'book')!;
+  return {
+    ...cluster,
+    status: () => readStoredStatus(cr()),
+    isReady: () => isReady(cr()) && readStoredStatus(cr())?.observedGeneration === cr().metadata.generation,
+    until: async (predicate: () => boolean) => expect(await cluster.clock.advanceUntil(predicate, 600_000)).toBe(true),
+    restartWithoutStatus: async () => {
+      operator.kill();
+      await cluster.admin.replace(guestbook.type, { ...cr(), status: {} }, { subresource: 'status' });
+      operator = await cluster.start(options);
+    },
+  };
+}
+
+describe('the example kind', () => {
+  it('has at most 60 lines', () => {
+    const source = readFileSync(join(import.meta.dirname, '../../examples/guestbook.ts'), 'utf8');
+    expect(source.trimEnd().split('\n').length).toBeLessThanOrEqual(60);
+  });
+
+  it('needs no OpenStack module, and neither do the controller and the generators', async () => {
+    const { metafile } = await build({
+      absWorkingDir: join(import.meta.dirname, '../..'),
+      entryPoints: [
+        'examples/guestbook.ts',
+        'src/runtime/operator.ts',
+        'src/codegen/crd.ts',
+        'src/web/diagram/graph.ts',
+      ],
+      bundle: true,
+      format: 'esm',
+      platform: 'node',
+      packages: 'external',
+      outdir: 'unused',
+      write: false,
+      metafile: true,
+    });
+    const modules = Object.keys(metafile.inputs);
+    expect(modules).toContain('src/machines/engine/machine/machine.ts');
+    expect(modules.filter((path) => /^src\/machines\/(openstack|kinds|index)/.test(path))).toEqual([]);
+  });
+
+  it('gets a CRD', () => {
+    expect(buildCrd(guestbook)).toHaveProperty(
+      'spec.versions.0.schema.openAPIV3Schema.properties.spec.properties.version.maximum',
+      99,
+    );
+  });
+
+  it('gets a diagram with its steps and its workflow', () => {
+    const lines = renderMermaid(buildStateMachineGraph(guestbook)).split('\n');
+    expect(lines).toContain('  Pending --> Migrated : Job succeeded');
+    expect(lines).toContain('  Upgrade_Stopping --> Upgrade_Migrating : server stopped');
+  });
+
+  it('passes the generated model tests', async () => {
+    const report = await runModelTest(guestbook, {
+      kinds: [guestbook],
+      open: openSandboxCluster,
+      transitionsOnly: true,
+      unreachable: unreachableWithoutCleanUp,
+    });
+    expect([...report.coverageErrors, ...report.failures]).toEqual([]);
+    expect(report.covered).toBeGreaterThan(report.transitions / 2);
+  });
+});
+
+describe('a workflow', () => {
+  /** Upgrades the Guestbook, and holds the workflow in each state until `release` is called. */
+  async function startUpgrade() {
+    const book = await deployGuestbook();
+    await book.until(book.isReady);
+    const pods = (name: string) =>
+      book.world.api.store.list(Builtin.Pod, namespace).filter(({ metadata }) => metadata.name.startsWith(name));
+    const setFinalizers = (name: string, finalizers: string[]) =>
+      book.admin.mergePatch(Builtin.Pod, { namespace, name }, { metadata: { finalizers } });
+    const serverPod = pods('book-server')[0]!.metadata.name;
+    await setFinalizers(serverPod, ['example.com/hold']);
+    const finishJob = book.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('book-migrate'), {
+      hang: true,
+    });
+    await book.apply('Guestbook', 'book', { version: 2 });
+    return {
+      ...book,
+      release: { Stopping: () => setFinalizers(serverPod, []), Migrating: finishJob },
+      isIn: (state: string) => () => book.status()?.machine.value['Upgrade'] === state,
+      jobUid: () => book.get(Builtin.Job, 'book-migrate')?.metadata.uid,
+    };
+  }
+
+  it('gates the effects, and records its transitions with their triggers', async () => {
+    const book = await startUpgrade();
+    const firstJob = book.jobUid();
+    await book.until(book.isIn('Stopping'));
+    await book.clock.advance(120_000);
+    expect([book.jobUid(), book.get(Builtin.Deployment, 'book-server')]).toEqual([firstJob, undefined]);
+    expect(book.isReady()).toBe(false);
+
+    await book.release.Stopping();
+    await book.until(() => ![firstJob, undefined].includes(book.jobUid()));
+    await book.clock.advance(10_000);
+    expect(book.status()?.machine.value).toEqual({ Provisioning: 'Pending', Upgrade: 'Migrating' });
+    expect(book.get(Builtin.Deployment, 'book-server')).toBeUndefined();
+
+    book.release.Migrating();
+    await book.until(book.isReady);
+    expect(JSON.stringify(book.get(Builtin.Deployment, 'book-server'))).toContain('guestbook:2');
+    const watch = (object: RegExp, change: string) => ({
+      type: 'Watch',
+      object: expect.stringMatching(object),
+      change,
+    });
+    expect(book.status()?.machine.history.filter(({ workflow }) => workflow === 'Upgrade')).toMatchObject([
+      { from: 'Upgrade.Idle', to: 'Upgrade.Stopping', trigger: watch(/^Guestbook\/book$/, 'Modified') },
+      { from: 'Upgrade.Stopping', to: 'Upgrade.Migrating', trigger: watch(/^Pod\/book-server/, 'Deleted') },
+      { from: 'Upgrade.Migrating', to: 'Upgrade.Idle', trigger: watch(/^(Job|Pod)\/book-migrate/, 'Modified') },
+    ]);
+  });
+
+  it('resumes in the same state and reruns no Job after a crash that loses the status', async () => {
+    const book = await startUpgrade();
+    for (const state of ['Stopping', 'Migrating'] as const) {
+      await book.until(book.isIn(state));
+      await book.clock.advance(10_000);
+      const [value, job] = [book.status()?.machine.value, book.jobUid()];
+      await book.restartWithoutStatus();
+      await book.clock.advance(10_000);
+      expect([book.status()?.machine.value, book.jobUid()]).toEqual([value, job]);
+      expect(book.status()?.machine.history.at(-1)).toMatchObject({ trigger: { type: 'Resync' } });
+      await book.release[state]();
+    }
+    const job = book.jobUid();
+    await book.until(book.isReady);
+    expect(book.jobUid()).toBe(job);
+  });
+});
+
+describe('a substituted actor', () => {
+  it('runs instead of the logic in src/effects', async () => {
+    const received: Action[] = [];
+    const run = effectActor<Action>((action) => {
+      received.push(action);
+      return Promise.reject(new Error('no Jobs today'));
+    });
+    const book = await deployGuestbook({ actors: { run } });
+    await book.until(() => book.status()?.waitingFor?.includes('no Jobs today') === true);
+    expect(received[0]).toMatchObject({ verb: 'create', object: { kind: 'Job', metadata: { name: 'book-migrate' } } });
+    expect(book.get(Builtin.Job, 'book-migrate')).toBeUndefined();
+    expect(book.get(Builtin.Secret, 'book-password')).toBeDefined();
+  });
+});

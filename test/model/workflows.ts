@@ -1,0 +1,71 @@
+import { adjacencyMapToArray, getAdjacencyMap } from 'xstate/graph';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+import { createStepStatus, deletionNotStarted } from '../../src/machines/engine/machine/machine-input.ts';
+import { descendantStates, transitionsOf, type ObservedEvent } from '../../src/machines/engine/machine/machine.ts';
+import { getCompiledMachine, nextWorkflowState } from '../../src/machines/engine/machine/next-state.ts';
+import type { MachineValue } from '../../src/machines/engine/machine/state-value.ts';
+import type { Workflow } from '../../src/machines/engine/workflow.ts';
+import { transitionName } from './graph.ts';
+
+/** Returns, for each path from the initial state, the guards that must be satisfied to follow it. */
+export function guardsOfPaths({ states }: Workflow<never>): string[][] {
+  const from = (state: string): string[][] => [
+    [],
+    ...(states[state]?.transitions ?? []).flatMap(({ guard, target }) => from(target).map((rest) => [guard, ...rest])),
+  ];
+  return from(Object.keys(states)[0] ?? '');
+}
+
+/** Returns the guards of each path, and every variation of them in which one guard has the opposite result. */
+function guardVariations(workflow: Workflow<never>): string[][] {
+  return guardsOfPaths(workflow).flatMap((path) => [
+    path,
+    ...Object.keys(workflow.guards).map((guard) =>
+      path.includes(guard) ? path.filter((other) => other !== guard) : [...path, guard],
+    ),
+  ]);
+}
+
+/**
+ * Explores a workflow with `xstate/graph`. Each set of satisfied guards is observed in every state. Returns a
+ * description of each violation of these properties:
+ *
+ * - Convergence: the region ends in the state that managed resources see, whichever state it started in.
+ * - The region can stop in every state.
+ * - Every transition is taken for some input.
+ */
+export function checkWorkflow(
+  kind: KindDefinition,
+  workflow: Workflow<never>,
+  machine = getCompiledMachine(kind),
+  satisfiedGuards = guardVariations(workflow),
+): string[] {
+  const { name } = workflow;
+  const steps = Object.fromEntries(kind.stepNames.map((step) => [step, createStepStatus('todo')]));
+  const guards = Object.keys(workflow.guards);
+  const events = satisfiedGuards.map((satisfied): ObservedEvent => {
+    const results = Object.fromEntries(guards.map((guard) => [guard, { satisfied: satisfied.includes(guard) }]));
+    const workflows = { [name]: results };
+    return { type: 'OBSERVED', input: { lifecycle: 'live', steps, deletion: deletionNotStarted, workflows } };
+  });
+  const edges = adjacencyMapToArray(
+    getAdjacencyMap(machine, { events, serializeState: ({ value }) => JSON.stringify(value) }),
+  );
+  const stateIn = ({ value }: { readonly value: MachineValue }): string => String(value[name]);
+  const divergences = edges.flatMap(({ state, event, nextState }) => {
+    const results = event.input.workflows?.[name] ?? {};
+    const [actual, expected] = [stateIn(nextState), nextWorkflowState(workflow, results)];
+    const satisfied = guards.filter((guard) => results[guard]?.satisfied).join(', ');
+    return actual === expected ? [] : [`${stateIn(state)} with [${satisfied}] leads to ${actual}, not ${expected}`];
+  });
+  const visited = new Set(edges.map(({ nextState }) => stateIn(nextState)));
+  const taken = new Set(edges.flatMap(({ nextState }) => nextState.context.transitions ?? []).map(transitionName));
+  const transitions = descendantStates(getCompiledMachine(kind).root).flatMap(transitionsOf);
+  return [
+    ...divergences,
+    ...Object.keys(workflow.states).flatMap((state) => (visited.has(state) ? [] : [`it never stops in ${state}`])),
+    ...transitions
+      .filter((transition) => transition.workflow === name && !taken.has(transitionName(transition)))
+      .map((transition) => `${transitionName(transition)} is never taken`),
+  ];
+}
