@@ -83,6 +83,8 @@ export interface CommonServiceOptions<Spec, Context> extends Pick<
 > {
   /** The kind, such as `Placement`. At most 11 characters, because it is the name suffix in a control plane. */
   readonly kind: string;
+  /** The lowercase plural that names the CRD. Defaults to `defaultPlural(kind)`. Set it for an irregular plural. */
+  readonly plural?: string;
   /** One sentence for `kubectl explain` and the docs. */
   readonly description: string;
   /** The name of the Kolla image, such as `placement-api`. */
@@ -135,6 +137,13 @@ interface ServiceKindOptions<Spec> extends CommonServiceOptions<Spec, ServiceKin
 /** A component name has at most 32 characters: 20 for the control plane, a hyphen and the service name. */
 const MAX_SERVICE_NAME_LENGTH = 11;
 
+/** Returns the regular English plural of a kind in lowercase, such as `novas`, `pantries` or `atlases`. */
+export function defaultPlural(kind: string): string {
+  const name = kind.toLowerCase();
+  if (/[^aeiou]y$/.test(name)) return `${name.slice(0, -1)}ies`;
+  return /(?:[sxz]|[cs]h)$/.test(name) ? `${name}es` : `${name}s`;
+}
+
 /**
  * Defines a service that builds its own configuration, migration and workloads. It adds the CRD, the passwords, the
  * database, the catalog entry, certificates, the network policy, least privilege, cleanup and status. Prefer
@@ -177,7 +186,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
   const serviceKind = defineKind(
     {
       kind,
-      plural: `${name}s`,
+      plural: options.plural ?? defaultPlural(kind),
       description: options.description,
       spec,
       status: z.object({ ...apiStatusFields, ...crd.status }),
