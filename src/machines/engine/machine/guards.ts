@@ -69,7 +69,7 @@ export function stateNoLongerApplies({ name, states }: Workflow<never>, state: s
         return next === undefined ? from : follow(next.target);
       };
       const [value, continued] = [follow(initial), follow(state)];
-      const message = `The cluster matches the state ${value} of the ${name} workflow`;
+      const message = `The ${name} workflow leaves the state ${state}, because the objects in the cluster now correspond to the state ${value}`;
       return { satisfied: value !== continued, path: name, value, expected: `not ${continued}`, message };
     },
   };
@@ -114,7 +114,7 @@ function stepGuard(name: string, step: string, isExpected: boolean): Guard {
     evaluate: (input) => {
       const deletion: MachineInput['steps'] = input.deletion;
       const status = input.steps[step] ?? deletion[step];
-      if (status === undefined) throw new Error(`Step '${step}' has no observed state`);
+      if (status === undefined) throw new Error(`The input of the state machine has no status for the step '${step}'`);
       const isDone = status.progress === 'done';
       return {
         satisfied: isDone === isExpected,

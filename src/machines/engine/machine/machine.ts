@@ -105,7 +105,9 @@ export function buildWorkflowMachine(workflow: Workflow<never>): CompiledMachine
 }
 
 /** XState warns about an invoked actor that has no logic. This logic fails if an actor is run without `provide`. */
-const unbound = fromPromise(() => Promise.reject(new Error('The logic of this actor was not provided')));
+const unbound = fromPromise(() =>
+  Promise.reject(new Error('An actor of the state machine has no logic. Bind its logic with machine.provide()')),
+);
 const unboundActors = Object.fromEntries(effectVerbs.map((verb) => [verb, unbound])) as Record<
   EffectVerb,
   typeof unbound
@@ -117,7 +119,7 @@ function compile(id: string, version: number, regions: Readonly<Record<string, S
     mapValues(states, ({ effects, transitions, states: nested, ...rest }, name): StateConfig => {
       const always = transitions?.map(({ target, guard }) => {
         if (guard !== undefined && (guards.get(guard.name) ?? guard) !== guard)
-          throw new Error(`${id} has two guards with the name '${guard.name}'`);
+          throw new Error(`The state machine ${id} has two guards with the name '${guard.name}'`);
         if (guard !== undefined) guards.set(guard.name, guard);
         const params = describeTransition([...parent, name], [...parent, target], guard?.name);
         return { target, ...(guard && { guard: guard.name }), actions: { type: 'recordTransition', params } as const };
@@ -297,7 +299,9 @@ function workflowRegion(workflow: Workflow<never>): State {
 }
 
 function unknownGuard({ name }: Workflow<never>, guard: string): never {
-  throw new Error(`The ${name} workflow has no guard '${guard}'`);
+  throw new Error(
+    `A transition of the ${name} workflow uses the guard '${guard}', but the workflow does not declare that guard`,
+  );
 }
 
 /** Returns the path of a state, such as `Deleting.Stopped`. It omits the name of the provisioning region. */
