@@ -27,7 +27,10 @@ const { values } = parseArgs({
   options: {
     clouds: { type: 'string', default: '20' },
     runs: { type: 'string', default: '3' },
-    /** With `HA`, each stateful component has three replicas and each API has several. */
+    /**
+     * The availability mode of the control planes. With `HA`, each stateful component has three replicas and each API
+     * has several.
+     */
     availability: { type: 'string' },
     /** Additional spec fields as JSON, such as `{"tls": {"enabled": true}}`. */
     spec: { type: 'string', default: '{}' },
@@ -47,8 +50,9 @@ const jobs = [
   'online-migrations',
 ];
 /**
- * Sum of the simulated delays on the critical path: the infrastructure, then Keystone's three Jobs and its API, then
- * Nova's databases, schema, cell, APIs, compute service and host mapping.
+ * The minimum duration of a deployment with `realisticDelays`. It adds up the delays of the steps that must run in
+ * sequence: the infrastructure, then Keystone's three Jobs and its API, then Nova's databases, schema, cell, APIs,
+ * compute service and host mapping.
  */
 const criticalPathSeconds = 3 + (4 + 4 + 3 + 4) + (4 + 4 + 4 + 3 + 3 + 4);
 const realisticDelays = {
@@ -153,7 +157,8 @@ async function measureConcurrentDeployments(harness: BenchHarness, count: number
     `  CPU-s each of ${cpuCosts.map(({ name, cost }) => `${name} ${cost}`).join(', ')}: ${totalCpu} together`,
   );
   console.log(`  ${formatFlowControlStats(harness)}`);
-  // Wait for the last writes. Status updates that only change a message are delayed by one or two seconds.
+  // Wait until the operator stops sending requests. It delays a status update by one or two seconds if only a message
+  // changed.
   for (let requestCount = -1; requestCount !== readOperatorRequests().length; await sleep(2500))
     requestCount = readOperatorRequests().length;
   const before = readOperatorRequests().length;
@@ -164,7 +169,8 @@ async function measureConcurrentDeployments(harness: BenchHarness, count: number
 }
 
 /**
- * Summarizes the API Priority and Fairness metrics for ServiceAccounts. The operator uses the only ServiceAccount here.
+ * Summarizes the API Priority and Fairness metrics for requests from ServiceAccounts. These are the operator's
+ * requests, because no other client in the benchmark uses a ServiceAccount.
  */
 function formatFlowControlStats({ cluster }: BenchHarness): string {
   const lines = cluster.runKubectl('get', '--raw', '/metrics').split('\n');

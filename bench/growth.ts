@@ -31,10 +31,16 @@ const { values, positionals } = parseArgs({
 });
 const counts = values.counts.split(',').map(Number);
 const replicas = Number(values.replicas);
-/** Limits the size of a namespace, because the Kubernetes controllers match each Pod against each Service in it. */
+/**
+ * The benchmark spreads its resources over namespaces of this size. Large namespaces are slow, because the Kubernetes
+ * controllers match each Pod against each Service in the namespace.
+ */
 const resourcesPerNamespace = 100;
 const podsPerNode = 1000;
-/** The probe is loaded as plain JavaScript. Otherwise, the TypeScript loader would be part of the measured memory. */
+/**
+ * A data URL that loads the memory probe (probe.ts) as plain JavaScript. This keeps the TypeScript loader out of the
+ * measured memory.
+ */
 const probeModuleUrl = `data:text/javascript,${encodeURIComponent(readFileSync(join(import.meta.dirname, 'probe.ts'), 'utf8'))}`;
 
 for (const rev of positionals.length === 0 ? ['HEAD'] : positionals) {

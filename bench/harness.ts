@@ -28,7 +28,10 @@ export function buildOperatorBundle(folder: string): void {
   execFileSync(process.execPath, ['scripts/build.ts'], { cwd: folder, stdio: 'ignore' });
 }
 
-/** Returns the Node.js arguments that run the bundle as the image and the manifest do. `extraFlags` take precedence. */
+/**
+ * Returns the Node.js arguments that run the operator bundle with the same flags as in production (the Dockerfile and
+ * the Deployment manifest). `extraFlags` override those flags.
+ */
 export function productionNodeArgs(folder: string, ...extraFlags: readonly string[]): string[] {
   const entry = /^ENTRYPOINT (.*)$/m.exec(readFileSync(join(folder, 'Dockerfile'), 'utf8'))?.[1] ?? '';
   const flags = (JSON.parse(entry) as string[]).slice(1, -1);
@@ -128,7 +131,8 @@ export interface LoadWriter {
 }
 
 /**
- * Creates a namespace whose simulated Pods and Jobs finish immediately, unless the `delays` annotations override that.
+ * Creates a namespace in which simulated Pods and Jobs finish immediately. `delays` holds namespace annotations that
+ * slow them down.
  */
 export async function createSimulatedNamespace(
   { client }: BenchHarness,
@@ -138,7 +142,8 @@ export async function createSimulatedNamespace(
   const annotations = {
     'sim/ready-delay': '0s',
     'sim/run-time': '0s',
-    // The output of a successful cell-setup Job. Simulated Pods run no process that could print it.
+    // Sets the output that the simulated Nova cell-setup Job reports. A simulated Pod runs no process, so its output
+    // comes from this annotation.
     'cell-setup.sim/message': '0c9d4f0e-6f0f-4a55-9d3c-5b2f3f6f1a77',
     ...delays,
   };
@@ -204,7 +209,7 @@ export class MonitoredOperator {
   /** Resolves when the operator is ready or has exited. */
   async start(): Promise<void> {
     [this.#samplesMiB, this.exitReason] = [[], undefined];
-    // This catches only a failure at startup. `#sampleMemory` detects a later exit.
+    // Record the reason if the operator fails to start. If it exits after startup, `#sampleMemory` detects that.
     await this.#process.start().catch((error: unknown) => (this.exitReason = String(error).split('\n')[0]));
     this.#timer = setInterval(() => this.#sampleMemory(), 250);
     const deadline = clock.monotonic() + timeoutMs;

@@ -3,11 +3,16 @@ import { Label, MANAGED_BY } from '../src/machines/engine/annotations.ts';
 import { API_GROUP } from '../src/machines/engine/custom-resource.ts';
 import { kinds } from '../src/machines/index.ts';
 
-/** A set of large or numerous objects that a user with access to one namespace can create. */
+/**
+ * A load scenario for the benchmarks: large or numerous objects that a user with access to one namespace can create.
+ */
 export interface LoadProfile {
   readonly description: string;
   readonly count: number;
-  /** Write rate while another deployment is measured. An API server with half a CPU core can sustain this rate. */
+  /**
+   * The rate at which the objects are created while the benchmark times a deployment in another namespace. An API
+   * server with half a CPU core can sustain this rate.
+   */
   readonly objectsPerSecond: number;
   readonly build: (index: number, namespace: string) => LoadObject;
 }
@@ -77,7 +82,10 @@ export const loadProfiles: Readonly<Record<string, LoadProfile>> = {
 /** API group for copies of the operator's CRDs. The operator does not watch this group. */
 export const unwatchedApiGroup = 'bench.example.org';
 
-/** Returns a variant of the object that costs the API server the same, but that the operator does not watch. */
+/**
+ * Returns a variant of the object that the operator does not watch. Writing the variant puts the same load on the API
+ * server as writing the original.
+ */
 export function toUnwatchedObject({ type, object }: LoadObject): LoadObject {
   if (type.group === API_GROUP) {
     const unwatchedType = { ...type, group: unwatchedApiGroup };

@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 
 /**
- * The time that the operator itself adds to the deployment of a control plane, taken from the audit log. It is the sum
- * of the delays between each triggering write and the operator's reaction, along the critical path.
+ * The time that the operator's own reactions add to the deployment of a control plane, according to the API server's
+ * audit log. For each step on the critical path, it counts the delay from the triggering write to the operator's next
+ * write.
  */
 export interface OperatorLatency {
   readonly seconds: number;
@@ -10,12 +11,16 @@ export interface OperatorLatency {
   readonly steps: readonly { readonly trigger: string; readonly reaction: string; readonly ms: number }[];
 }
 
-/** Also matches the Pod of the Job, because the Pod status reports completion before the Job status does. */
+/**
+ * Returns a pattern for the audit log writes that report a Job's completion. It matches the Job and its Pod, because
+ * the Pod status reports completion first.
+ */
 const jobCompletionPattern = (job: string): RegExp => new RegExp(`^(jobs ${job}|pods ${job}-[a-z0-9]+)$`);
 
 /**
- * Pairs each write of the operator with the pattern of the writes that trigger it. Objects have the form `RESOURCE
- * NAME`, without the control plane's name prefix.
+ * The steps on the critical path of a deployment. Each pairs an object that the operator writes with a pattern for the
+ * objects whose changes trigger that write. Objects are written as `RESOURCE NAME`, without the control plane's name
+ * prefix.
  */
 const criticalPath: readonly (readonly [reaction: string, trigger: RegExp])[] = [
   ['keystones keystone', /^(statefulsets|deployments) (mariadb|rabbitmq|memcached|ovn-.*)$/],
@@ -46,8 +51,8 @@ export function measureOperatorLatency(auditLog: string, namespace: string, name
       ? writes.findLast(({ subject, isByOperator }) => isByOperator && subject === target)
       : findCreation(target);
     if (reaction === undefined) throw new Error(`the audit log has no entry for ${target}`);
-    // The trigger is the last matching write by another client. If there is none, it is the operator's own creation of
-    // the object.
+    // Find the write that triggered the operator's reaction: the last matching write by another client before it. If
+    // there is none, use the operator's own first matching write.
     const trigger =
       writes.findLast(({ subject, isByOperator, at }) => !isByOperator && cause.test(subject) && at < reaction.at) ??
       writes.find(({ subject, isByOperator }) => isByOperator && cause.test(subject));

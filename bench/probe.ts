@@ -1,6 +1,6 @@
 /**
- * Preloaded into an operator under measurement. On SIGUSR2, it runs a full garbage collection, then prints the heap
- * size and the event loop lag since the previous signal.
+ * A measurement probe that the benchmarks preload into the operator process. On SIGUSR2, it runs a full garbage
+ * collection, then prints the heap size and the event loop lag since the previous signal.
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 

@@ -33,7 +33,7 @@ async function runWorker(): Promise<void> {
     if (mode !== 'all') await sleepUntil(startedAt + (index * 1000) / objectsPerSecond);
     if (!process.connected) return;
     await client.create(type, object);
-    // The parent process may have disconnected during the request.
+    // Report the object count to the parent process, unless the parent disconnected during the API request.
     if (process.connected) process.send?.(++written, undefined, undefined, () => {});
   }
 }

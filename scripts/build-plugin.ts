@@ -4,7 +4,10 @@ import { kinds } from '../src/machines/index.ts';
 import { findDiagramDirectory, loadDiagrams } from '../src/web/diagrams.ts';
 import { inlineAssets } from './inline-assets.ts';
 
-/** This code runs first, so that an outdated Node.js version produces a clear error before a missing API is used. */
+/**
+ * A Node.js version check that is placed at the top of the plugin bundle. It gives users of an outdated Node.js a clear
+ * error before the plugin calls a missing API.
+ */
 const nodeVersionCheck = readFileSync(new URL('require-node.cjs', import.meta.url), 'utf8');
 
 /**
@@ -17,8 +20,8 @@ export async function buildKubectlPlugin(file: string): Promise<void> {
     bundle: true,
     platform: 'node',
     target: 'node22',
-    // A package.json above the install directory can mark the file as an ES module or as CommonJS. An IIFE is valid as
-    // both.
+    // Emit an IIFE, which is valid both as an ES module and as CommonJS. Node.js can load the file as either, depending
+    // on any package.json above the install directory.
     format: 'iife',
     banner: {
       js: nodeVersionCheck + "var require = process.getBuiltinModule('node:module').createRequire(process.execPath);",

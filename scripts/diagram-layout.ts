@@ -43,7 +43,8 @@ export async function layoutGraph(graph: StateMachineGraph): Promise<DiagramLayo
 async function runElkLayout(graph: StateMachineGraph): Promise<ElkNode> {
   const nodes = new Map(graph.nodes.map((node) => [node.id, node]));
   for (const { id, from, to } of graph.edges) {
-    // Check this here, because ELK's error message for a dangling edge contains its entire source code.
+    // Reject an edge to an unknown state before ELK runs, because ELK's own error message for that case contains ELK's
+    // entire source code.
     if (!nodes.has(from) || !nodes.has(to))
       throw new Error(`${graph.id}: the transition ${id} refers to an unknown state`);
   }
@@ -125,7 +126,10 @@ function edgeLayoutOptions({ direction }: GraphEdge): Record<string, string> {
   return { 'elk.edgeLabels.placement': 'CENTER', ...(direction === 'forward' ? straightEdgeOptions : {}) };
 }
 
-/** Returns a size that fits the state name and a second line with an icon, a status word and a count. */
+/**
+ * Returns the size of a state's box in the diagram. The box fits the state name and a second line with an icon, a
+ * status word and a count.
+ */
 function nodeSize(node: GraphNode): { width: number; height: number } {
   const name = node.id.split('.').at(-1) ?? node.id;
   return { width: Math.max(168, estimateTextWidth(name, fontSizesPx.title) + 32), height: 52 };

@@ -72,8 +72,8 @@ files.set(
   'config/namespaced/generated.yaml',
   toYaml(...roleWithBinding('Role', [...namespaced, ...leaderElectionRules], name)),
 );
-// Users with the built-in view, edit or admin role in a namespace can read its custom resources and sign in to the web
-// UI.
+// This label adds the viewer ClusterRole to the built-in view, edit and admin roles. Users with one of those roles in a
+// namespace can then read its custom resources and sign in to the web UI.
 const aggregationLabels = { 'rbac.authorization.k8s.io/aggregate-to-view': 'true' };
 files.set(
   'config/rbac/viewer.yaml',
@@ -132,7 +132,7 @@ files.set('docs/troubleshooting/condition-reasons.md', renderConditionReasonsPag
 for (const kind of kinds) {
   const graph = buildStateMachineGraph(kind);
   const path = `visualizations/${kind.declaration.kind.toLowerCase()}`;
-  // Each kind has one file per format. The JSON file contains the hash of the state machine.
+  // Write the kind's state diagram in each output format. The JSON file also contains the hash of the state machine.
   const geometry = await layoutGraph(graph);
   files.set(`${path}.json`, `${JSON.stringify(geometry, undefined, 1)}\n`);
   files.set(`${path}.svg`, renderSvg(geometry, { isStandalone: true }));

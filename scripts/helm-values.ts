@@ -23,7 +23,8 @@ function renderValueRows(map: YAMLMap, prefix: string): string[] {
     if (!isScalar(key)) throw new Error('values.yaml must have only scalar keys');
     const path = `${prefix}${String(key.value)}`;
     if (isMap(value) && value.items.length > 0) return renderValueRows(value, `${path}.`);
-    // The parser attaches the comment above the first key of a nested map to the map.
+    // Read the comment above the key. For the first key of a nested map, the YAML parser attaches that comment to the
+    // map instead.
     const comment = key.commentBefore ?? (index === 0 ? map.commentBefore : undefined);
     if (typeof comment !== 'string') throw new Error(`${path} must have a comment in values.yaml`);
     return [`| \`${path}\` | \`${JSON.stringify(value)}\` | ${comment.replaceAll(/\s+/g, ' ').trim()} |`];

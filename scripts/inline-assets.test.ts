@@ -5,7 +5,9 @@ import { build } from 'esbuild';
 import { expect, it, onTestFinished } from 'vitest';
 import { inlineAssets } from './inline-assets.ts';
 
-/** Bundles a module that exports `expression` and is next to the file `program.py`. */
+/**
+ * Bundles a temporary module that exports `expression`. `program` is written to `program.py` in the module's directory.
+ */
 async function bundle(expression: string, program: string): Promise<string | undefined> {
   const folder = mkdtempSync(join(tmpdir(), 'assets-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));

@@ -6,8 +6,8 @@ import { asset } from '../src/machines/engine/asset.ts';
 const assetCall = /\basset\(\s*import\.meta\.url,\s*'([^']+)',?\s*\)/g;
 
 /**
- * esbuild plugin that replaces each `asset()` call with its result, so that a bundle reads no source files. A call in
- * any other form fails the build.
+ * An esbuild plugin that replaces each `asset()` call with the script text that it loads, so that the bundle reads no
+ * source files at run time. The build fails unless the arguments are `import.meta.url` and a string literal.
  */
 export const inlineAssets: Plugin = {
   name: 'inline-assets',

@@ -12,7 +12,10 @@ const repositoryPath =
 /** A Markdown link to a relative path. The groups are the link text and the path without its fragment. */
 const relativeLink = /\[([^\]]*)\]\((?![a-z]+:|\/)([^)#\s]+)[^)]*\)/g;
 
-/** The files that the reader of docs/contributing/add-a-service.md creates. */
+/**
+ * Paths that the docs mention but that need not exist. A contributor creates them when following
+ * docs/contributing/add-a-service.md.
+ */
 const examplePaths = ['src/machines/kinds/almanac.ts', 'samples/almanac.yaml'];
 
 function findInPages(pattern: RegExp): { page: string; match: RegExpExecArray }[] {

@@ -66,7 +66,10 @@ const SCALARS: Readonly<Record<string, string>> = {
   'types.UID': 'string',
   'types.NodeName': 'string',
 };
-/** Messages that have a custom JSON encoding. The decoder handles them as special cases. */
+/**
+ * The protobuf message types that have a custom JSON encoding. The sandbox's protobuf decoder handles them as special
+ * cases.
+ */
 const CUSTOM_JSON_MESSAGES = new Set([
   'Time',
   'MicroTime',
@@ -79,7 +82,10 @@ const CUSTOM_JSON_MESSAGES = new Set([
 
 const messageLines = new Map<string, string>();
 
-/** Converts a Go type to the notation of the generated table, and registers the messages that the type refers to. */
+/**
+ * Converts a Go field type to the type notation of the generated protobuf-fields.ts. Also registers the protobuf
+ * messages that the type refers to.
+ */
 function resolveFieldType(goType: string, from: GoPackage): string {
   const scalar = SCALARS[goType];
   if (scalar !== undefined) return scalar;

@@ -1,7 +1,7 @@
 import type { KindDefinition } from '../src/machines/engine/kind.ts';
 import { isOpenStackService } from '../src/machines/openstack/service-descriptor.ts';
 
-/** Returns docs/reference/image-requirements.md with a current table of the API images. */
+/** Returns the text of docs/reference/image-requirements.md with its table of OpenStack API images regenerated. */
 export function updateApiImageTable(page: string, kinds: readonly KindDefinition[]): string {
   const rows = kinds.filter(isOpenStackService).map(({ type, plan, service }) => {
     const module = service.wsgiModule === undefined ? 'See below' : `\`${service.wsgiModule}\``;
@@ -11,7 +11,7 @@ export function updateApiImageTable(page: string, kinds: readonly KindDefinition
   return page.replace(/(<!-- prettier-ignore-start -->\n).*?(<!--)/s, `$1${header}${rows.join('')}$2`);
 }
 
-/** Returns docs/installation/air-gapped.md with a current list of the API images. */
+/** Returns the text of docs/installation/air-gapped.md with its list of OpenStack API images regenerated. */
 export function updateApiImageList(page: string, kinds: readonly KindDefinition[]): string {
   const images = kinds.filter(isOpenStackService).map(({ service }) => service.image);
   return page.replace(/api_images=\(.*\)/, `api_images=(${images.join(' ')})`);

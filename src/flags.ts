@@ -28,7 +28,7 @@ export interface OperatorFlags {
   readonly logFormat?: 'text' | 'json';
 }
 
-/** Command-line options by the heading under which `--help` lists them. */
+/** Command-line options, grouped by their heading in the `--help` output. */
 export type FlagGroups = Readonly<Record<string, readonly Option[]>>;
 
 export const operatorFlagGroups: FlagGroups = {
@@ -131,7 +131,7 @@ export function addFlags(program: Command, flagGroups: FlagGroups): Command {
   return program;
 }
 
-/** The flags that determine how the operator renders objects. */
+/** The command-line flags that affect the Kubernetes objects that the operator creates. */
 export type OperatorConfigFlags = Pick<
   OperatorFlags,
   'imagePrefix' | 'allowedImages' | 'distro' | 'release' | 'pullSecret' | 'jobDeadline' | 'allowPrivileged'
@@ -199,7 +199,10 @@ export function integerParser(minimum: number): (text: string) => number {
   };
 }
 
-/** Each entry needs its registry, because the admission policy compares the same list with full image names. */
+/**
+ * Parses a comma-separated list of allowed image prefixes. Each entry must include its registry, because the admission
+ * policy compares the list with fully qualified image names.
+ */
 function parseImageList(text: string): string[] {
   const list = text.split(',').flatMap((entry) => entry.trim() || []);
   const invalid = list.find((entry) => !/^([^/.:]*[.:][^/]*|localhost)(\/[^/\s]+)*$/.test(entry));

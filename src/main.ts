@@ -1,4 +1,7 @@
-/** The entry point of the operator. The sandbox has its own, `sandbox-main.ts`, so that it is not in the bundle. */
+/**
+ * The entry point of the operator. The sandbox uses a separate entry point, `sandbox-main.ts`, which keeps its code out
+ * of the operator's bundle.
+ */
 import { hostname } from 'node:os';
 import { operatorConfigFromFlags, parseOperatorFlags, reportFatalError, type OperatorFlags } from './flags.ts';
 import { kinds } from './machines/index.ts';

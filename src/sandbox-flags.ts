@@ -1,4 +1,4 @@
-/** The command line of the sandbox, which `npm start` runs. */
+/** Defines the command-line flags of the sandbox, which runs the operator against a simulated cluster (`npm start`). */
 import { Command, Option } from 'commander';
 import { addFlags, integerParser, operatorFlagGroups, type FlagGroups, type OperatorConfigFlags } from './flags.ts';
 
@@ -40,7 +40,7 @@ export const sandboxFlagGroups: FlagGroups = {
   ],
 };
 
-/** The operator flags that also have an effect in the sandbox. */
+/** The operator's command-line flags that the sandbox (the simulated cluster) accepts too. */
 const sharedFlags = new Set<string>([
   'workers',
   'release',

@@ -135,7 +135,10 @@ async function runInSandbox(options: SandboxFlags): Promise<number> {
   }
 }
 
-/** Commands to paste into another terminal. They have no timestamp prefix, so whole lines can be copied. */
+/**
+ * Returns example commands for the user to paste into another terminal. They have no timestamp prefix, so whole lines
+ * can be copied.
+ */
 function usageHint(kubeconfig: string): string {
   const bin = join(import.meta.dirname, '..', 'bin');
   const plugin = existsSync(join(bin, 'kubectl-openstack'))
@@ -146,8 +149,8 @@ function usageHint(kubeconfig: string): string {
 }
 
 /**
- * Renews the leader Lease so that the CLI can detect the running operator. Losing the Lease does not stop the operator,
- * because the host may be suspended for hours.
+ * Renews the leader Lease so that the CLI can detect the running operator. Unlike in production, the operator keeps
+ * running if the Lease is lost, because the developer's machine may be suspended for hours.
  */
 async function renewOperatorLease(world: SimulatedCluster, signal: AbortSignal): Promise<void> {
   const noop = (): void => {};

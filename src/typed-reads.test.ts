@@ -12,8 +12,8 @@ import type { DatabaseServerStatus } from './machines/openstack/database.ts';
 import type { OvnConnectionInfo, OvnClientSpec } from './machines/openstack/ovn-client.ts';
 
 /**
- * Matches a type assertion on the `spec` or `status` of an object. The only exception is `cr.spec as NamedType`, with
- * which shared code reads optional fields of the validated spec of any kind.
+ * Matches a type assertion (`as`) on the `spec` or `status` of an object. It deliberately does not match `cr.spec as
+ * NamedType`, because code that all kinds share uses that form to read optional fields of a validated spec.
  */
 const untypedRead = /(?:\['(?:spec|status)'\]|\.status|(?<!\bcr)\.spec|\.spec(?= as \{))(?: \?\? \{\})?\)?\s+as\s/;
 
@@ -50,7 +50,7 @@ type ObjectOf<Type> = Type extends ResourceType<infer T> ? T : never;
 type SpecOf<Type> = NonNullable<ObjectOf<Type>['spec']>;
 type StatusOf<Type> = NonNullable<ObjectOf<Type>['status']>;
 
-// The compiler checks these assertions, so they fail in `npm run check:types`.
+// These tests assert types only. A failure appears in `npm run check:types`, not when the tests run.
 describe('the type of a read', () => {
   it('has the JSON form of timestamps and reserved words', () => {
     expectTypeOf<StatusOf<typeof Builtin.Job>['startTime']>().toEqualTypeOf<string | undefined>();

@@ -28,11 +28,11 @@ export class CommandError extends Error {
 export interface CommandContext {
   readonly cli: CliEnvironment;
   readonly client: KubeClient;
-  /** Undefined with `--all-namespaces`. */
+  /** The namespace that the command works in. Undefined with `--all-namespaces`. */
   readonly namespace: string | undefined;
   /** Positional arguments. */
   readonly args: readonly string[];
-  /** The flags that select the same cluster in a call to kubectl. */
+  /** The flags to pass to kubectl so that it connects to the same cluster as this command. */
   readonly kubectlFlags: readonly string[];
   /** Runs another command against the same cluster and returns its standard output and standard error. */
   readonly capture: (...args: readonly string[]) => Promise<string>;
@@ -41,14 +41,17 @@ export interface CommandContext {
 /** A command that connects to a cluster. `Flags` has one camel-case property for each entry of `options`. */
 export interface CommandDefinition<Flags = never> {
   readonly name: string;
-  /** One line that starts with an imperative verb. */
+  /** The command's one-line summary in the help. It starts with an imperative verb. */
   readonly summary: string;
   readonly description: string;
   readonly arguments?: readonly Argument[];
   readonly options?: readonly Option[];
-  /** Maps a description to the arguments that follow `kubectl openstack`. */
+  /**
+   * Usage examples for the help. Each key describes an example, and its value holds the arguments that follow `kubectl
+   * openstack`.
+   */
   readonly examples: Readonly<Record<string, string>>;
-  /** Resolves to the exit code. */
+  /** Runs the command and resolves to its exit code. */
   readonly run: (context: CommandContext, flags: Flags) => Promise<number>;
 }
 

@@ -38,11 +38,13 @@ export interface ResourceDiagnosis {
   readonly cause?: RootCause;
   /** The root cause: the affected object, the reason, the start time and the required action. */
   readonly root?: ResourceSummary['cause'];
-  /** The live state of the Pod at the root cause. */
+  /** The live state of the Pod that causes the problem, if a Pod does. */
   readonly pod?: PodReport;
   /** When the root-cause resource stopped being Ready. Absent if it has never been Ready. */
   readonly wasReadyUntil?: string;
-  /** The most recent spec change or rotation request. Absent if the resource has been Ready since then. */
+  /**
+   * The most recent spec change or credential rotation request. Absent if the resource became Ready after that change.
+   */
   readonly changed?: FieldManagerWrite & { readonly type: 'spec' | 'rotation' };
   /** The resources that this resource blocks, directly or transitively, as `Kind/name`. */
   readonly blocks: readonly string[];
@@ -99,7 +101,10 @@ export function diagnoseResource(
   };
 }
 
-/** Returns one message for each capability that the control plane lacks, even if all of its resources are Ready. */
+/**
+ * Returns one warning for each capability that the control plane lacks. A capability can be missing even when all
+ * resources are Ready.
+ */
 export function listMissingCapabilities(entries: readonly ResourceEntry[]): string[] {
   return collectUniqueWarnings(entries).map(
     ({ resource, message }) => `${resource.kind}/${resource.metadata.name}: ${message}`,
@@ -107,8 +112,8 @@ export function listMissingCapabilities(entries: readonly ResourceEntry[]): stri
 }
 
 /**
- * Replaces the workload in the cause with its Pod, which allows more specific advice. If the Pod's node is unreachable,
- * the reason is replaced too, because the Pod's status is stale.
+ * Returns the summary with the failing Pod as its cause instead of the Pod's workload, which allows more specific
+ * advice. If the Pod's node is unreachable, the reason is replaced too, because the Pod's status is stale.
  */
 function withPodCause(summary: ResourceSummary, pod: PodReport | undefined): ResourceSummary {
   const { cause } = summary;
@@ -163,15 +168,17 @@ function findReadyEndTime({ cr, summary }: ResourceEntry): string | undefined {
   if (lastOutage !== undefined && lastOutage.endTime === undefined && lastOutage.startTime !== undefined)
     return lastOutage.startTime;
   const since = status.conditions.find(({ type }) => type === 'Ready')?.lastTransitionTime;
-  // A resource that was recreated over retained data starts as Degraded, although it has never been Ready.
+  // Treat the resource as never having been Ready if its Ready condition last changed within 5 seconds of its creation.
+  // A resource that is recreated over retained data starts as Degraded, which normally implies that it was Ready
+  // before.
   const isNew = Date.parse(since ?? '') - Date.parse(cr.metadata.creationTimestamp ?? '') < 5_000;
   const hasBeenReady = status.state === 'Degraded' || status.machine.history.some(({ to }) => to === 'Ready');
   return hasBeenReady && !isNew ? since : undefined;
 }
 
 /**
- * Returns the last change since the resource was Ready. The spec of a component is written by its owner, so a spec
- * change is attributed to the last writer of the owner.
+ * Returns the latest spec change or rotation request made after the resource last became Ready. If another custom
+ * resource owns this one, a spec change is attributed to the client that last wrote the owner's spec.
  */
 function findRecentChange(
   { cr, summary }: ResourceEntry,
@@ -180,7 +187,8 @@ function findRecentChange(
   const [spec, rotation] = [findLastSpecWrite(cr), findLastRotationRequest(cr)];
   const isRotation = rotation !== undefined && (spec === undefined || spec.at < rotation.at);
   const change = isRotation ? { ...rotation, type: 'rotation' as const } : spec && { ...spec, type: 'spec' as const };
-  // The API server records times with a resolution of one second.
+  // Ignore a change made before the resource last became Ready, or in the same second. API server timestamps have a
+  // resolution of one second.
   if (change === undefined || Date.parse(change.at) <= lastReadyTimeMs(cr)) return undefined;
   const { owner, namespace } = summary;
   if (owner === undefined || isRotation) return change;
@@ -190,8 +198,8 @@ function findRecentChange(
 }
 
 /**
- * Returns when the resource last became Ready, or NaN. Transitions after the Ready condition became False are ignored,
- * because the state machine also passes through Ready on its way to Degraded.
+ * Returns when the resource last became Ready, or NaN if there is no record of that. It ignores visits to the Ready
+ * state after the Ready condition became False, because the state machine passes through Ready on its way to Degraded.
  */
 function lastReadyTimeMs(cr: KubeObject): number {
   const { machine, conditions = [] } = readStoredStatus(cr) ?? {};
@@ -214,14 +222,14 @@ function findEntry(
   return entriesByKey.get(formatResourceKey({ kind, namespace, name }));
 }
 
-/** Caches an index for each list of entries, because one command performs many lookups in the same list. */
+/** Caches the lookup index of each list of resources, because one command searches the same list many times. */
 const entryIndexCache = new WeakMap<readonly ResourceEntry[], ReadonlyMap<string, ResourceEntry>>();
 
 /** A custom resource with its components and dependencies. This is the JSON output of `kubectl openstack trace`. */
 export interface DependencyTree {
   readonly kind: string;
   readonly name: string;
-  /** The step of the parent resource that creates this resource. */
+  /** The name of the parent's reconcile step that creates this resource. */
   readonly step?: string;
   readonly health?: string;
   readonly state?: string;
@@ -278,7 +286,10 @@ function buildSubtree(
   };
 }
 
-/** Returns the components of a resource in step order, followed by its dependencies. */
+/**
+ * Returns the custom resources that a resource creates, in the order of its reconcile steps, followed by those that it
+ * depends on.
+ */
 function listComponentsAndDependencies(
   entry: ResourceEntry,
   entries: readonly ResourceEntry[],

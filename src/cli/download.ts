@@ -24,9 +24,10 @@ export async function streamCommandOutput(
   output: Writable & { readonly fd: number },
 ): Promise<{ code: number; tail: string }> {
   const isFile = fstatSync(output.fd).isFile();
-  // For a file, `process.stdout` does not continue after a partial write, so it could lose the end without an error.
+  // Write to a regular file through a new write stream. `process.stdout` does not continue after a partial write to a
+  // file, so it could silently lose the end of the output.
   const sink = isFile ? createWriteStream('', { fd: output.fd, autoClose: false }) : output;
-  // The callback of `write` receives the same error.
+  // Ignore the stream's error event, because the `write` callback below receives the same error.
   sink.on('error', () => {});
   const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   let tail = Buffer.alloc(0);

@@ -4,7 +4,10 @@ import { Builtin } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { CommandError, ExitCode } from './command.ts';
 
-/** Returns the error for a namespace without resources. It distinguishes missing CRDs and a missing namespace. */
+/**
+ * Returns the error to report when a command finds no custom resources. The message states whether the CRDs or the
+ * namespace are missing.
+ */
 export async function explainEmptyResult(
   client: KubeClient,
   kinds: readonly KindDefinition[],

@@ -15,8 +15,8 @@ export interface CliEnvironment {
   /** Runs kubectl with the standard streams of this process, and resolves to its exit code. */
   readonly kubectl: (args: readonly string[]) => Promise<number>;
   /**
-   * Runs kubectl and copies its standard output to `output`, or to that of this process. Resolves to the exit code and the last kilobyte of the
-   * output. Rejects if the output cannot be written.
+   * Runs kubectl and copies its standard output to `output`, which defaults to this process's standard output. Resolves
+   * to the exit code and the last kilobyte of the output. Rejects if the output cannot be written.
    */
   readonly download: (
     args: readonly string[],

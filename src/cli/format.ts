@@ -10,11 +10,11 @@ import type { OperatorHealth } from './operator-health.ts';
 
 interface TableLayout {
   readonly withNamespace: boolean;
-  /** Do not truncate messages. */
+  /** True with `-o wide`, which prints messages in full instead of truncating them. */
   readonly isWide: boolean;
 }
 
-/** Characters of a message that a table shows without `-o wide`. */
+/** The maximum number of message characters that a table shows without `-o wide`. */
 const maxMessageLength = 100;
 
 /** Formats a table whose last column holds messages, and truncates them unless `isWide` is set. */
@@ -26,7 +26,7 @@ function formatMessageTable(rows: readonly (readonly string[])[], isWide: boolea
   return formatTable(rows.map(truncate)) + '\nTo show the full messages, use -o wide.\n';
 }
 
-/** Returns `1 object` or `2 objects`. */
+/** Formats a count with its noun, such as `1 object` or `2 objects`. */
 export function pluralize(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
@@ -75,7 +75,10 @@ function formatHeadline(entries: readonly ResourceEntry[]): string {
   ].join(' ');
 }
 
-/** Formats each missing capability as a note. The notes are printed even if all resources are Ready. */
+/**
+ * Formats each warning about a capability that the control plane lacks as a `Note:` line. These lines are printed even
+ * if all resources are Ready.
+ */
 export function formatMissingCapabilities(messages: readonly string[]): string {
   return messages.length === 0 ? '' : `\n${messages.map((line) => `Note: ${sanitizeForTerminal(line)}\n`).join('')}`;
 }
@@ -160,7 +163,10 @@ function formatDiagnosisDetails(diagnosis: ResourceDiagnosis, now: number): stri
   return [details, suggestion].filter((part) => part !== '').join('\n');
 }
 
-/** Returns the objects from the blocked resource to the root cause, or undefined if the resource is its own cause. */
+/**
+ * Formats the chain of objects that leads from a blocked resource to its root cause. Returns undefined if the resource
+ * itself is the root cause.
+ */
 function formatCauseChain({
   cause,
   root,
@@ -204,7 +210,10 @@ function formatGracePeriod(at: string, now: number): string {
     : `The Pod is terminating, and its grace period expires at ${endTime}.`;
 }
 
-/** Describes whether a recent change preceded the failure, which distinguishes a faulty change from an outage. */
+/**
+ * Describes whether the resource was changed shortly before it stopped being Ready. This helps the user tell a faulty
+ * change from an unrelated outage.
+ */
 function formatRecentChange(
   { wasReadyUntil, changed }: Pick<ResourceDiagnosis, 'wasReadyUntil' | 'changed'>,
   now: number,

@@ -14,7 +14,7 @@ export type OperatorHealth =
   | { readonly state: 'running'; readonly renewedAt: string }
   /** The Lease is no longer renewed. `since` is the time of the last renewal. */
   | { readonly state: 'unresponsive'; readonly since?: string }
-  /** The Lease does not exist, so no operator has been the leader in this namespace. */
+  /** The leader Lease does not exist, which means that no operator has ever become the leader in this namespace. */
   | { readonly state: 'notFound' }
   /** The user lacks permission to read the Lease. */
   | { readonly state: 'forbidden' };
@@ -25,8 +25,9 @@ export function getOperatorNamespace({ metadata }: KubeObject): string {
 }
 
 /**
- * Checks the Lease that the leader renews every two seconds. The local clock may be wrong, so a Lease that appears
- * expired is polled for four seconds before the operator is reported as unresponsive.
+ * Determines whether the operator is running from its leader Lease, which it renews every two seconds. A Lease that
+ * appears expired is polled for four seconds before the operator is reported as unresponsive, because the local clock
+ * may be wrong.
  */
 export async function checkOperatorHealth(
   client: KubeClient,

@@ -22,7 +22,10 @@ export interface PodReport {
   readonly unreachableNode?: { readonly name: string; readonly since: string };
 }
 
-/** How long before the Pod became unready a probe failure still counts as the cause. */
+/**
+ * A probe failure counts as the cause of an unready Pod only if it occurred at most this long before the Pod became
+ * unready.
+ */
 const probeLagMs = 60_000;
 
 /**
@@ -50,7 +53,8 @@ export async function fetchPodReport(
   };
   const probe = await findProbeFailure(client, namespace, pod);
   const unreachableNode = await findUnreachableNode(client, pod.spec?.nodeName);
-  // A DaemonSet rollout skips lost nodes, so this Pod is not the cause.
+  // Do not report a DaemonSet Pod on an unreachable node. A DaemonSet rollout skips such nodes, so the Pod cannot be
+  // what blocks it.
   if (unreachableNode !== undefined && getControllerRef(pod)?.kind === Builtin.DaemonSet.kind) return undefined;
   return {
     name,

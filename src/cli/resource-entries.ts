@@ -51,7 +51,8 @@ async function listResourcesOfKind(
 }
 
 /**
- * Returns the resource that `keystone/main`, `Keystone main`, `keystones/main`, `ks/main` or `main` names.
+ * Returns the custom resource that the command-line arguments identify. Accepted forms are `keystone/main`, `Keystone
+ * main`, `keystones/main`, `ks/main` and `main`.
  *
  * @throws UsageError if the arguments match no resource or more than one.
  */
@@ -87,8 +88,8 @@ export function selectResourceByArgs(
 }
 
 /**
- * Returns the resource of the given kind that the arguments name, directly or through its control plane. Without
- * arguments, returns the only resource of that kind.
+ * Returns the custom resource of the given kind that the command-line arguments identify. They may name the resource
+ * itself or the control plane that owns it. Without arguments, returns the only resource of that kind.
  *
  * @throws UsageError if there is no such resource, or more than one.
  */
@@ -107,7 +108,10 @@ export function selectResourceOfKind(
   );
 }
 
-/** Returns the kind that `Keystone`, `keystone` or `keystones` names. Throws `UsageError` for an unknown kind. */
+/**
+ * Resolves a kind name such as `Keystone`, `keystone` or `keystones` to its definition. Throws `UsageError` for an
+ * unknown kind.
+ */
 export function resolveKindName(kinds: readonly KindDefinition[], kindOrName: string): KindDefinition {
   const found = kinds.find((kind) => isKindName([kind], kindOrName));
   if (found !== undefined) return found;

@@ -14,7 +14,10 @@ export const optionalResourceArgument = new Argument(
   `${resourceHelp} Defaults to all OpenStack custom resources.`,
 );
 
-/** `text` and `wide` are read by a user, so warnings go to standard output. Other formats send them to standard error. */
+/**
+ * The output format of a command. With the human-readable formats `text` and `wide`, warnings go to standard output.
+ * With the others, they go to standard error.
+ */
 type OutputFormat = 'text' | 'wide' | 'json' | 'file';
 
 /**
@@ -34,7 +37,10 @@ export async function loadResources(
   throw await explainEmptyResult(client, cli.kinds, namespace);
 }
 
-/** Like `loadResources`, and also returns the one resource that the arguments name. */
+/**
+ * Lists the custom resources in the selected namespace, and returns them together with the one that the command-line
+ * arguments name. Prints a warning if their status may be stale.
+ */
 export async function loadResource(
   context: CommandContext,
   format: OutputFormat,
@@ -65,7 +71,10 @@ export function resourceDisplayName({ summary }: ResourceEntry): string {
   return `${summary.kind}/${summary.name}`;
 }
 
-/** Returns 0 only if every resource is known to be Ready now. */
+/**
+ * Returns the exit code that reflects the health of the resources. It is 0 only if every resource is known to be Ready
+ * now.
+ */
 export function exitCodeForResources(entries: readonly ResourceEntry[]): number {
   const codes = entries.map(({ summary: { health, ready, stalled } }) => {
     if (stalled || health === 'failed' || health === 'actionRequired') return ExitCode.failing;

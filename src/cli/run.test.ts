@@ -304,7 +304,7 @@ describe('kubectl openstack', () => {
     await cliTestCluster.clock.advance(2000);
     expect(await exitCode).toBe(0);
     expect(capturedStdout).toMatch(/^\S+ {3}Keystone\/keystone /m);
-    // Lines without a status symbol: the deleted resource and the summary.
+    // Snapshot the watch output lines that have no status symbol. They report the deleted resource and the summary.
     expect(capturedStdout.match(/(?<=^\d\S+ {3})\S.*/gm)).toMatchSnapshot();
   });
 
@@ -377,7 +377,10 @@ describe('kubectl openstack', () => {
   });
 });
 
-/** Returns true if the resource changed at most 10 minutes before it stopped being Ready. Otherwise it is an outage. */
+/**
+ * Returns true if the resource was changed at most 10 minutes before it stopped being Ready, so that the change counts
+ * as the cause.
+ */
 function isCausedByChange({ wasReadyUntil, changed }: ResourceDiagnosis): boolean {
   expect(wasReadyUntil).toBeDefined();
   return changed !== undefined && Date.parse(wasReadyUntil!) - Date.parse(changed.at) <= 600_000;

@@ -118,7 +118,8 @@ function createProgram(cli: CliEnvironment, setExitCode: (code: number) => void)
       command.addHelpText('after', formatExamples(definition.examples));
       command.action(async () => {
         const context = await connect(cli, command.optsWithGlobals<GlobalFlags>(), command.args);
-        // Commander derives the flags from `definition.options`, which the type system cannot follow.
+        // The cast is needed because Commander builds the flags from `definition.options` at run time, so TypeScript
+        // cannot infer their type.
         setExitCode(await definition.run(context, command.opts() as never));
       });
     }
@@ -159,7 +160,7 @@ function formatExamples(examples: CommandDefinition['examples']): string {
 export async function renderCliReference(): Promise<string> {
   const renderHelp = async (...args: readonly string[]): Promise<string> => {
     let output = '';
-    // Help needs only an output stream.
+    // A stub environment with only `print` is enough, because `--help` uses nothing else.
     await runCli([...args, '--help'], { print: (text) => void (output += text) } as CliEnvironment);
     return `\`\`\`text\n${output.replace(/\nGlobal Options:\n(?: .*\n)+/, '')}\`\`\`\n`;
   };

@@ -21,7 +21,8 @@ export async function listWithStaleness(
   readonly lastHeartbeat: string | undefined;
 }> {
   const all = await listCustomResources(client, kinds, namespace, clock.now());
-  // A new resource does not have the operator annotation yet.
+  // Skip newly created resources when finding the operators to check. They do not have the annotation that names their
+  // operator's namespace yet.
   const isNew = ({ cr: { metadata } }: ResourceEntry): boolean =>
     clock.now() - Date.parse(metadata.creationTimestamp ?? '') < reconcileGracePeriodMs;
   const operatorNamespaces = new Set(all.filter((entry) => !isNew(entry)).map(({ cr }) => getOperatorNamespace(cr)));

@@ -12,9 +12,9 @@ import { API_GROUP } from '../machines/engine/custom-resource.ts';
 import { FORCE_ROTATION_SUFFIX } from '../machines/engine/rotation-gate.ts';
 
 interface Entry {
-  /** The objects that have the annotation or label. */
+  /** Describes which objects carry the annotation or label. */
   readonly on: string;
-  /** The format of the value. Only annotations that users set have one. */
+  /** The format of the annotation's value. It is documented only for annotations that users set. */
   readonly value?: string;
   readonly description: string;
 }

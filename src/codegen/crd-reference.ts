@@ -99,7 +99,7 @@ function statusTable(properties: readonly [string, Schema][]): string[] {
     '| Field | Type | Description |',
     '| --- | --- | --- |',
     ...fields({ properties: Object.fromEntries(properties) }, '')
-      // The fields inside `machine` are internal.
+      // Omit the fields under `status.machine` from the reference, because they are internal to the operator.
       .filter(([path]) => !path.startsWith('machine.'))
       .map(([path, field]) => row(`\`${path}\``, typeOf(field), field.description)),
   ];
@@ -121,7 +121,10 @@ function typeOf(field: Schema): string {
   return field.enum?.map((value) => `\`${String(value)}\``).join(', ') ?? field.type ?? 'integer or string';
 }
 
-/** The defaults of an object are shown in the rows of its properties. */
+/**
+ * Formats a field's default value for its table row. Returns '' for an object, because the rows of its properties show
+ * the defaults.
+ */
 function defaultOf(field: Schema): string {
   return field.default === undefined || field.type === 'object' ? '' : `\`${JSON.stringify(field.default)}\``;
 }

@@ -46,7 +46,10 @@ function* walkSchema(schema: Schema, path: string): Generator<[string, Schema]> 
   if (typeof schema.additionalProperties === 'object') yield* walkSchema(schema.additionalProperties, `${path}.*`);
 }
 
-/** Returns the regular expression of a field, and checks that a `pattern` only repeats the CEL rule. */
+/**
+ * Returns the regular expressions in a field's CEL `matches` rules. Also asserts that the field's OpenAPI `pattern`, if
+ * set, equals one of them.
+ */
 function patternsIn(schema: Schema): string[] {
   const rules = schema['x-kubernetes-validations'] ?? [];
   const patterns = rules.flatMap(({ rule }) => /^self\.matches\(r'(.+)'\)$/s.exec(rule)?.[1] ?? []);
@@ -151,7 +154,8 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
   });
 
   it('fits into the 256 KiB annotation that client-side `kubectl apply` writes', () => {
-    // kubectl escapes <, > and & as six characters each. The margin is for the other annotations.
+    // Reproduce kubectl's JSON encoding, which escapes each <, > and & as six characters. The limit below leaves 1 KiB
+    // for other annotations.
     const applied = JSON.stringify(crd).replaceAll(/[<>&]/g, '\\u0000');
     expect(Buffer.byteLength(applied)).toBeLessThan(255 * 1024);
   });
@@ -195,7 +199,7 @@ it('keeps the CRDs within the 1 MiB limit of a Helm release Secret', () => {
   const manifests = kinds.map((kind) => stringify(buildCrd(kind), { lineWidth: 0, aliasDuplicateObjects: false }));
   const files = manifests.map((manifest) => Buffer.from(manifest).toString('base64'));
   const stored = gzipSync(JSON.stringify({ files, manifests })).toString('base64');
-  // The margin is for the rest of the chart.
+  // The limit of 900 KiB leaves room for the rest of the chart in the 1 MiB Secret.
   expect(stored.length).toBeLessThan(900 * 1024);
 });
 

@@ -58,12 +58,13 @@ export function buildCrd(kind: KindDefinition): KubeObject {
               properties: {
                 apiVersion: { type: 'string', description: 'API group and version of this custom resource.' },
                 kind: { type: 'string', description: 'Kind of this custom resource.' },
-                // The API server rejects a description on `metadata`, and publishes the standard one.
+                // `metadata` has no description, because the API server rejects one there and publishes its standard
+                // text instead.
                 metadata: { type: 'object', properties: { name: { type: 'string' } } },
                 spec: {
                   ...spec,
-                  // The default must include all nested defaults, because the API server validates it against the rules
-                  // before it applies them.
+                  // Give `spec` a default with all nested defaults filled in. The API server checks a default against
+                  // the CEL rules before it applies nested defaults.
                   ...(declaration.minimalSpec === undefined ? { default: declaration.spec.parse({}) } : {}),
                   description: `Desired state of the ${type.kind} resource.`,
                   ...validations(rules),
@@ -118,7 +119,10 @@ function printerColumns(extra: readonly PrinterColumn[]): object[] {
   ];
 }
 
-/** The API server automatically applies a rule that refers to `oldSelf` only to updates. */
+/**
+ * Returns the schema property that holds the CEL validation rules. Rules that refer to `oldSelf` need no special
+ * handling, because the API server applies them only to updates.
+ */
 function validations(rules: readonly object[] = []): object {
   return rules.length === 0 ? {} : { 'x-kubernetes-validations': rules };
 }
@@ -144,7 +148,8 @@ function toStructuralSchema(input: Schema, path: string, bounded: boolean): Sche
   if (typeof out['pattern'] === 'string' && /\(\?[=!<]/.test(out['pattern'])) {
     throw new Error(`${path}: the pattern must not use lookaround, which RE2 does not support`);
   }
-  // An int-or-string field is bounded like a string. CEL rules bound its integer form.
+  // Check the size limit of an int-or-string field as for a string. The range of its integer form is limited by CEL
+  // rules instead.
   switch (out['x-kubernetes-int-or-string'] === true ? 'string' : out['type']) {
     case 'object': {
       if (properties !== undefined) {
@@ -182,7 +187,7 @@ function toStructuralSchema(input: Schema, path: string, bounded: boolean): Sche
   return out;
 }
 
-/** Converts a union of an integer and a string, which is the only union that a CRD supports. */
+/** Converts a union of an integer and a string to `x-kubernetes-int-or-string`. CRDs support no other union. */
 function asIntOrString(schema: Schema): Schema {
   const { anyOf, ...rest } = schema;
   const [number, text, ...others] = (anyOf ?? []) as readonly Schema[];

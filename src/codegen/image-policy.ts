@@ -7,10 +7,12 @@ import { buildCrdSchema } from './crd.ts';
 const name = `allowed-images.${API_GROUP}`;
 
 /**
- * Builds a ValidatingAdmissionPolicy and its binding that enforce the rule of `isAllowed` in the API server.
+ * Builds a ValidatingAdmissionPolicy and its binding, which make the API server reject images outside the operator's
+ * allow list.
  *
- * The allow list is embedded instead of passed as a parameter. After the last binding with a ConfigMap parameter is
- * deleted, an API server stops reading such parameters and keeps using the old list (kubernetes/kubernetes#130887).
+ * The list is embedded in the policy instead of passed as a ConfigMap parameter. After the last binding with such a
+ * parameter is deleted, an API server stops reading these parameters and keeps using the old list
+ * (kubernetes/kubernetes#130887).
  */
 export function buildImageAdmissionPolicy(kinds: readonly KindDefinition[], images: string): readonly object[] {
   const fields = [
@@ -34,7 +36,8 @@ export function buildImageAdmissionPolicy(kinds: readonly KindDefinition[], imag
           ],
         },
         variables: [
-          // config/kustomization.yaml inserts the operator's allow list between these quotes.
+          // config/kustomization.yaml inserts the operator's list of allowed images between the single quotes of this
+          // CEL string.
           { name: 'list', expression: `'${images}'` },
           { name: 'allowed', expression: allowedPrefixesExpression },
           { name: 'images', expression: imagesExpression(fields) },

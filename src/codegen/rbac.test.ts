@@ -71,7 +71,7 @@ interface Request {
   readonly verb: string;
   readonly type: ResourceType;
   readonly subresource?: string | undefined;
-  /** Undefined for a request across all namespaces. */
+  /** The namespace of the request. Undefined for a request across all namespaces. */
   readonly namespace: string | undefined;
 }
 
@@ -160,7 +160,7 @@ describe('the RBAC rules are sufficient', () => {
       rules: [...namespaced, ...leaderElectionRules],
       onlyNamespace: namespace,
       options: { namespace, ownNamespace: namespace },
-      // The operator attempts these requests and continues when they are denied.
+      // The requests that this installation is expected to deny. The operator must keep working without them.
       denied: ['get customresourcedefinitions', 'get namespaces', 'list storageclasses'],
     },
   ])(
@@ -205,7 +205,8 @@ describe('the RBAC rules are sufficient', () => {
       await harness.clock.advance(120_000);
       expect(await harness.clock.advanceUntil(ready)).toBe(true);
 
-      // Without its labels the data PVC drops out of the cache, so the operator must read it by name.
+      // Remove the PVC's labels so that it drops out of the operator's cache. This forces the operator to `get` the PVC
+      // by name.
       await harness.admin.mergePatch(Builtin.PersistentVolumeClaim, ref('data-mariadb-0'), {
         metadata: { labels: null },
       });

@@ -19,7 +19,10 @@ export interface PolicyRule {
   readonly verbs: readonly string[];
 }
 
-/** The API verbs that each effect requires. An apply that creates the object also requires `create`. */
+/**
+ * The RBAC verbs that the operator needs for each way of managing an object, such as generating a Secret or running a
+ * Job. `apply` includes `create`, because a server-side apply may create the object.
+ */
 const apiVerbsByEffect: Readonly<Record<ManagedResource<unknown>['verb'], readonly string[]>> = {
   generate: ['get', 'list', 'watch', 'create', 'patch', 'delete'],
   require: ['get', 'list', 'watch'],
@@ -29,7 +32,7 @@ const apiVerbsByEffect: Readonly<Record<ManagedResource<unknown>['verb'], readon
 };
 
 /**
- * The applied types that the operator also deletes.
+ * The types that the operator manages by server-side apply and also needs permission to delete.
  *
  * - Workloads: to recreate them with a larger volume, and before their data is removed.
  * - PodDisruptionBudgets: when fewer than two Pods remain.
@@ -104,7 +107,8 @@ export function buildRbacRules(kinds: readonly KindDefinition[]): RbacRules {
       .filter(({ resources }) => resources.length > 0)
       .map((rule) => ({ apiGroups: [API_GROUP], ...rule })),
     { apiGroups: [API_GROUP], resources: plurals.map((plural) => `${plural}/status`), verbs: ['update'] },
-    // Some clusters allow `blockOwnerDeletion` only for clients that can update the owner's finalizers.
+    // Grant `update` on finalizers, because some clusters require it before a client may set `blockOwnerDeletion` in an
+    // owner reference.
     { apiGroups: [API_GROUP], resources: plurals.map((plural) => `${plural}/finalizers`), verbs: ['update'] },
     ...builtinRules(true),
   ];
@@ -117,7 +121,7 @@ export function buildRbacRules(kinds: readonly KindDefinition[]): RbacRules {
       resourceNames: kinds.map(({ type }) => qualifiedResourceName(type)).sort(),
       verbs: ['get'],
     },
-    // The web UI authenticates and authorizes its users.
+    // The web UI needs TokenReviews to authenticate its users and SubjectAccessReviews to authorize them.
     { apiGroups: ['authentication.k8s.io'], resources: ['tokenreviews'], verbs: ['create'] },
     { apiGroups: ['authorization.k8s.io'], resources: ['subjectaccessreviews'], verbs: ['create'] },
   ];
@@ -136,8 +140,8 @@ export const leaderElectionRules: readonly PolicyRule[] = [
 ];
 
 /**
- * The rules for the operator's namespace if it contains no control plane. They cover the Lease and the digest key
- * Secret.
+ * The RBAC rules for the operator's own namespace when no control plane runs there. They cover the leader Lease and the
+ * Secret that holds the operator's key for digests and signatures.
  */
 export const operatorNamespaceRules: readonly PolicyRule[] = [
   ...leaderElectionRules,

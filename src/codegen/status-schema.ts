@@ -3,10 +3,11 @@ import { blockerCategories } from '../machines/engine/status/blocker-category.ts
 type Schema = Record<string, unknown>;
 type Properties = Record<string, Schema>;
 
-// The bounds are far above what the operator writes. They limit other clients that are allowed to update a status.
+// Length limits for the strings in a status. They are far above what the operator writes, and exist to restrict other
+// clients that may update a status.
 const MAX_NAME_LENGTH = 1024;
 const MAX_MESSAGE_LENGTH = 32_768;
-/** The inputs of a Job can include a list of nodes. */
+/** The length limit for a Job input recorded in the status. It is high because an input can be a list of nodes. */
 const MAX_JOB_INPUT_LENGTH = 65_536;
 
 const string = (maxLength: number): Schema => ({ type: 'string', maxLength });
@@ -172,7 +173,8 @@ export function buildStatusSchema(kindFields: Properties): Schema {
   return {
     type: 'object',
     description: 'Observed state of the custom resource. Only the operator updates the status.',
-    // Tools that wait for a resource consider it ready if it has no status.
+    // Give a new resource a default status that marks it as not yet reconciled. Tools that wait for a resource would
+    // consider it ready if it had no status.
     default: { observedGeneration: -1 },
     properties: {
       conditions: {

@@ -10,8 +10,8 @@ import { executeAction } from './execute.ts';
 import { addFinalizer, removeFinalizer } from './finalizer.ts';
 
 /**
- * Creates the logic of an actor that runs once. `run` must be idempotent. Its signal is aborted when the reconcile is
- * canceled or the actor is stopped.
+ * Creates the XState actor logic for a side effect that runs once per invocation. `run` must be idempotent. Its abort
+ * signal fires when the reconcile is canceled or the actor is stopped.
  */
 export function effectActor<Work>(run: (work: Work, context: EffectContext) => Promise<EffectResult | void>) {
   return fromPromise<EffectResult | void, { readonly work: Work; readonly context: EffectContext }>(
@@ -29,8 +29,8 @@ interface CustomResourceRef {
 const resourceActor = effectActor<Action>(executeAction);
 
 /**
- * The logic of every actor that the state machines invoke. Managed resources have one actor name for each verb, so a
- * test can replace, for example, only the one that runs Jobs.
+ * The logic of every actor that the state machines invoke. Each way of managing an object (`generate`, `apply`, `run`
+ * and so on) has its own actor name. A test can therefore replace just one, such as the actor that runs Jobs.
  */
 export const effectActors = {
   generate: resourceActor,
@@ -50,12 +50,15 @@ export const effectActors = {
 
 export type EffectActors = typeof effectActors;
 
-/** The name of an actor, with the work that one run of it performs. */
+/** A request to run an actor: the actor's name (`verb`) and its input (`work`). */
 export type EffectInvocation = {
   [Verb in EffectVerb]: { readonly verb: Verb; readonly work: InputFrom<EffectActors[Verb]>['work'] };
 }[EffectVerb];
 
-/** Returns a function that gives the machine of a kind with `actors` bound. Each machine is built on first use. */
+/**
+ * Returns a function that maps a kind to its state machine, with `actors` provided as the actor logic. Each machine is
+ * built on first use.
+ */
 export function provideActors(actors: EffectActors): (kind: KindDefinition) => KindMachine {
   const machines = new WeakMap<KindDefinition, KindMachine>();
   return (kind) => {
@@ -66,8 +69,8 @@ export function provideActors(actors: EffectActors): (kind: KindDefinition) => K
 }
 
 /**
- * Runs one of the machine's actors to completion. The promise rejects with the actor's error. The result causes no
- * transition, because the machine reacts only to what is observed afterwards.
+ * Runs one of the machine's actors to completion, and rejects if the actor fails. The result is not sent to the
+ * machine, which changes state only on the next observation of the cluster.
  */
 export async function invokeActor(
   machine: KindMachine,

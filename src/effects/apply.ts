@@ -4,8 +4,8 @@ import type { EffectContext } from './context.ts';
 import { renderObjectFiles } from './render.ts';
 
 /**
- * Updates the object with the action's UID by server-side apply.
- * @throws ApiError `Conflict` if that object was deleted or replaced by another object with the same name.
+ * Updates an existing object by server-side apply, with its UID as a precondition.
+ * @throws ApiError `Conflict` if the object was deleted or replaced by another object with the same name.
  */
 export async function applyObject(action: Extract<Action, { verb: 'apply' }>, ctx: EffectContext): Promise<void> {
   const { client, updateCache, signal } = ctx;

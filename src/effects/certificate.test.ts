@@ -1,4 +1,5 @@
-// In Node 24, `toLegacyObject` leaves node:tls incomplete for the whole process unless that module is already loaded.
+// Load node:tls first to work around a bug in Node 24. Calling `X509Certificate.toLegacyObject` before node:tls is
+// loaded leaves that module incomplete for the whole process.
 import 'node:tls';
 import { execFileSync } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';

@@ -126,7 +126,8 @@ function distinguishedName(x509: X509, subject: CertificateSubject) {
     OU: subject.organizationalUnits,
     CN: [subject.commonName],
   };
-  // The object form prevents the library from interpreting quotes, backslashes and a leading '#'.
+  // Pass each name attribute as an object instead of a string, so that the X.509 library does not interpret quotes,
+  // backslashes or a leading '#'.
   return new x509.Name(
     Object.entries(attributes).flatMap(([type, values = []]) =>
       values.map((value) => ({ [type]: [type === 'C' ? { printableString: value } : { utf8String: value }] })),
@@ -145,7 +146,8 @@ function usageExtensions(x509: X509, { usage }: CertificateRequest, publicKey: K
   const flags = digitalSignature | (publicKey.asymmetricKeyType === 'rsa' ? keyEncipherment : 0);
   return [
     new x509.BasicConstraintsExtension(false, undefined, true),
-    // Older QEMU versions reject a critical key usage without keyEncipherment (crypto/tlscredsx509.c), which only RSA has.
+    // Mark the key usage as critical, except in console certificates. Older QEMU versions reject a critical key usage
+    // that lacks keyEncipherment (crypto/tlscredsx509.c), and only RSA keys have that usage.
     new x509.KeyUsagesExtension(flags, usage !== 'console'),
     new x509.ExtendedKeyUsageExtension(usage === 'server' ? [serverAuth] : [serverAuth, clientAuth]),
   ];

@@ -7,7 +7,10 @@ import type { KeyedDigestFn } from '../machines/engine/digest.ts';
 export interface EffectContext {
   readonly client: KubeClient;
   readonly random: Random;
-  /** A keyed digest function that is not yet scoped to a namespace. */
+  /**
+   * Computes a digest with the operator's secret key. This is the operator-wide function, from which `namespacedDigest`
+   * derives the function for one namespace.
+   */
   readonly digest: KeyedDigestFn;
   /** Stores an API response in the cache, so that later reconciles never act on an older version of the object. */
   readonly updateCache: (type: ResourceType, object: KubeObject) => void;
@@ -17,7 +20,7 @@ export interface EffectContext {
 }
 
 /**
- * The result of an effect. `skipped` means that the object was already created, deleted or rotated, so no Event may
- * report the action.
+ * The outcome of a side effect. `skipped` means that the object was already created, deleted or rotated, so the
+ * operator must not emit an Event for the action.
  */
 export type EffectResult = 'done' | 'skipped';

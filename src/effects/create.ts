@@ -8,8 +8,8 @@ import { patchOwnershipMetadata } from './readopt.ts';
 import { renderObjectFiles } from './render.ts';
 
 /**
- * No real object has this resourceVersion. A server-side apply that carries it creates a missing object and fails with
- * Conflict if the object exists.
+ * A resourceVersion that no real object has, used to make a server-side apply create-only. The apply then creates a
+ * missing object and fails with Conflict if the object exists.
  */
 const unusedResourceVersion = '1';
 
@@ -34,14 +34,15 @@ export async function createObject(
     const live = await client.get(action.type, refOf(object), { signal });
     if (!isOwned(live, object)) throw new NameConflictError(unownedObjectMessage(live, object), live, { cause: error });
     if (live.metadata.deletionTimestamp !== undefined) throw error;
-    // The spec of an existing Job is immutable, and its inputs annotation must keep describing that spec. Only the
-    // ownership metadata is restored.
+    // For an existing Job, restore only the ownership metadata. Its spec is immutable, so the annotation that records
+    // the Job's inputs must not change either.
     if (action.type.kind === 'Job') {
       await patchOwnershipMetadata(action.type, live, withOnlyOwnershipAnnotations(object), ctx);
       return 'skipped';
     }
-    // The owner reference may be missing because the custom resource was deleted with orphan propagation and the cache
-    // is stale. Restoring the reference would then let the garbage collector delete the object.
+    // Before restoring a missing owner reference, confirm that the cached custom resource is current. It may have been
+    // deleted with `--cascade=orphan`, in which case a restored reference would make the garbage collector delete the
+    // object.
     const isOrphaned = getControllerRef(live) === undefined && object.metadata.ownerReferences !== undefined;
     if (isOrphaned && (await ctx.isOwnerUpToDate?.()) === false) throw error;
     const uid = live.metadata.uid ?? '';

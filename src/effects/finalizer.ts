@@ -47,8 +47,8 @@ export async function removeFinalizer(
 }
 
 /**
- * Returns the complete list of finalizers. The cache truncates long lists, and patching with a truncated list would
- * remove the finalizers of other controllers, so such a list is read from the API server.
+ * Returns the complete finalizer list of a custom resource. If the cache has truncated the list, it is read from the
+ * API server. A patch with a truncated list would remove the finalizers of other controllers.
  */
 async function getAllFinalizers(
   type: ResourceType,

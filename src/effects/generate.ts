@@ -30,7 +30,8 @@ export async function createGeneratedSecret(
 }
 
 /**
- * Reads the Secrets that the generators copy from or sign with. Their data is never cached.
+ * Reads the Secrets that are needed to generate another Secret, such as the source of a copied value or a signing CA.
+ * They are read from the API server, because the cache holds no Secret data.
  * @throws ApiError `Conflict` if one of them changed after the action was planned.
  */
 export async function readSourceSecrets(

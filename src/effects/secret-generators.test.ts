@@ -31,7 +31,8 @@ describe('generated passwords', () => {
   });
 
   it('use all 62 characters with equal probability', async () => {
-    // Each byte value occurs once. 248 of them produce each character four times, and the other eight are discarded.
+    // Supply each of the 256 byte values once as the random input. The generator must discard eight of them and map the
+    // other 248 to the 62 characters, four each.
     const bytes = Uint8Array.from({ length: 256 }, (_, byte) => byte);
     const [generated] = Object.values(
       await generateSecretData(password(248), { fraction: () => 0, bytes: () => bytes }),
@@ -99,7 +100,8 @@ describe('Fernet keys', () => {
             expect(numbers).toHaveLength(Math.min(keep, round + 2));
             expect(numbers.at(-1)).toBe(round + 1);
             expect(data[primary]).toBe(before['0']);
-            // A Keystone Pod that has not received the rotation yet still encrypts with the previous primary key.
+            // The previous primary key must survive the rotation, because Keystone Pods that have not received the new
+            // keys still encrypt with it.
             if (keep > 2) expect(Object.values(data)).toContain(before[String(round)]);
             expect(new Set(Object.values(data)).size).toBe(numbers.length);
           }

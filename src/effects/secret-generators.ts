@@ -6,10 +6,16 @@ const fernetKeyBytes = 32;
 
 const passwordAlphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 
-/** The base64 `data` of the Secrets that generators copy from or sign with, by Secret name. */
+/**
+ * The base64 `data` of existing Secrets, by Secret name. Secret generators copy values from these Secrets or sign
+ * certificates with them.
+ */
 export type SourceSecretData = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
-/** Returns the Secrets that the generators copy from or sign with. */
+/**
+ * Returns references to the existing Secrets that are needed to generate `keys`: the sources of copied values and the
+ * CAs that sign certificates.
+ */
 export function listSourceSecrets(keys: SecretGenerators): readonly SecretVersionRef[] {
   const sources = Object.values(keys).map((generator) =>
     generator.generate === 'copy'
@@ -30,7 +36,7 @@ export async function generateSecretData(
   const data: Record<string, string> = {};
   for (const [name, generator] of Object.entries(keys)) {
     if (generator.generate === 'fernet') {
-      // This matches the result of `keystone-manage fernet_setup`: key 0 is staged and key 1 is primary.
+      // Create the same initial Fernet keys as `keystone-manage fernet_setup`: key 0 is staged and key 1 is primary.
       data['0'] = encodeBase64(generateKey(fernetKeyBytes, random));
       data['1'] = encodeBase64(generateKey(fernetKeyBytes, random));
     } else data[name] = encodeBase64(await generateValue(generator, data, random, sourceData));
@@ -68,7 +74,8 @@ export async function buildSecretRotationPatch(
 }
 
 /**
- * Generates one value. `generated` holds the base64 values of the preceding keys, such as a certificate's private key.
+ * Generates the value of one Secret key. `generated` holds the base64 values of the keys generated before it, so that a
+ * certificate can use its private key.
  */
 function generateValue(
   generator: Exclude<SecretGenerator, { generate: 'fernet' }>,

@@ -1,5 +1,5 @@
 /** The parts of `@peculiar/x509` that the operator uses. Import this module only through `loadX509`. */
-// The library's dependency injection requires this polyfill to be loaded first.
+// `@peculiar/x509` uses dependency injection, which requires this polyfill to be loaded before the library.
 import 'reflect-metadata';
 
 export {

@@ -7,7 +7,7 @@ import type { KubeObject, ObjectRef, ResourceType } from './object.ts';
  */
 export interface KubeClient {
   get<T extends KubeObject>(type: ResourceType<T>, ref: ObjectRef, options?: GetOptions): Promise<T>;
-  /** Returns one page. Pass `metadata.continue` to get the next page. */
+  /** Lists one page of objects. To get the next page, pass the result's `metadata.continue` token in the options. */
   list<T extends KubeObject>(type: ResourceType<T>, options?: ListOptions): Promise<KubeList<T>>;
   /**
    * Yields the events after `resourceVersion` in order. The iteration ends when the server closes the stream or the
@@ -47,7 +47,7 @@ export interface CallOptions {
 }
 
 export interface GetOptions extends CallOptions {
-  /** Reads from the API server's watch cache, which also serves lists. The result may be slightly stale. */
+  /** If true, the object is read from the API server's watch cache and may be slightly stale. */
   allowStale?: boolean;
 }
 
@@ -68,14 +68,17 @@ export interface WatchOptions extends CallOptions {
   namespace?: string;
   labelSelector?: string;
   fieldSelector?: string;
-  /** The version to start after, taken from a list, a bookmark or the last event. */
+  /**
+   * The watch delivers the events after this resourceVersion. Take it from a list, a bookmark or the last event
+   * received.
+   */
   resourceVersion: string;
   /** The server closes the stream after this many seconds. */
   timeoutSeconds?: number;
 }
 
 export interface WriteOptions extends CallOptions {
-  /** With `status`, only the status is written and all other fields are ignored. */
+  /** Set to `status` to write only the object's status. All other fields are then ignored. */
   subresource?: 'status';
   dryRun?: boolean;
 }
@@ -88,13 +91,13 @@ export interface DeleteOptions extends CallOptions {
 export interface KubeList<T extends KubeObject = KubeObject> {
   metadata: { resourceVersion: string; continue?: string; remainingItemCount?: number };
   items: T[];
-  /** The size of the response, if known. */
+  /** The size of the response in bytes, if known. */
   bytes?: number;
 }
 
 export type WatchEvent<T extends KubeObject = KubeObject> =
   | { type: 'ADDED' | 'MODIFIED' | 'DELETED'; object: T }
-  /** A bookmark reports that there are no further events up to `resourceVersion`. */
+  /** A bookmark event confirms that all events up to `resourceVersion` have been delivered. */
   | { type: 'BOOKMARK'; resourceVersion: string };
 
 /** The name that identifies the operator's writes in `managedFields` and in the audit log. */

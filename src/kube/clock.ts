@@ -4,7 +4,8 @@
  */
 export interface Clock {
   /**
-   * Returns the wall-clock time in milliseconds since the epoch. Use it only for timestamps that users or the API see.
+   * Returns the wall-clock time in milliseconds since the epoch. Use it only for timestamps that are displayed to users
+   * or sent to the API server.
    */
   now(): number;
   /** Returns monotonic time in milliseconds. Use it for leases, backoff and durations. */

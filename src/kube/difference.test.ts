@@ -19,7 +19,7 @@ describe('findFirstDifference', () => {
     { desired: { a: 1 }, live: { a: 1 } },
     { desired: { a: 1 }, live: { a: 1, b: 2, c: { d: [] } } },
     { desired: { a: undefined }, live: { a: 5 } },
-    // The API server omits empty values.
+    // An empty desired value matches a missing live field, because the API server omits empty values.
     { desired: { a: '' }, live: {} },
     { desired: { a: {} }, live: {} },
     { desired: { tolerations: [] }, live: {} },
@@ -32,7 +32,8 @@ describe('findFirstDifference', () => {
     { desired: { limits: { cpu: 2 } }, live: { limits: { cpu: '2' } } },
     // The API server rounds quantities up to a multiple of 1m.
     { desired: { limits: { cpu: '0.0685' } }, live: { limits: { cpu: '69m' } } },
-    // Admission policies may append list items, or append a digest to an image tag.
+    // Appended list items and a digest appended to an image tag are not differences, because admission policies may add
+    // them.
     {
       desired: { tolerations: [{ key: 'a' }, { key: 'b' }] },
       live: { tolerations: [{ key: 'c' }, { key: 'b' }, { key: 'a' }] },
@@ -42,7 +43,8 @@ describe('findFirstDifference', () => {
       desired: { containers: [{ name: 'a', image: 'r:1/x:2' }] },
       live: { containers: [{ name: 'a', image: 'r:1/x:2@sha256:0' }] },
     },
-    // Lists with a merge key may have additional items and a different order.
+    // Extra items and a different order are not differences in a list whose items are matched by a merge key, such as
+    // `name`.
     {
       desired: { containers: [{ name: 'a', image: 'x' }] },
       live: { containers: [{ name: 'side' }, { name: 'a', image: 'x', tty: true }] },
@@ -94,7 +96,7 @@ describe('findFirstDifference', () => {
       path: 'containers[a].image',
       actual: 'x:2@sha256:0',
     },
-    // A label is not a quantity, even if its value has the same syntax.
+    // Label values are compared as strings, even if they look like quantities. `1000m` therefore differs from `1`.
     { desired: { labels: { size: '1000m' } }, live: { labels: { size: '1' } }, path: 'labels.size', actual: '1' },
   ])('finds $path between desired $desired and live $live', ({ desired, live, path, actual }) => {
     expect(findFirstDifference(desired, live)).toMatchObject({ path, actual });

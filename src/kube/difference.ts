@@ -39,7 +39,10 @@ export function findFirstDifference(
   return isSameScalar(desired, live, path) ? undefined : describeDifference(desired, live, path);
 }
 
-/** Returns the paths of all fields that differ, by the rules of `findFirstDifference`. */
+/**
+ * Returns the paths of all fields of `desired` that are missing from `live` or have a different value. Fields that only
+ * `live` has are ignored.
+ */
 export function findDifferentPaths(desired: unknown, live: unknown): string[] {
   const paths = new Set<string>();
   for (;;) {
@@ -49,7 +52,10 @@ export function findDifferentPaths(desired: unknown, live: unknown): string[] {
   }
 }
 
-/** The merge keys of Kubernetes lists, by field name. The first key that every desired item has is used. */
+/**
+ * Maps the name of a list field to its possible merge keys, which are the properties that identify a list item. The
+ * comparison uses the first key that every desired item has.
+ */
 const mergeKeys: Readonly<Record<string, readonly string[]>> = {
   containers: ['name'],
   initContainers: ['name'],
@@ -61,7 +67,10 @@ const mergeKeys: Readonly<Record<string, readonly string[]>> = {
   ownerReferences: ['uid'],
 };
 
-/** Lists whose order is irrelevant and to which the API server or admission policies append items. */
+/**
+ * The list fields whose items are compared regardless of order. The API server or admission policies may append items
+ * to them.
+ */
 const unorderedListFields: ReadonlySet<string> = new Set(['tolerations', 'drop']);
 
 function findListDifference(
@@ -133,7 +142,8 @@ function describeDifference(desired: unknown, live: unknown, path: string): Fiel
   const [a, b] = texts;
   let commonPrefixLength = 0;
   while (commonPrefixLength < a.length && a[commonPrefixLength] === b[commonPrefixLength]) commonPrefixLength += 1;
-  // Long values are shown from 20 characters before their first difference. Short values are shown in full.
+  // Show long values starting 20 characters before their first difference, so that truncation does not hide it. Short
+  // values are shown in full.
   const startIndex = Math.max(a.length, b.length) > maxValueLength ? Math.max(0, commonPrefixLength - 20) : 0;
   return { path, desired: truncate(a, startIndex), actual: truncate(b, startIndex) };
 }

@@ -20,7 +20,7 @@ export type ApiErrorReason =
 export interface ApiErrorCause {
   readonly field: string;
   readonly message: string;
-  /** For example, `FieldValueInvalid` or `NamespaceTerminating`. */
+  /** The machine-readable type of the cause, such as `FieldValueInvalid` or `NamespaceTerminating`. */
   readonly reason?: string;
 }
 
@@ -72,8 +72,8 @@ export class TerminalError extends Error {
 }
 
 /**
- * An object that the operator does not own has the required name. The message identifies its owner and how to resolve
- * the conflict.
+ * Thrown when the operator needs to create an object whose name is taken by an object that it does not own. The message
+ * identifies the existing object's owner and explains how to resolve the conflict.
  */
 export class NameConflictError extends TerminalError {
   readonly object: KubeObject;

@@ -29,7 +29,8 @@ describe('findForeignFields', () => {
       desired: { strategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 0 } } },
       live: { strategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 0, maxSurge: '25%' } } },
     },
-    // A changed value is not a foreign field. Server-side apply reverts it.
+    // A changed value of a desired field needs no removal, because server-side apply reverts it. Only fields that
+    // others added count as foreign.
     { desired: { selector: { a: 'b' } }, live: { selector: { a: 'c' } } },
   ])('finds nothing if $desired became $live', ({ desired, live }) => {
     expect(findForeignFields(desired, live, policy)).toBeUndefined();
@@ -73,7 +74,8 @@ describe('findForeignFields', () => {
       expectedTerms: ['strategy', 'RollingUpdate'],
       patch: { strategy: { type: 'Recreate', rollingUpdate: null } },
     },
-    // The same patch restores the desired source, because a volume must have exactly one.
+    // The patch that removes the added `hostPath` must also restore `emptyDir`, because a volume must have exactly one
+    // source.
     {
       desired: { volumes: [{ name: 'a', emptyDir: {} }] },
       live: { volumes: [{ name: 'a', hostPath: { path: '/x' } }] },

@@ -8,19 +8,23 @@ import {
 } from './difference.ts';
 
 /**
- * Defines whether other managers may set a field that the desired object omits. A field without a policy may be set by
- * any manager.
+ * Defines whether other field managers (users or controllers) may set a field that the operator's desired object omits.
+ * If a field has no policy, anyone may set it.
  */
 export interface FieldPolicy {
   /** Only the operator may set the field. Values from other managers are removed. */
   readonly isExclusive?: true;
-  /** Like `isExclusive`, but this value is tolerated because the API server sets it by default. */
+  /**
+   * The default that the API server sets for the field. This value is tolerated, and any other value from another field
+   * manager is removed.
+   */
   readonly defaultValue?: unknown;
   /** If the operator sets the field, it owns the entire value. Nested fields that others add are removed. */
   readonly isAtomic?: true;
   /**
-   * The field that selects the variant of a union, such as the `type` of a rollout strategy. An object of another variant
-   * is replaced, because the API server rejects a mix of variants. Within the desired variant, `fields` applies.
+   * The name of the field that selects the variant of a union, such as `type` in a rollout strategy. If the live object
+   * is of another variant, it is replaced entirely, because the API server rejects a mix of variants. If it is of the
+   * desired variant, the policies in `fields` apply.
    */
   readonly discriminator?: string;
   /** The policies for the fields of an object, or for the fields of each item of a list. */
@@ -42,8 +46,9 @@ export interface ForeignFields {
 type DescriptionsByPath = Map<string, string>;
 
 /**
- * Finds the fields that violate `policy`. A server-side apply would keep them, because another manager owns them.
- * Returns undefined if there are none.
+ * Finds the fields that other field managers added to `live` in violation of `policy`, and builds a merge patch that
+ * removes them. A server-side apply cannot remove fields that another manager owns. Returns undefined if there are
+ * none.
  *
  * The patch also restores missing desired fields, because a volume or environment variable must have exactly one source
  * at all times.
@@ -87,8 +92,8 @@ function restoreValue(
 }
 
 /**
- * Keeps a changed value unless the field is atomic. Server-side apply reverts it later, which also returns ownership of
- * the field to the operator.
+ * Chooses the value for a field that another manager changed: the desired value if the field is atomic, and the live
+ * value if not. The next server-side apply reverts a kept value and returns ownership of the field to the operator.
  */
 function resolveChangedValue(desired: unknown, live: unknown, { isAtomic }: FieldPolicy, path: string): unknown {
   return isAtomic !== true || findFirstDifference(desired, live, path) === undefined ? live : desired;
@@ -143,7 +148,7 @@ function restoreItems(
 
 const exclusivePolicy: FieldPolicy = { isExclusive: true };
 
-/** Returns the policy that nested fields inherit. An atomic value is atomic at every depth. */
+/** Returns the policy that nested fields inherit from their parent field. Only `isAtomic` is inherited. */
 function inheritedPolicy({ isAtomic }: FieldPolicy): FieldPolicy {
   return isAtomic === true ? { isAtomic } : {};
 }

@@ -35,10 +35,9 @@ export interface KubeObject {
 }
 
 /**
- * The JSON form of a model of `@kubernetes/client-node`. The models describe deserialized objects, in which timestamps
- * are `Date`s and fields that are named after a reserved word have a prefix, such as `_from`. The operator does not
- * deserialize, so it sees RFC 3339 strings and the original field names. The `x-kubernetes-*` fields of a CRD schema
- * are not mapped.
+ * Converts a model type of `@kubernetes/client-node` to the type of the raw JSON, which is what the operator handles.
+ * Timestamps become RFC 3339 strings instead of `Date`s. Fields named after a reserved word lose their prefix, so
+ * `_from` becomes `from`. The `x-kubernetes-*` fields of a CRD schema are not converted.
  */
 export type Wire<Model> = Model extends Date
   ? string
@@ -65,7 +64,7 @@ export type Ingress = ApiObject<'Ingress', k8s.V1Ingress>;
 export type Lease = ApiObject<'Lease', k8s.V1Lease>;
 export type Workload = Deployment | StatefulSet | DaemonSet;
 
-/** An object of any kind, seen as one that may have a Pod template. */
+/** A Kubernetes object of any kind, typed so that its Pod template and replica count can be read if it has them. */
 export interface WithPodTemplate extends KubeObject {
   spec?: Partial<Pick<Wire<k8s.V1DeploymentSpec>, 'template' | 'replicas'>>;
 }
@@ -83,7 +82,7 @@ export interface Condition {
 /** Associates a kind with `T`, the TypeScript type of its objects. */
 export interface KindRef<T extends KubeObject> {
   readonly kind: string;
-  /** Never set. It exists so that the compiler can infer `T`. */
+  /** A type-only field that lets the compiler infer `T`. It is never set at run time. */
   readonly objectType?: T;
 }
 
@@ -97,7 +96,10 @@ export function asWorkload(object: KubeObject | undefined): Workload | undefined
   return ofType(Builtin.Deployment, object) ?? ofType(Builtin.StatefulSet, object) ?? ofType(Builtin.DaemonSet, object);
 }
 
-/** Identifies a Kubernetes resource type. Reads of it return `T`. `group` is empty for the core API group. */
+/**
+ * Identifies a Kubernetes resource type whose objects have the TypeScript type `T`. `group` is empty for the core API
+ * group.
+ */
 export interface ResourceType<T extends KubeObject = KubeObject> extends KindRef<T> {
   readonly group: string;
   readonly version: string;
@@ -108,7 +110,7 @@ export interface ResourceType<T extends KubeObject = KubeObject> extends KindRef
 }
 
 export interface ObjectRef {
-  /** Undefined for cluster-scoped objects. */
+  /** The object's namespace. Undefined for cluster-scoped objects. */
   readonly namespace?: string;
   readonly name: string;
 }

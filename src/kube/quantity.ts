@@ -43,7 +43,7 @@ export function toStoredMilliValue(quantity: unknown): bigint | undefined {
   if (digits === undefined) return undefined;
   const [whole = '', fraction = ''] = digits.split('.');
   const mantissa = BigInt(whole + fraction) << BigInt(binaryExponents[suffix] ?? 0);
-  // The exponent is user input. Limiting it bounds the size of the result.
+  // Clamp the quantity's exponent to ±100. It is user input, and a huge exponent would produce a huge BigInt.
   const power = Math.min(Math.max(Number(exponent ?? decimalExponents[suffix] ?? 0), -100), 100) + 3 - fraction.length;
   const scale = 10n ** BigInt(Math.abs(power));
   const millis = power >= 0 ? mantissa * scale : (mantissa + scale - 1n) / scale;

@@ -14,7 +14,7 @@ const codeBlocks = (language: string): string[] =>
 const [definition = '', registryLine = ''] = codeBlocks('ts');
 const [sample, controlPlane] = codeBlocks('yaml').map((text) => parse(text) as { spec: object });
 
-/** A copy of the sources to which the recipe is applied. */
+/** A temporary copy of the source tree. The test applies the steps of docs/contributing/add-a-service.md to it. */
 let folder: string;
 let kinds: readonly KindDefinition[];
 
@@ -28,7 +28,8 @@ beforeAll(async () => {
 
   writeFileSync(join(folder, 'src/machines/kinds/almanac.ts'), definition);
   const registry = join(folder, 'src/machines/kinds/services.ts');
-  // A contributor may already have followed the recipe in this working tree.
+  // Register the example kind only if it is not registered yet. A contributor may already have followed
+  // add-a-service.md in this working tree.
   if (!readFileSync(registry, 'utf8').includes(registryLine.trim())) appendFileSync(registry, registryLine);
   ({ kinds } = await import(join(folder, 'src/machines/index.ts')));
 });

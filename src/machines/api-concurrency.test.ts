@@ -8,7 +8,8 @@ function configFiles(cloud: TestCluster, service: string): Record<string, string
 }
 
 /**
- * Returns the threads per process and the minimum number of processes. Command-line arguments override the uWSGI file.
+ * Returns the threads per process and the minimum number of processes of an API Deployment. Command-line arguments take
+ * precedence over the uWSGI configuration file.
  */
 function concurrencyOf(cloud: TestCluster, service: string, component: string): { threads: number; processes: number } {
   const spec = cloud.get(Builtin.Deployment, `cloud-${service}-${component}`)?.['spec'] as {

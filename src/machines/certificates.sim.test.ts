@@ -1,4 +1,5 @@
-// In Node 24, `toLegacyObject` leaves node:tls incomplete for the whole process unless that module is already loaded.
+// Load node:tls first to work around a bug in Node 24. Calling `X509Certificate.toLegacyObject` before node:tls is
+// loaded leaves that module incomplete for the whole process.
 import 'node:tls';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { V1PodSpec } from '@kubernetes/client-node';
@@ -95,8 +96,9 @@ function mountedFiles(pod: KubeObject): string[] {
 }
 
 /**
- * Models servers that read their files only at startup. It does not use the operator's own annotation. `failures` collects
- * each pair of Pods in which the first trusts one CA of a Secret, but would reject the second's certificate from that Secret.
+ * Tracks the certificates that each Pod mounted at startup, to model servers that never reload them. It reads the
+ * Secrets instead of relying on the operator's annotation. `failures` collects each client and server pair in which the
+ * client trusts a different generation of the CA that issued the server's certificate.
  */
 function trackPods() {
   const loaded = new Map<string | undefined, { pod: string; certificates: X509Certificate[] }>();
@@ -116,7 +118,8 @@ function trackPods() {
       return entry;
     });
     const leaves = running.flatMap(({ pod, certificates }, index) => {
-      // A terminating API Pod gets no new connections, and the console proxy reads the API certificate for each one.
+      // Do not check the API certificate of terminating Pods, which get no new connections. Also skip it for the
+      // console proxy, which reloads it for each connection.
       const servesApi = pods[index]?.metadata.deletionTimestamp === undefined && !pod.includes('novncproxy');
       return certificates
         .filter(({ ca, issuer }) => !ca && (servesApi || !issuer.includes('authority')))
@@ -135,7 +138,7 @@ function trackPods() {
     const current = new Set(secretsWithCertificates().map((name) => certificateIn(name).fingerprint));
     return (
       running
-        // The console proxy reads the API certificate for each connection.
+        // Skip the console proxy. It reloads the API certificate for each connection, so it needs no restart.
         .filter(({ pod }) => !pod.includes('novncproxy'))
         .filter(({ certificates }) => certificates.some(({ fingerprint }) => !current.has(fingerprint)))
         .map(({ pod }) => pod)
@@ -183,7 +186,8 @@ describe('the certificates of a control plane', () => {
     await startOperator(settings);
     const labels = { 'pod-security.kubernetes.io/enforce': 'privileged' };
     await cloud.admin.mergePatch(Builtin.Namespace, { name: 'default' }, { metadata: { labels } });
-    // A second Nova adds the libvirt compute nodes and the consoles.
+    // Create a second Nova resource, so that the test also covers the certificates of libvirt compute nodes and
+    // consoles.
     const nova = {
       ...(cloud.cr('Nova', 'c-nova')?.['spec'] as object),
       consoleEndpoint: 'https://console.example.org',
@@ -241,7 +245,7 @@ describe('the certificates of a control plane', () => {
 
   it('rolls over every CA before it expires, and no Pod rejects another at any time', async () => {
     await start(manifests);
-    // Renew the leaf certificates shortly before the CAs are due.
+    // Advance to shortly before the CAs are due for renewal, and let the operator renew the leaf certificates first.
     await advanceWithOperatorStopped(2440 * dayMs);
     await converge(trackPods());
     const [cas, tracker] = [secretsByRole(true), trackPods()];
@@ -262,7 +266,8 @@ describe('the certificates of a control plane', () => {
     const tracker = trackPods();
     const old = new Set(serverPods().map(({ metadata }) => metadata.uid));
     await advanceWithOperatorStopped(downtime);
-    // A new member cannot join members with an expired certificate, so the rollout must not wait for it.
+    // Collect the StatefulSets that have old and new Pods ready at the same time, which must never happen. A new Pod
+    // cannot join peers whose certificates have expired, so the rollout must replace them without waiting for it.
     const mixed = new Set<string>();
     await converge(tracker, () => {
       for (const set of sets) {

@@ -106,7 +106,7 @@ describe.each([
     expect(replicas()).toBe(3);
   });
 
-  // A RabbitMQ has no data identity.
+  // Skip RabbitMQ, because it reports no data ID (the identifier of the volume that holds a database).
   if (kind !== 'RabbitMQ') {
     it('reports new data when its last volume is lost, although removed members have left their PVCs', async () => {
       await runAndStop(3, 1);

@@ -13,7 +13,8 @@ const STEPS = 16;
 describe.each([
   { kind: 'MariaDB', statefulSet: 'c', repository: 'mariadb-server', versions: ['10.11', '11.4', '11.8'] },
   { kind: 'RabbitMQ', statefulSet: 'c', repository: 'rabbitmq', versions: ['3.13', '4.0', '4.1'] },
-  // OVN can be downgraded, because its members never convert a database to an older schema.
+  // OVN has a single version here, so the test attempts no downgrade. OVN needs no downgrade protection, because its
+  // servers never convert a database to an older schema.
   { kind: 'OVNNetwork', statefulSet: 'c-nb-db', repository: 'ovn-nb-db-server', versions: ['2026.1'] },
 ])('A $kind cluster', ({ kind, statefulSet, repository, versions }) => {
   it.each(seeds)('keeps its newest data through random sizes, images and lost volumes, seed %i', async (seed) => {

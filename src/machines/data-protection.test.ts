@@ -14,7 +14,10 @@ async function start(resources: readonly ResourceManifest[]): Promise<TestCluste
   return cloud;
 }
 
-/** Patches the spec of the resource whose name is its lowercase kind, and waits for the operator to finish. */
+/**
+ * Patches the spec of a custom resource and waits for the operator to finish. The resource must be named after its
+ * kind, such as `mariadb` for MariaDB.
+ */
 async function patchSpec(cloud: TestCluster, kind: string, spec: object): Promise<void> {
   await cloud.admin.mergePatch(cloud.typeOf(kind), { namespace, name: kind.toLowerCase() }, { spec });
   await cloud.clock.advance(600_000);
@@ -84,7 +87,7 @@ it('warns that writes may be lost if Galera loses volumes while no member is rea
 });
 
 describe('a restore of older Secrets', () => {
-  /** Returns a function that restores the current data and annotations of the Secrets. */
+  /** Takes a snapshot of the Secrets' data and annotations, and returns a function that restores it. */
   function saveSecrets(cloud: TestCluster): () => Promise<void> {
     const secrets = cloud.world.api.store.list(Builtin.Secret, namespace);
     const saved = structuredClone(secrets.filter(({ metadata }) => metadata.ownerReferences === undefined));

@@ -131,10 +131,12 @@ describe('every Pod of every kind', () => {
     for (const [name, { securityContext, containers }] of pods) {
       for (const { image = '', command = [], ports = [] } of containers) {
         const [, imageName = ''] = /\/([a-z-]+):2026\.1-/.exec(image) ?? [];
-        // An image without a hand-written row appears in the generated table of API images.
+        // Take the image's UID from the hand-written requirements table, or else from the generated table of API
+        // images.
         const { uid } = requirements.get(imageName) ?? services.find((service) => service.image === imageName) ?? {};
         const usage = used.get(imageName) ?? { programs: new Set(), ports: new Set() };
-        // A command can wrap another program.
+        // Also collect programs that appear as arguments, because a command can be a wrapper that starts another
+        // program.
         const wrappedPrograms = command.slice(1).filter((word) => word.startsWith(`${kollaVenvPath}/bin/`));
         for (const program of [command[0] ?? '', ...wrappedPrograms]) usage.programs.add(program);
         for (const { containerPort } of ports) usage.ports.add(containerPort);
@@ -191,7 +193,7 @@ describe('every Pod of every kind', () => {
       text === undefined ? [] : [JSON.parse(text) as Record<string, unknown>],
     );
     const registered = entries.map(({ type, name, roles, url }) => [type, name, roles, url]);
-    // Keystone registers itself in its bootstrap Job.
+    // Expect one registration fewer than there are services, because Keystone registers itself in its bootstrap Job.
     expect(registered).toHaveLength(services.length - 1);
     expect(registered).toEqual(
       expect.arrayContaining([
@@ -247,7 +249,8 @@ describe('every Pod of every kind', () => {
           .map((path) => `${name}: ${path}`);
       }),
     );
-    // The db-sync Job shares the API configuration but stores no images.
+    // The db-sync Job does not need these image store paths. They appear only because it shares the API's
+    // configuration.
     const imageStorePaths = ['images', 'tasks_work_dir', 'staging'].map(
       (name) => `Job/glance-db-sync: /var/lib/glance/${name}`,
     );

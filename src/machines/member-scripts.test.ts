@@ -10,7 +10,10 @@ import { asset } from './engine/asset.ts';
  * states of three members. `test/e2e/ha` covers the behavior of the real tools.
  */
 
-/** A `new` peer responds but has not joined a cluster. A `silent` peer has a Pod but does not respond. */
+/**
+ * The possible states of a peer. A `member` has joined the cluster. A `new` peer responds but has not joined. A
+ * `silent` peer has a Pod but does not respond. A `gone` peer has no Pod.
+ */
 const states = ['member', 'new', 'silent', 'gone'] as const;
 
 interface ClusterScenario {
@@ -31,7 +34,10 @@ const scenarios: readonly ClusterScenario[] = [0, 1, 2].flatMap((ordinal) =>
   ),
 );
 
-/** Shell functions for all stubs. `has_state TEXT PATTERN` tests the state of the member that TEXT names. */
+/**
+ * Shell functions that all stubbed tools share. `has_state TEXT PATTERN` succeeds if TEXT contains a member name, such
+ * as `x-1`, and that member's state matches PATTERN.
+ */
 const shellPrelude = `record() { echo "$*" >>actions; }
 has_state() { [[ $1 =~ x-([0-9]) ]] && [[ \${member_states[BASH_REMATCH[1]]:-gone} =~ $2 ]]; }
 getent() { ! has_state "$2" gone; }
@@ -111,8 +117,8 @@ rabbitmqctl() {
 ${asset(import.meta.url, 'kinds/rabbitmq/scripts/start_member.sh')}`;
 
 /**
- * Returns the expected actions of a scale-down from three members to two. The third member leaves only while both
- * others respond, and they remove it only after its Pod is deleted.
+ * Returns the expected actions of a scale-down from three members to two. The third member leaves the cluster only
+ * while both others respond. The other members remove it only after its Pod is deleted.
  */
 function expectedScaleDownActions({ ordinal, memberStates }: ClusterScenario): string[] {
   if (ordinal === 2) return memberStates.every((state) => state === 'member') ? ['leave'] : [];

@@ -66,7 +66,7 @@ beforeAll(async () => {
   });
   services = list(Builtin.Service).map(({ metadata: { name }, ...rest }) => {
     const spec = rest['spec'] as V1ServiceSpec;
-    // Each cluster member has its own Service. They differ only in the Pod index, so it is ignored.
+    // Drop the Pod index from the selector. The per-member Services of a cluster differ only in that label.
     const { 'apps.kubernetes.io/pod-index': _, ...selector } = spec.selector ?? {};
     return { ...spec, selector, name };
   });
@@ -102,8 +102,9 @@ it('allows every connection that a Pod is configured for, and no connection that
         .map(({ to, port }) => edge(from, to, port)),
     ),
   );
-  // These connections are allowed but not referenced: metadata agents do not configure a port, this control plane has
-  // no fake computes, and RabbitMQ also listens without TLS.
+  // List the connections that the policies allow but that no Pod's configuration refers to. Three kinds are expected:
+  // Nova's metadata port, which the agents use by default; RabbitMQ's non-TLS port; and OVN's southbound port, which
+  // only fake-driver compute hosts use.
   const unreferenced = [...edges].filter((item) => !used.has(item)).toSorted();
   const plaintextEdges = ['a node', 'neutron', 'nova'].map((from) => `${from} → rabbitmq:5672`);
   expect(unreferenced).toEqual(['a node → nova:8775', ...plaintextEdges, 'nova → ovnnetwork:6642'].toSorted());
@@ -136,7 +137,7 @@ it('defines a NetworkPolicy for every kind that runs Pods', () => {
   expect(unprotected.map(({ type }) => type.kind)).toEqual([]);
 });
 
-/** Evaluates the policies as a NetworkPolicy implementation would. */
+/** Returns true if the NetworkPolicies allow `from` to connect to `to` on this port. */
 function canReach(from: PodTemplate, to: PodTemplate, port: number): boolean {
   const selectingPolicies = policies.filter(({ podSelector }) => matchesLabels(to.labels, podSelector.matchLabels));
   if (selectingPolicies.length === 0 || to.spec.hostNetwork === true) return true;

@@ -107,7 +107,7 @@ describe.each([
   const pauseNova = (paused: string | null) =>
     cloud.patch('Nova', 'c-nova', { metadata: { annotations: { [Annotation.paused]: paused } } });
 
-  /** Each function blocks the rollout of Nova, and returns a function that unblocks it. */
+  /** The ways to block a rollout of Nova. Each function applies its block and returns a function that removes it. */
   const blockers = {
     Paused: async () => {
       await pauseNova('true');

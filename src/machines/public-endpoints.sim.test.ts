@@ -6,7 +6,7 @@ import { BackendTLSPolicy, Builtin, HTTPRoute, type KubeObject, type ResourceTyp
 
 let cloud: TestCluster;
 const gateway = { name: 'public', namespace: 'gateways' };
-/** The simulated cluster has no ingress controller. */
+/** Do not wait for an address or a certificate, because the simulated cluster has no ingress controller. */
 const unchecked = { waitForAddress: false, waitForCertificate: false };
 const services = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
 
@@ -127,7 +127,8 @@ describe('A Gateway in front of APIs with TLS', () => {
       return isDone();
     };
     for (let round = 0; round < 200; round++) {
-      // The virtual clock advances only to pending timers, and the operator may have none within 10 seconds.
+      // Schedule an empty timer so that the virtual clock can advance 10 s. The clock only jumps to pending timers, and
+      // the operator may have none.
       cloud.clock.after(10_000, () => {});
       if (await cloud.clock.advanceUntil(checkBackends, 10_000)) break;
       await setRouteAcceptance('True');

@@ -50,7 +50,10 @@ async function acceptData(name: string, mode: string): Promise<void> {
   await waitFor(() => status()['acceptedData'] === value);
 }
 
-/** Accepts the data of Keystone's MariaDB. Returns the spec of the `db-sync` Job that follows, as text. */
+/**
+ * Confirms the data of Keystone's MariaDB with the `accept-data` annotation. Returns the spec of the resulting
+ * `db-sync` Job as text.
+ */
 async function syncAfterAccepting(mode: string): Promise<string> {
   const before = syncJob()?.metadata.uid;
   await acceptData('mariadb', mode);

@@ -39,8 +39,8 @@ async function remove(harness: Harness, kind: string): Promise<void> {
 }
 
 /**
- * Deletes MariaDB's PVC and accepts the new one as empty or restored, as an administrator would. Resolves to the new
- * PVC's UID.
+ * Deletes MariaDB's PVC and then, as an administrator would, confirms that the replacement PVC is empty or holds
+ * restored data. Resolves to the UID of the replacement.
  */
 async function replaceData({ cluster }: Harness, contents: 'empty' | 'restored'): Promise<string> {
   const claim = () => cluster.get(Builtin.PersistentVolumeClaim, 'data-mariadb-0');

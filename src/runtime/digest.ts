@@ -57,8 +57,8 @@ const networkRetryTimeoutMs = 60_000;
 const TRANSIENT_REASONS = ['Conflict', 'TooManyRequests', 'ServerError', 'Timeout'] as const;
 
 /**
- * Retries each request individually. If every second request fails, retrying the whole sequence would almost never
- * succeed.
+ * Returns a function that retries a single request after transient errors. Retrying a whole sequence of requests
+ * instead would almost never succeed if every second request fails.
  */
 function createRetryingRunner(options: {
   readonly clock: Clock;
@@ -84,8 +84,9 @@ function createRetryingRunner(options: {
 }
 
 /**
- * Watches the digest key Secret until the signal aborts, and restores the Secret if it is deleted. An operator that
- * starts without the key cannot verify the signatures of its objects. Resolves when the watch is synced.
+ * Watches the Secret that holds the operator's HMAC key, and recreates it if it is deleted. An operator that starts
+ * without that key cannot verify the signatures of its objects. Resolves when the watch is synced. The watch runs until
+ * the signal aborts.
  */
 export async function watchAndRestoreDigestKey(options: {
   readonly client: KubeClient;

@@ -378,7 +378,8 @@ describe('LeaderElectors under random faults', () => {
       }),
       { numRuns: 60 },
     );
-    // The property alone would also hold for electors that never acquire the Lease.
+    // Check that there was a leader most of the time. Electors that never acquire the Lease would trivially satisfy "at
+    // most one leader".
     expect(secondsWithLeader / seconds).toBeGreaterThan(0.5);
   });
 });

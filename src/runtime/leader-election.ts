@@ -43,8 +43,8 @@ export class LeaderElector {
   }
 
   /**
-   * Returns true only while no other process can be the leader. Call it immediately before each write to fence that
-   * write.
+   * Returns true if this process is the leader and no other process can have taken over. Call it immediately before
+   * each write to the API server.
    */
   isLeader(): boolean {
     return this.#renewedAt !== undefined && this.#now() < this.#renewedAt + this.#timing.renewDeadlineMs;
@@ -63,8 +63,9 @@ export class LeaderElector {
   /**
    * Acquires the Lease, calls `onStartedLeading`, and renews the Lease until the signal aborts or leadership is lost.
    *
-   * Abort only after all work has finished, because that releases the Lease and another process may take over
-   * immediately. Resolves after the release or after `onStoppedLeading`, and never rejects. It can be called again.
+   * Aborting the signal releases the Lease, and another process may take over immediately. Therefore abort only after
+   * all work has finished. Resolves after the release or after `onStoppedLeading`, and never rejects. The method can be
+   * called again afterwards.
    */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, onStartedLeading, onStoppedLeading } = this.#options;
@@ -180,7 +181,7 @@ export class LeaderElector {
       const spec = { ...lease.spec, holderIdentity: '', leaseDurationSeconds: 1, acquireTime: time, renewTime: time };
       await this.#send({ ...lease, spec }, limit.signal);
     } catch (error) {
-      // Another process can still take over after the lease duration.
+      // A failed release is only reported, because another process can take over when the Lease expires.
       this.#options.onError(error);
     } finally {
       cancel();
@@ -244,13 +245,16 @@ export interface LeaderElectorOptions {
   readonly namespace: string;
   readonly name: string;
   /**
-   * Must be unique across all processes, past and present, so that a restarted process does not inherit its
-   * predecessor's Lease.
+   * The holder name that this process writes to the Lease. It must be unique across all processes, past and present, so
+   * that a restarted process does not inherit its predecessor's Lease.
    */
   readonly identity: string;
   readonly timing?: Partial<LeaseTiming>;
   readonly onStartedLeading: () => void;
-  /** Not called for a clean stop. */
+  /**
+   * Called when this process loses leadership. It is not called when the process releases the Lease during a clean
+   * shutdown.
+   */
   readonly onStoppedLeading: () => void;
   /** Called when the Lease has an older resourceVersion than previously observed, which indicates an etcd restore. */
   readonly onVersionRegression?: (reason: string, ref: ObjectRef) => void;
@@ -259,7 +263,7 @@ export interface LeaderElectorOptions {
 }
 
 export interface LeaseTiming {
-  /** How long candidates wait after the Lease last changed. */
+  /** The lease duration: how long the Lease must stay unchanged before another process may acquire it. */
   readonly durationMs: number;
   /** How long a leader remains the leader after its last renewal. */
   readonly renewDeadlineMs: number;
@@ -269,7 +273,7 @@ export interface LeaseTiming {
 
 const DEFAULT_TIMING: LeaseTiming = { durationMs: 15_000, renewDeadlineMs: 10_000, retryMs: 2_000 };
 
-/** Candidates wait up to this fraction longer than `retryMs`. */
+/** The maximum random delay that is added between attempts to acquire the Lease, as a fraction of `retryMs`. */
 const JITTER = 0.2;
 
 /** Formats a time as metav1.MicroTime. The API server requires exactly six fractional digits. */

@@ -52,7 +52,9 @@ export interface RunOperatorOptions {
 export interface WebUiOptions {
   /** Adds the routes of the web UI to an Express app. Returns a handle that shuts the UI down. */
   readonly mount: (app: Express, view: OperatorView, client: HttpKubeClient) => { close: () => void };
-  /** The address of a dedicated server. If omitted, the UI shares the server that serves /healthz. */
+  /**
+   * The address of a separate HTTP server for the web UI. If omitted, the UI is served by the same server as /healthz.
+   */
   readonly address?: { readonly host: string; readonly port: number };
 }
 

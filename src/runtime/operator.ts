@@ -25,9 +25,9 @@ import { WorkQueue, type WorkQueueHooks } from './queue/work-queue.ts';
 import { createOperatorView, type OperatorView } from './server/operator-view.ts';
 
 export interface OperatorOptions {
-  /** The client for reads and for the writes that any replica may perform. */
+  /** The client for reads, and for the writes that a replica may perform without being the leader. */
   readonly client: KubeClient;
-  /** The client for all other writes. It rejects them while this process is not the leader. */
+  /** The client for writes that only the leader may perform. It rejects them while this process is not the leader. */
   readonly fencedClient?: KubeClient;
   readonly clock: Clock;
   readonly random: Random;
@@ -48,7 +48,10 @@ export interface OperatorOptions {
   readonly resyncPeriodMs?: number;
   readonly log: Logger;
   readonly hooks?: OperatorHooks;
-  /** Replaces the logic of some actors that the state machines invoke. */
+  /**
+   * Overrides the implementations of the XState actors that the state machines invoke. Omitted actors keep their
+   * default implementation.
+   */
   readonly actors?: Partial<EffectActors>;
   /** Called for every state transition of a custom resource. By default, the transition is logged. */
   readonly onTransition?: (cr: KubeObject, transition: TransitionRecord) => void;
@@ -96,7 +99,8 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
     onRetry: (error) => log.warn(errorLogFields(error), 'A request to the Kubernetes API server failed. Retrying'),
   });
   const onError = (error: unknown): void => {
-    // An Event cannot be recorded in a terminating namespace, and it would be deleted anyway.
+    // Do not log the failure to record an Event during shutdown or in a terminating namespace. Such a namespace rejects
+    // new Events and would delete them anyway.
     if (watching.signal.aborted || isNamespaceTerminatingError(error)) return;
     log.warn(
       errorLogFields(error),
@@ -228,8 +232,8 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
     runAsLeader: async () => {
       const freshSince = clock.monotonic() - 5_000;
       await cachesSynced;
-      // A standby's watch may have stalled, so relist before reconciling from a possibly stale cache. A list made since
-      // this replica became the leader is fresh enough, regardless of how long the other lists take.
+      // Relist before the first reconcile, because a watch may have stalled while this replica was on standby. Skip the
+      // caches that were listed after `freshSince`, which is 5 s before this replica became the leader.
       await Promise.race([caches.relistStale(clock.monotonic() - freshSince), waitForAbort(working.signal)]);
       void resyncPeriodically();
       await controller.run(workers, working.signal);

@@ -50,7 +50,7 @@ describe('a pre-existing data object', () => {
         cloud.world.api.list(type, { namespace }).items.map((item) => item.metadata.labels?.['app.kubernetes.io/name']),
       );
       expect(workloads).not.toContain(kind.toLowerCase());
-      // The value must not be copied into a configuration Secret either, from where it would spread.
+      // The forged password must not be copied into the service's configuration Secret, from where it would spread.
       const isUsedInConfig = id === 'root-password' || id === 'db-password';
       if (isUsedInConfig) expect(cloud.get(Builtin.Secret, `${kind.toLowerCase()}-config`)).toBeUndefined();
       await cloud.admin.delete(Builtin.Secret, testObjectRef(object.metadata.name));
@@ -243,7 +243,8 @@ describe('a resource with the same name as a resource of another kind', () => {
     await cluster.clock.advance(120_000);
     expect(conditionOf(cluster.cr('Glance', 'twin'), 'Stalled')).toMatchObject({
       reason: 'NameConflict',
-      // Adoption is not offered while the owner exists.
+      // The message must name the Secret's current owner, Placement/twin. It must not suggest the adopt annotation
+      // while that owner exists.
       message: expect.stringMatching(/^(?!.*openstack\.k8s\.io\/adopt).*Placement\/twin/),
     });
     await cluster.admin.delete(cluster.typeOf('Glance'), testObjectRef('twin'));

@@ -54,18 +54,27 @@ const list = (types: readonly ResourceType[]): TypedObject[] =>
   types.flatMap((type) => cloud.world.api.store.list(type, namespace).map((object) => ({ type, object })));
 const resources = (): TypedObject[] => list(kinds.map(({ type }) => type));
 
-/** Returns the built-in objects that hold no data. The operator does not recreate a finished Job. */
+/**
+ * Returns the built-in objects that the operator recreates after a deletion, which are those that hold no data. Jobs
+ * are excluded, because a finished Job is not recreated.
+ */
 function recreatable(): TypedObject[] {
   const types = Object.values<ResourceType>(Builtin).filter((type) => type.namespaced && type !== Builtin.Job);
   return list(types).filter(({ object }) => getControllerRef(object)?.apiVersion.startsWith(`${API_GROUP}/`));
 }
 
-/** The digests of the desired object and, for a Secret, of its data. */
+/**
+ * Returns a string that identifies an object's content. It combines the digest annotations for the applied manifest
+ * and, on a Secret, for the data.
+ */
 function fingerprintOf({ metadata: { annotations = {} } }: KubeObject): string {
   return `${annotations[Annotation.applied]} ${annotations[Annotation.content]}`;
 }
 
-/** The objects that the operator applied with different content than before, even temporarily, and the Jobs that it ran. */
+/**
+ * The names of the objects that the operator applied with changed content, even temporarily, and of the Jobs that it
+ * ran.
+ */
 const changes = new Set<string>();
 let fingerprints: ReadonlyMap<string, string>;
 
@@ -78,13 +87,17 @@ async function startOperator(): Promise<void> {
   operator = await cloud.start({ client: withClientOverrides(client, { apply }) });
 }
 
-/** Damages the cloud, waits until the operator has repaired it, and returns the changes. */
+/**
+ * Runs `damage` and waits until the operator has repaired the cluster. Returns the names of the objects whose content
+ * the operator changed and of the Jobs that it ran.
+ */
 async function changesAfter(damage: () => Promise<unknown>): Promise<string[]> {
   const children = recreatable();
   fingerprints = new Map([...children, ...resources()].map(({ object }) => [nameOf(object), fingerprintOf(object)]));
   changes.clear();
   await damage();
-  // The statuses do not show the damage until the operator has observed it.
+  // Give the operator time to observe the damage. Until then, the statuses report Ready and the wait below would end
+  // too early.
   await cloud.clock.advance(5000);
   const isManaged = ({ type, object }: TypedObject): boolean =>
     cloud.get(type, object.metadata.name)?.metadata.labels?.[Label.managedBy] === MANAGED_BY;
@@ -107,13 +120,16 @@ const wipeStatus = ({ type, object }: TypedObject) =>
   cloud.admin.mergePatch(type, refOf(object), { status: null }, { subresource: 'status' });
 const secrets = (): TypedObject[] => recreatable().filter(({ type }) => type === Builtin.Secret);
 
-/** OVN clients connect by IP address, so they must change when one of these Services gets a new address. */
+/**
+ * Returns true for the Service of an OVN database replica. OVN clients connect by IP address, so their configuration
+ * changes when such a Service gets a new address.
+ */
 const isOvnAddress = ({ object }: TypedObject): boolean => /^Service\/c-ovn-[ns]b-db-\d$/.test(nameOf(object));
 
 describe.each(profiles)('a control plane with $profile', ({ spec }) => {
   beforeEach(async () => {
     cloud = await createReadyCluster([['OpenStackControlPlane', 'c', spec]], { nodes });
-    // Completes the work that does not block readiness.
+    // Let the operator finish the work that continues after Ready, so that the tests do not count it as a change.
     await changesAfter(startOperator);
   });
 

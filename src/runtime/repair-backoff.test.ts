@@ -28,7 +28,10 @@ async function isRevertedImmediately(spec: object): Promise<boolean> {
   return cloud.clock.advanceUntil(() => isDeepStrictEqual(liveSpec(), desired), 1000);
 }
 
-/** Acts as a controller that makes a change once per second. Returns how often the operator reverted it. */
+/**
+ * Simulates a competing controller that changes the Deployment once per second. Returns how many times the operator
+ * reverted the change.
+ */
 async function fight(seconds: number, change: (second: number) => object): Promise<number> {
   const desired = liveSpec();
   let repairs = 0;
@@ -50,7 +53,7 @@ it('repairs a scale to zero immediately after unrelated changes to the same obje
 it('forgets a conflict two hours after its back-off has ended', async () => {
   expect(await fight(20, () => ({ replicas: 0 }))).toBe(2);
   await cloud.clock.advanceUntil(() => valueAtPath(liveSpec(), 'replicas') === 1);
-  // Stopping the operator makes the idle period cheap to simulate.
+  // Stop the operator during the 2.5 idle hours, so that they are fast to simulate.
   operator.kill();
   await cloud.clock.advance(2.5 * 3_600_000);
   operator = await cloud.start();
@@ -67,7 +70,8 @@ it('backs off from a controller that keeps changing one field to different value
 });
 
 it('backs off from a controller that changes a different field each time', async () => {
-  // Eight repairs have their own counter. The remaining ones share a counter, which allows three in this period.
+  // Expect 11 reverts. The operator counts reverts separately for the first eight changed fields. All further fields
+  // share one back-off counter, which allows three reverts in these 100 seconds.
   const containers = valueAtPath(liveSpec(), 'template.spec.containers') as object[];
   const addSidecar = (second: number) =>
     inPod({ containers: [...containers, { name: `sidecar-${second}`, image: 'a:1' }] });

@@ -22,8 +22,8 @@ it('reconciles an idle resource once per resync period', async () => {
 });
 
 /**
- * Timers and watch events trigger reconciles. If a trigger is missed, the status stays stale until the next one. A
- * restarted operator would then write a different status, which this test detects.
+ * Detects missed reconciles. If a watch event or timer fails to trigger one, the status stays stale. The test restarts
+ * the operator, which would then write a different status.
  */
 it.each(faults)('during and after the fault %s, each status matches the result of a fresh reconcile', async (fault) => {
   const cloud = await createTestCluster({ delays: 'realistic' });

@@ -59,7 +59,8 @@ describe('an image change that is reverted', () => {
     expect(await cluster.clock.advanceUntil(() => jobUsesImage(harness, otherImage) && isReached(harness))).toBe(true);
     await setImage(harness, null);
     await cluster.clock.advanceUntil(() => harness.isStackReady() || jobUsesImage(harness, originalImage), 600_000);
-    // The resource must not report Ready before the Job for the desired image runs again.
+    // The db-sync Job with the original image must exist by now. If it does not, Keystone reported Ready without
+    // rerunning it.
     expect(jobUsesImage(harness, originalImage)).toBe(true);
     expect(await cluster.clock.advanceUntil(() => harness.isStackReady(), 600_000)).toBe(true);
     expect(harness.createdJobs.filter((name) => name === dbSyncJob)).toHaveLength(2);

@@ -8,7 +8,7 @@ import { Builtin } from '../kube/object.ts';
  * namespace may be older than the policy, or the policy may not be installed.
  */
 export async function warnIfSvcNamespaceExists(client: KubeClient, log: Logger): Promise<void> {
-  // A namespace-scoped operator has no permission to read Namespaces.
+  // Ignore read errors, because a namespace-scoped operator has no permission to read Namespaces.
   const found = await client.get(Builtin.Namespace, { name: 'svc' }).catch(() => undefined);
   if (found === undefined) return;
   log.warn(

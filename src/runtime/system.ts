@@ -14,7 +14,10 @@ export const systemRandom: Random = {
   fraction: () => Math.random(),
 };
 
-/** Node.js fires a timer with a longer delay immediately, so longer waits are split into several timers. */
+/**
+ * The longest delay that `setTimeout` supports. Node.js fires a timer with a longer delay immediately, so longer waits
+ * are split into several timers.
+ */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 function after(ms: number, run: () => void): () => void {
@@ -22,7 +25,8 @@ function after(ms: number, run: () => void): () => void {
   return () => clearTimeout(timer);
 
   function startTimer(remainingMs: number): NodeJS.Timeout {
-    // A deadline that has just passed results in a negative delay, for which Node.js prints a warning.
+    // Clamp the delay to 0. It is negative if the deadline has just passed, and Node.js prints a warning for a negative
+    // delay.
     if (remainingMs <= LONGEST_TIMER_MS) return setTimeout(run, Math.max(0, remainingMs));
     return setTimeout(() => {
       timer = startTimer(remainingMs - LONGEST_TIMER_MS);

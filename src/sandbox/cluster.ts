@@ -24,9 +24,9 @@ import { type SimulatedNode, startNodeController } from './nodes/nodes.ts';
 
 export interface SimulatedClusterOptions extends SandboxApiOptions {
   delays?: 'instant' | 'realistic' | Partial<SimulationDelays>;
-  /** Returns the current speed factor, which divides every delay. Defaults to 1. */
+  /** Returns the current speed of the simulation. Every simulated delay is divided by this factor. Defaults to 1. */
   speed?: () => number;
-  /** Defaults to a single node named `sandbox-node`. */
+  /** The nodes of the simulated cluster. Defaults to a single node named `sandbox-node`. */
   nodes?: readonly SimulatedNode[];
   /** Returns the simulated behavior of a Pod. By default it is read from the `sim/…` annotations. */
   behavior?: (pod: KubeObject, namespaceAnnotations?: Readonly<Record<string, string>>) => PodBehavior;
@@ -49,9 +49,12 @@ export interface SimulatedCluster {
   /** Starts and stops injected faults. */
   readonly faults: SandboxFaultInjector;
   readonly snapshot: () => SimulatedClusterSnapshot;
-  /** Replaces all objects and containers with those of a snapshot. The clock must not be earlier than the snapshot. */
+  /**
+   * Replaces all objects and containers with those of a snapshot. Do not call this while the clock shows a time before
+   * the snapshot was taken.
+   */
   readonly restore: (snapshot: SimulatedClusterSnapshot) => void;
-  /** Stops all faults and controllers. Only the timers of open watches remain. */
+  /** Stops all faults and controllers. The timers of watches that are still open keep running. */
   readonly stop: () => void;
 }
 

@@ -40,7 +40,9 @@ export function cloneJson<T>(value: T): T {
   return copy as T;
 }
 
-/** Defines a property directly, because assigning to `__proto__` would change the prototype. */
+/**
+ * Sets a property with `defineProperty`, because a plain assignment to the key `__proto__` would change the prototype.
+ */
 function defineOwnProperty(record: JsonObject, key: string, value: unknown): void {
   Object.defineProperty(record, key, { value, writable: true, enumerable: true, configurable: true });
 }
@@ -83,7 +85,8 @@ export function deepFreeze<T>(value: T): T {
   return Object.freeze(value);
 }
 
-// Most values are strings and numbers, so this check avoids a recursive call for them.
+// Deep-freezes a nested value if it is an unfrozen object. Checking the type here saves a `deepFreeze` call for strings
+// and numbers, which are most values.
 function freezeChild(part: unknown): void {
   if (typeof part === 'object' && part !== null && !Object.isFrozen(part)) deepFreeze(part);
 }

@@ -15,7 +15,10 @@ import {
   createTestCluster,
 } from './test-fixtures.ts';
 
-/** Features that the sandbox does not emulate, worded as in docs/reference/sandbox.md, with objects that use them. */
+/**
+ * Features that the sandbox does not emulate, each with example objects that use it. The descriptions match the wording
+ * in docs/reference/sandbox.md.
+ */
 const unsupportedObjects: readonly [description: string, type: ResourceType, ...objects: KubeObject[]][] = [
   [
     'Services of type `ExternalName`',
@@ -110,7 +113,7 @@ it.each(unsupportedObjects)('rejects %s', (_description, type, ...objects) => {
     ).toBe(501);
 });
 
-/** Requests that the sandbox does not support, worded as in the same page. */
+/** Requests that the sandbox does not support. The descriptions match the wording in docs/reference/sandbox.md. */
 const unsupportedRequests: readonly [
   description: string,
   method: string,

@@ -5,7 +5,7 @@ import type { ResourceType } from '../kube/object.ts';
 export interface StatusCause {
   readonly field: string;
   readonly message: string;
-  /** For example, `FieldValueInvalid`. If omitted, the reason is derived from the message. */
+  /** The machine-readable reason, such as `FieldValueInvalid`. If omitted, it is derived from the message. */
   readonly reason?: string;
 }
 
@@ -15,7 +15,7 @@ export interface StatusDetails {
   readonly group?: string;
   readonly kind?: string;
   readonly uid?: string;
-  /** Some causes do not refer to a field. */
+  /** The individual causes of the error. A cause that does not refer to a field has no `field`. */
   readonly causes?: readonly (StatusCause | Omit<StatusCause, 'field'>)[];
   readonly retryAfterSeconds?: number;
 }
@@ -23,7 +23,7 @@ export interface StatusDetails {
 /** An API server error that carries the fields needed to build a Kubernetes Status response. */
 export class StatusError extends ApiError {
   readonly details: StatusDetails | undefined;
-  /** The `reason` of the Status, if it differs from the default for this error's `reason`. */
+  /** Overrides the `reason` in the Status response. If undefined, that value is derived from this error's `reason`. */
   readonly statusReason: string | undefined;
 
   constructor(reason: ApiErrorReason, message: string, code: number, details?: StatusDetails, statusReason?: string) {
@@ -42,7 +42,7 @@ export class StatusError extends ApiError {
  * field.
  */
 export class DecodeError extends StatusError {
-  /** The decoding problem, without the prefix that names the kind. */
+  /** The description of the decoding problem alone. The full error message adds a prefix that names the kind. */
   readonly detail: string;
 
   constructor({ kind, version }: ResourceType, detail: string, received = { kind, version }) {
@@ -64,8 +64,8 @@ export function invalidFieldError(type: ResourceType, name: string, field: strin
 }
 
 /**
- * Returns a 422 error for several invalid fields. The details list all `causes`, and the message lists those in
- * `inMessage`.
+ * Returns a 422 error for several invalid fields. The Status details list all `causes`, but the message text lists only
+ * the causes in `inMessage`.
  */
 export function invalidFieldsError(
   type: ResourceType,

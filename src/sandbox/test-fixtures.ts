@@ -5,7 +5,7 @@ import { SandboxApi, type SandboxApiOptions } from './api/api.ts';
 import { recordAt, recordsAt } from './json.ts';
 import { startSimulatedCluster, type SimulatedCluster, type SimulatedClusterOptions } from './cluster.ts';
 
-/** Simulated clusters and object builders for the sandbox's own tests. */
+/** Returns a pseudo-random number generator that always produces the same sequence for the same seed. */
 
 export function seededRandom(seed = 1): Random {
   let state = seed >>> 0;

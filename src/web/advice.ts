@@ -3,7 +3,7 @@ import { runbookByReason } from '../machines/engine/status/runbook.ts';
 import type { ResourceRef } from './root-cause.ts';
 import type { ResourceSummary } from './summary.ts';
 
-/** A runbook entry whose commands are filled in for one resource. */
+/** Advice from the runbook for a problem, with commands that are filled in for the affected resource. */
 export const SuggestedAction = z.object({
   description: z.string().describe('Suggested action'),
   commands: z.array(z.string()).describe('Commands that help to diagnose or fix the problem'),

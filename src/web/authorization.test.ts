@@ -49,7 +49,7 @@ const createSecret = (name: string, password: string): Promise<unknown> =>
 const textOf = async (path: string): Promise<string> =>
   (await pages.request(path)).text.replaceAll(/<[^>]*>/g, ' ').replaceAll(/\s+/g, ' ');
 
-/** Returns the error that a page reports, or an empty string. */
+/** Fetches a page and returns the error message that it shows, or an empty string if there is none. */
 const errorOn = async (path: string): Promise<string> => pageMessageText((await pages.request(path)).text, 'failed');
 
 describe('a user with permission to list Keystones but not all of their owned objects', () => {
@@ -62,7 +62,8 @@ describe('a user with permission to list Keystones but not all of their owned ob
     expect(body['hidden']).toEqual(['Job', 'Pod', 'Secret']);
     const page = await textOf(keystone);
     expect(page).toContain('Job, Pod, Secret');
-    // The user may read the status, so objects that the status mentions may appear on the page.
+    // Check that every Pod, Job or Secret named on the page is also named in the Keystone resource, which the user may
+    // read.
     const resourceJson = JSON.stringify(cloud.cr('Keystone', 'keystone'));
     const mentionedObjects = page.match(/\b(Pod|Job|Secret)\/[a-z0-9-]+/g) ?? [];
     expect(mentionedObjects.filter((object) => !resourceJson.includes(object))).toEqual([]);

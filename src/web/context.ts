@@ -34,7 +34,7 @@ export interface KindWithDiagram {
 }
 
 /**
- * Looks up a kind and its diagram by kind name or plural, ignoring case.
+ * Returns a resource kind and its state diagram. `name` is the kind's name or plural, in any letter case.
  * @throws A 404 `HttpProblemError` if the kind is unknown.
  */
 export function requireStateMachine({ view, diagrams }: WebContext, name: string): KindWithDiagram {
@@ -97,7 +97,8 @@ export function listVisibleSummaries(
 
 /**
  * Returns the objects that a resource owns and that the user may list. `hidden` names the built-in kinds that were
- * omitted. Forbidden custom resources are omitted without being reported.
+ * omitted for lack of permission. Custom resources that the user may not list are omitted too, but `hidden` does not
+ * name them.
  */
 export async function listVisibleChildren(
   { view }: WebContext,

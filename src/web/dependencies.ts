@@ -6,7 +6,7 @@ import { ResourceSummary, summarizeResource, isBlockedBy } from './summary.ts';
 import { formatResourceKey } from './keys.ts';
 import { isControlledBy, getOwnedCustomKinds } from './owned.ts';
 
-/** The graph of custom resources. An edge in `edges` is either a reference in the spec or an ownership relation. */
+/** The dependency graph of custom resources. Each edge stands for a reference in a spec or for ownership. */
 export const DependencyGraph = z.object({
   resources: z.array(
     ResourceSummary.extend({

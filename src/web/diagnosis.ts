@@ -37,7 +37,10 @@ export const TransitionDiagnosis = z.object({
 });
 export type TransitionDiagnosis = z.infer<typeof TransitionDiagnosis>;
 
-/** The progress and health of one step. `involvedObject` is the object that determines them. */
+/**
+ * The progress and health of one step, which is a stage of the resource's provisioning or deletion. `involvedObject` is
+ * the Kubernetes object that determines the step's status.
+ */
 export const StepDiagnosis = z.object({
   name: z.string(),
   progress: z.string(),
@@ -47,7 +50,10 @@ export const StepDiagnosis = z.object({
   involvedObject: ResourceRef.optional(),
 });
 
-/** Explains the current state of a resource. It is derived from the same evaluation that the reconciler uses. */
+/**
+ * An explanation of why a resource is in its current state. It comes from the same state machine evaluation that the
+ * reconciler uses.
+ */
 export const ResourceDiagnosis = z.object({
   message: z.string().describe('Value of status.waitingFor, or a fixed message if the resource is Ready'),
   state: z.string(),
@@ -63,7 +69,10 @@ export const ResourceDiagnosis = z.object({
 });
 export type ResourceDiagnosis = z.infer<typeof ResourceDiagnosis>;
 
-/** Builds the diagnosis of a resource. If `evaluation` is an error message, the result has no steps or transitions. */
+/**
+ * Builds the explanation of a resource's current state. `evaluation` is the result of evaluating its state machine, or
+ * an error message if that failed. After a failure, the diagnosis has no steps or transitions.
+ */
 export function diagnoseResource(
   view: OperatorView,
   authorizer: Authorizer,
@@ -136,7 +145,10 @@ export function suggestActionForResource(
   return buildSuggestedAction(summary, { container: pod && findFailingContainer(pod) });
 }
 
-/** Returns the status of the deletion steps if the resource is being deleted, and of the regular steps otherwise. */
+/**
+ * Returns the progress and health of each provisioning step of a resource. For a resource that is being deleted, it
+ * returns the deletion steps instead.
+ */
 export function diagnoseSteps(
   kind: KindDefinition,
   { machineInput }: Pick<ResourceEvaluation, 'machineInput'>,
@@ -178,7 +190,8 @@ function directionOf(
         ? ['Requested', ...deletionSteps].map((state) => `Deleting.${state}`)
         : ['Pending', ...kind.stepNames, 'Ready'];
   const [source, target] = [order.indexOf(from), order.indexOf(to)];
-  // An idle workflow is not waiting for anything, so the transitions that start it do not count as forward.
+  // Classify a transition as `other` if it leaves the ordered states or starts a workflow (an operation that runs in
+  // parallel with provisioning). An idle workflow is not waiting to advance, so starting it is not `forward`.
   if (source < 0 || target < 0 || (workflow !== undefined && source === 0)) return 'other';
   return target > source ? 'forward' : 'backward';
 }

@@ -19,26 +19,30 @@ export function loadDiagrams(kinds: readonly KindDefinition[], directory: string
 
 /** The transitions of one state machine that the model-based tests cover. The tests write this to `coverage.json`. */
 export interface TransitionCoverage {
-  /** The result of `hashTransitions` for the state machine that was tested. */
+  /** The hash of only the transitions (source, target and guard) of the tested state machine. See `hashTransitions`. */
   readonly transitionsHash: string;
-  /** Hash of the state machine that was tested. */
+  /** The hash of the tested state machine's whole graph, as in `StateMachineGraph.hash`. */
   readonly hash: string;
   readonly transitions: number;
-  /** Transitions triggered by changing cluster objects, each as `from>to`. */
+  /** The transitions that the tests triggered by changing cluster objects, each written as `from>to`. */
   readonly byClusterChange: readonly string[];
-  /** Transitions triggered only by restoring an earlier status. */
+  /** The transitions that the tests could trigger only by restoring an earlier status of the resource. */
   readonly byStatusRestore: readonly string[];
 }
 
-/** Returns a hash of the states and guards that the transitions connect. Managed resources do not affect it. */
+/**
+ * Returns a hash of the source, target and guard of every edge. The hash does not depend on which Kubernetes objects
+ * the state machine manages.
+ */
 export function hashTransitions({ edges }: { edges: readonly Record<'from' | 'to' | 'label', string>[] }): string {
   const lines = edges.map(({ from, to, label }) => `${from}>${to} ${label}`).toSorted();
   return createHash('sha256').update(lines.join('\n')).digest('hex').slice(0, 12);
 }
 
 /**
- * Loads coverage by kind name. A kind without a current entry gets the entry of a state machine with the same
- * transitions, if one exists. A new standard service therefore needs no new recording.
+ * Loads the transition coverage of each kind from `coverage.json`, keyed by kind name. A kind without an up-to-date
+ * entry uses the entry of another state machine that has the same transitions. A new service with the standard
+ * transitions therefore needs no entry of its own.
  */
 export function loadTransitionCoverage(
   diagrams: ReadonlyMap<string, DiagramLayout>,
@@ -55,8 +59,8 @@ export function loadTransitionCoverage(
 }
 
 /**
- * Returns the directory with the generated diagrams and the browser script. It is either in the repository or next to
- * the bundle.
+ * Returns the directory that holds the generated diagrams and the browser script. The directory is in the repository
+ * when running from source, and next to the bundle in a build.
  */
 export function findDiagramDirectory(): string {
   const here = import.meta.dirname;

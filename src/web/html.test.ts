@@ -24,7 +24,8 @@ describe('html', () => {
   });
 
   it('does not treat a stringified object with a text field as markup', () => {
-    // The types allow parsed JSON to be interpolated only as a string, which has this result.
+    // The `html` tag's types reject untyped data such as parsed JSON unless it is converted to a string. The conversion
+    // must not expose the `text` field as markup.
     expect(html`${String({ text: '<b>' })}`.text).toBe('[object Object]');
   });
 });

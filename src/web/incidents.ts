@@ -5,7 +5,10 @@ import type { ResourceHealth } from './health.ts';
 
 /** A root cause and all the resources that it blocks. */
 export interface Incident {
-  /** The resource at the end of the blocking chain. Its status describes the problem. */
+  /**
+   * The root cause: the resource that the affected resources wait for, directly or indirectly. Its status describes the
+   * problem.
+   */
   readonly root: ResourceSummary;
   readonly affected: readonly ResourceSummary[];
 }
@@ -21,8 +24,8 @@ const healthBySeverity: readonly ResourceHealth[] = [
 ];
 
 /**
- * Comparator that sorts failing, unavailable resources first, then failing resources that are still available, then
- * work in progress. Within each group, resources that need manual action come first.
+ * Compares two problems by urgency. The order is: failing and unavailable, then failing but still available, then in
+ * progress. Within each group, resources that need manual action come first.
  */
 export function compareByUrgency(a: Urgency, b: Urgency): number {
   return rankOf(a) - rankOf(b) || b.affectedCount - a.affectedCount;

@@ -20,7 +20,10 @@ export function parseResourceKey(key: string): { kind: string; namespace: string
   return { kind, namespace, name };
 }
 
-/** Returns the kind, namespace and name of an object, in the shape that keys and links are built from. */
+/**
+ * Returns the kind, namespace and name of a Kubernetes object as one flat record, for building resource keys and page
+ * links.
+ */
 export function getResourceIdentity({ kind, metadata: { namespace = '', name } }: KubeObject) {
   return { kind, namespace, name };
 }

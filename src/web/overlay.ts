@@ -74,7 +74,8 @@ export function buildCoverageOverlay(
   { byClusterChange, byStatusRestore }: TransitionCoverage,
 ): DiagramOverlay {
   const covered = new Set([...byClusterChange, ...byStatusRestore]);
-  // The path model covers provisioning. Workflows have their own convergence test, so their edges are not marked.
+  // Mark only provisioning and deletion edges, because the model-based tests cover only those. Workflows (operations
+  // that run in parallel with provisioning) are tested separately.
   const isProvisioning = (state: string): boolean => !state.includes('.') || state.startsWith('Deleting.');
   const marks = edges
     .filter(({ to }) => isProvisioning(to))

@@ -7,17 +7,22 @@ import { managedResourceName } from '../machines/engine/render-context.ts';
 import type { ResourceRef } from './root-cause.ts';
 import { isBlockedBy, type ResourceSummary } from './summary.ts';
 
-/** A custom resource that another resource owns, with its blocking relations to its siblings. */
+/**
+ * A custom resource that another resource owns. It records which siblings (resources with the same owner) it waits for
+ * and which wait for it.
+ */
 export interface OwnedResourceNode extends ResourceRef {
-  /** Undefined if the resource is expected but has not been created yet. */
+  /** The status summary of the owned resource. Undefined if the owner has not created the resource yet. */
   readonly summary?: ResourceSummary;
-  /** The sibling that this resource is waiting for. */
+  /** The resource with the same owner that this resource is waiting for. */
   readonly blockedBy?: ResourceRef;
-  /** The siblings that are waiting for this resource. */
+  /** The resources with the same owner that are waiting for this resource. */
   readonly blocks: readonly ResourceRef[];
 }
 
-/** A step of the owner and the custom resources that the step creates. */
+/**
+ * One provisioning step of an owner resource, such as a control plane, and the custom resources that this step creates.
+ */
 export interface OwnedResourceStage {
   readonly step: string;
   readonly members: readonly OwnedResourceNode[];
@@ -42,9 +47,9 @@ export function isControlledBy(cr: KubeObject, owner: KubeObject): boolean {
 }
 
 /**
- * Groups the custom resources that `cr` owns by the step that creates them, in step order. Steps without custom
- * resources are omitted. `owned` must contain only resources that the user may see. `isKindVisible` also hides
- * resources that are expected but not created yet.
+ * Groups the custom resources that `cr` owns by the provisioning step that creates them, in step order. Steps without
+ * custom resources are omitted. `owned` must contain only resources that the user may see. Resources that `cr` has yet
+ * to create are included only if `isKindVisible` accepts their kind.
  */
 export function groupOwnedResourcesByStep(
   kind: KindDefinition,

@@ -17,7 +17,10 @@ import type { DryRunPatch, Authorizer } from './access/access.ts';
 import { HttpProblemError } from './api/problem.ts';
 import { StepDiagnosis, diagnoseSteps, TransitionDiagnosis, diagnoseTransitions } from './diagnosis.ts';
 
-/** Input of a preview: spec fields to change, and a lifecycle or step progress to assume. */
+/**
+ * The input of a change preview. It can change spec fields, pretend that the resource is paused or being deleted
+ * (`lifecycle`), or pretend that provisioning steps have a given progress (`steps`).
+ */
 export const PreviewRequest = z.strictObject({
   spec: z.record(z.string(), z.unknown()).optional().describe('Top-level spec fields that replace the current values'),
   lifecycle: z
@@ -31,7 +34,10 @@ export const PreviewRequest = z.strictObject({
 });
 export type PreviewRequest = z.infer<typeof PreviewRequest>;
 
-/** Result of a preview: the transitions, step changes and first API requests that the input would cause. */
+/**
+ * The result of a change preview: the state transitions, the changes in step progress, and the first API requests that
+ * the operator would send.
+ */
 export const ChangePreview = z.object({
   from: z.string(),
   to: z.string(),
@@ -105,7 +111,8 @@ async function dryRunSpecChange(
 ): Promise<KubeObject> {
   const before = cr['spec'] ?? {};
   const desired = { ...before, ...fields };
-  // Validate locally first, because the API server silently prunes unknown fields.
+  // Validate the spec locally before the dry run, because the API server would silently drop unknown fields instead of
+  // reporting them.
   const parsed = parseCustomResource(kind, { ...cr, spec: desired });
   if (typeof parsed === 'string') throw new InvalidPreviewError(parsed);
   const patch = { metadata: { uid: cr.metadata.uid }, spec: createMergePatch(before, desired) };
@@ -128,9 +135,9 @@ async function dryRunSpecChange(
 }
 
 /**
- * Throws if the new spec references an object that the user may not list. The preview would otherwise reveal whether a
- * Secret exists, which keys it has and whether its values match the current Secret. For a custom resource, it would
- * reveal the status.
+ * Throws if the previewed spec adds a reference to an object that the user may not list. Without this check, a preview
+ * could reveal a custom resource's status. It could also reveal whether a Secret exists, which keys it has, and whether
+ * its values match the current Secret.
  */
 async function assertCanReadNewReferences(
   authorizer: Authorizer,

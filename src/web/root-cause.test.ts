@@ -3,7 +3,10 @@ import { findRootCause } from './root-cause.ts';
 import type { ResourceSummary } from './summary.ts';
 
 describe('findRootCause', () => {
-  /** `blockedBy` is the object in `status.cause`, as Kind/name. Omit it to get a Ready resource. */
+  /**
+   * Builds a resource summary for `key` (`Kind/name`). `blockedBy` is the `Kind/name` of the object that blocks it.
+   * Without `blockedBy`, the resource is Ready.
+   */
   const summary = (key: string, blockedBy?: string, reason = 'DependencyNotReady'): ResourceSummary => {
     const [kind = '', name = ''] = key.split('/');
     const [blockerKind = '', blockerName = ''] = blockedBy?.split('/') ?? [];

@@ -28,9 +28,9 @@ export const RootCause = z.object({
 export type RootCause = z.infer<typeof RootCause>;
 
 /**
- * Returns the resource, followed by the resource that it waits for, and so on until the root cause. The chain stops
- * before a Ready resource or a cycle. `findResource` must return only resources in the same namespace that the user is
- * allowed to see.
+ * Returns the chain of waiting resources: the given resource, the resource that it waits for, and so on up to the root
+ * cause. The chain includes no further resource that is Ready or already in it. `findResource` must return only
+ * resources in the same namespace that the user may see.
  */
 export function followBlockingChain(
   summary: ResourceSummary,
@@ -39,7 +39,8 @@ export function followBlockingChain(
   const chain: [ResourceSummary, ...ResourceSummary[]] = [summary];
   const seen = new Set([formatResourceKey(summary)]);
   for (let last = summary; ;) {
-    // A resource that needs manual action is the root cause, even if its message names another resource.
+    // End the chain at a resource that is Ready, has no cause or needs manual action. A resource that needs manual
+    // action is the root cause, even if its status names another resource.
     const { ready, cause } = last;
     const next =
       ready === 'True' || cause === undefined || cause.needs === 'UserAction' ? undefined : findResource(cause);
@@ -51,8 +52,8 @@ export function followBlockingChain(
 }
 
 /**
- * Returns the root cause of a blocked resource, or undefined if it is not waiting for another custom resource that is
- * not Ready.
+ * Returns the root cause of a resource that is waiting for another, unready custom resource. Returns undefined for any
+ * other resource.
  */
 export function findRootCause(
   summary: ResourceSummary,

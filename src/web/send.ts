@@ -3,7 +3,7 @@ import { gzip } from 'node:zlib';
 import type { Request, Response } from 'express';
 
 const gzipAsync = promisify(gzip);
-/** Smaller responses gain too little from compression. */
+/** The minimum size of a response that is compressed. Smaller responses gain too little from compression. */
 const minCompressBytes = 4_096;
 
 /**

@@ -15,7 +15,10 @@ export interface ResourceChange {
 export interface ChangeStreamOptions {
   readonly view: OperatorView;
   readonly clock: Clock;
-  /** Unique ID of this process. It prefixes event IDs, because sequence numbers restart with each process. */
+  /**
+   * A unique ID of this operator process. Each event ID starts with it, because sequence numbers alone repeat after a
+   * restart.
+   */
   readonly epoch: string;
   readonly ringSize?: number;
   readonly heartbeatMs?: number;
@@ -49,7 +52,10 @@ export class ResourceChangeStream {
     this.#unsubscribe = options.view.subscribe((key) => this.#onResourceChanged(key));
   }
 
-  /** The current position in the stream, as `epoch-seq`. It changes whenever any resource changes. */
+  /**
+   * The ID of the latest change, as `epoch-seq` (a unique ID of this process, then a sequence number). It changes
+   * whenever any resource changes.
+   */
   get version(): string {
     return `${this.#options.epoch}-${this.#seq}`;
   }
@@ -192,7 +198,8 @@ class StreamClient {
     if (!this.#authorizer.canView(kind, namespace)) return;
     const { name: nameFilter, ...filter } = this.#filter;
     if (nameFilter !== undefined && name !== nameFilter) return;
-    // A deleted resource has no summary, so only the kind and namespace filters can apply to it.
+    // Build a reduced filter for deleted resources. They have no summary, so they can be matched only by kind and
+    // namespace.
     const scopeFilter = {
       ...(filter.kind === undefined ? {} : { kind: filter.kind }),
       ...(filter.namespace === undefined ? {} : { namespace: filter.namespace }),

@@ -62,8 +62,9 @@ export const ResourceSummary = z.object({
 export type ResourceSummary = z.infer<typeof ResourceSummary>;
 
 /**
- * Summarizes a custom resource. The status may be missing or malformed. If `now` (epoch milliseconds) is given, the
- * health is `unknown` when a spec change has not been reconciled within `reconcileGracePeriodMs`.
+ * Summarizes a custom resource, even if its status is missing or malformed. Pass `now` (epoch milliseconds) to detect
+ * an overdue reconcile: the health becomes `unknown` if a spec change stays unreconciled for longer than
+ * `reconcileGracePeriodMs`.
  */
 export function summarizeResource(kind: KindDefinition, cr: StoredResource, now?: number): ResourceSummary {
   const status = readStoredStatus(cr);
@@ -77,7 +78,8 @@ export function summarizeResource(kind: KindDefinition, cr: StoredResource, now?
   const isReconcileOverdue =
     now !== undefined && now - unreconciledSince(cr, reconciledGeneration, now) > reconcileGracePeriodMs;
   const controllerRef = getControllerRef(cr);
-  // A degraded resource that is also unavailable counts as failing, regardless of `cause.needs`.
+  // Override `cause.needs` with `Retry` for a resource that is both degraded and unavailable, so that it is shown as
+  // failing.
   const needs = cause?.reason === 'Degraded' && available !== 'True' ? 'Retry' : cause?.needs;
   return {
     kind: kind.declaration.kind,
@@ -115,7 +117,8 @@ function listWorkflowStates(kind: KindDefinition, status: CustomResourceStatus |
 function summarizeConditions(cr: StoredResource, status: CustomResourceStatus | undefined) {
   const conditions = status?.conditions ?? readRawConditions(cr);
   const storedReady = conditions.find(({ type }) => type === 'Ready');
-  // The status predates the deletion if the operator has not reconciled the resource since.
+  // Report a resource that is being deleted as not Ready. Its stored Ready condition can still be True until the
+  // operator reconciles the deletion.
   const isStale = cr.metadata.deletionTimestamp !== undefined && storedReady?.status === 'True';
   const ready = isStale ? ({ ...storedReady, status: 'False', reason: 'Deleting' } as const) : storedReady;
   return {
@@ -127,13 +130,19 @@ function summarizeConditions(cr: StoredResource, status: CustomResourceStatus | 
   };
 }
 
-/** The state can remain Ready after a component fails. In that case, returns when the Ready condition changed. */
+/**
+ * Returns the time at which the resource entered its current state. After a component fails, the state can remain
+ * `Ready` while the Ready condition is False. In that case, the result is the time at which the condition changed.
+ */
 function stateSince({ state, machine, conditions }: CustomResourceStatus, ready: ResourceSummary['ready']): string {
   const isDegraded = state === 'Ready' && ready === 'False';
   return conditions.find(({ type }) => isDegraded && type === 'Ready')?.lastTransitionTime ?? machine.since;
 }
 
-/** Reads the raw status, because a resource with an invalid spec has this field but no state machine. */
+/**
+ * Returns the `status.waitingFor` message, or a default message during deletion. It reads the unparsed status, because
+ * a resource with an invalid spec has `waitingFor` but no `status.machine`.
+ */
 function readWaitingFor(cr: StoredResource): string | undefined {
   const stored = asString(cr.status?.waitingFor);
   return stored ?? (cr.metadata.deletionTimestamp === undefined ? undefined : 'The resource is being deleted');
@@ -142,12 +151,16 @@ function readWaitingFor(cr: StoredResource): string | undefined {
 /** Time within which a running operator is expected to reconcile a spec change. */
 export const reconcileGracePeriodMs = 15_000;
 
-/** When each cached object with an unreconciled spec change was first summarized, in epoch milliseconds. */
+/**
+ * For each cached object with an unreconciled spec change, the time at which this process first summarized it, in epoch
+ * milliseconds. It serves as an estimate of when the spec changed.
+ */
 const firstSeenTimes = new WeakMap<KubeObject, number>();
 
 /**
- * Returns the time of the spec change that has not been reconciled, in epoch milliseconds, or Infinity if there is none.
- * A cached object has no `managedFields`, so its change is dated to when it was first seen.
+ * Returns when the resource's unreconciled spec change was made, in epoch milliseconds, or Infinity if there is no such
+ * change. The time comes from `managedFields`. Cached objects lack that field, so for them it is the time at which the
+ * change was first seen.
  */
 function unreconciledSince(cr: KubeObject, reconciledGeneration: number, now: number): number {
   if (reconciledGeneration >= (cr.metadata.generation ?? 1)) return Infinity;
@@ -200,7 +213,10 @@ export function getStatusMessage({
   );
 }
 
-/** Returns true if the resource is not Ready, or if its latest spec change is overdue for reconciliation. */
+/**
+ * Returns true if the resource is not Ready, or if the operator has not reconciled its latest spec change within the
+ * grace period.
+ */
 export function isUnreadyOrOutdated({ ready, health, generation, observedGeneration }: ResourceSummary): boolean {
   return ready !== 'True' || (health === 'unknown' && observedGeneration < generation);
 }
@@ -213,7 +229,7 @@ export function isBlockedBy(
   return ready !== 'True' && cause?.kind === other.kind && cause.name === other.name;
 }
 
-/** Counts the resources whose Ready condition is True. This can include paused resources. */
+/** Counts the resources whose Ready condition is True. A paused resource is counted too if its condition is True. */
 export function countReadyResources(summaries: readonly ResourceSummary[]): number {
   return summaries.filter(({ ready }) => ready === 'True').length;
 }
@@ -273,8 +289,8 @@ function sortKeyOf(
 }
 
 /**
- * Returns up to `limit` items that follow the key `after` in a list from `sortSummaries`. That resource does not
- * have to exist anymore. `next` is the key to pass for the following page.
+ * Returns one page of a list that `sortSummaries` sorted: up to `limit` items that follow the key `after`. The resource
+ * with that key does not have to exist anymore. The returned `next` is the `after` value for the following page.
  */
 export function paginateSummaries(
   kinds: readonly KindDefinition[],

@@ -17,8 +17,8 @@ export function getResourceWarnings(kind: KindDefinition, cr: KubeObject): strin
 }
 
 /**
- * Returns the warnings of several resources, with each message once per namespace. An owner repeats the warnings of its
- * children, so the first resource that reports a message is kept.
+ * Returns the warnings of several resources, with each message once per namespace. Duplicates occur because an owner
+ * repeats the warnings of its children. Each message is attributed to the first resource that reports it.
  */
 export function collectUniqueWarnings(
   resources: readonly { readonly kind: KindDefinition; readonly cr: KubeObject }[],

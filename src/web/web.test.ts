@@ -177,8 +177,8 @@ describe('the HTTP API', () => {
       } as unknown as KubeObject);
     };
     const [api] = cloud.world.api.list(Builtin.Deployment, { labelSelector: 'app.kubernetes.io/name=keystone' }).items;
-    // Event messages are not redacted. Otherwise, a user who can create Events could use the redaction to confirm a
-    // guessed password.
+    // Put the password in an Event to check that Event messages are not redacted. Redaction would let a user who can
+    // create Events confirm a guessed password.
     createEvent(cloud.cr('Keystone', 'keystone')!, 2, `is it ${password}`);
     createEvent(api!, 1, 'on and on '.repeat(1000));
     const { body } = await requestPath('/api/v1/resources/Keystone/default/keystone/events');
@@ -297,7 +297,8 @@ describe('the HTTP API', () => {
       const response = await requestPath(concretePath);
       expect(response.status, path).toBe(200);
       const route = apiRoutes.find((each) => `/api/v1${each.path}` === path);
-      // Parsing strips undocumented fields, so the comparison fails if the response has any.
+      // Check that the response has only documented fields. The schema strips all other fields, so the parsed body
+      // would differ from the original.
       if (route?.responseSchema instanceof z.ZodType)
         expect(route.responseSchema.parse(response.body), path).toEqual(response.body);
     }

@@ -161,7 +161,10 @@ async function previewFromYaml(
   }
 }
 
-/** The YAML parser takes quadratic time in the input length. */
+/**
+ * The maximum length of YAML input from a user. The limit is low because parsing time grows quadratically with the
+ * length.
+ */
 const maxYamlLength = 2048;
 
 /** Parses user input as YAML. Aliases are rejected because they can be circular or expand exponentially. */

@@ -39,7 +39,10 @@ function object(kind: string, rest: object = {}, metadata: object = {}): KubeObj
   return { apiVersion: apiVersionOf(resourceTypeOf(kind)), kind, metadata: { ...common, ...metadata }, ...rest };
 }
 
-/** Returns a workload like the ones the operator creates. Each rejected case differs from it in one field. */
+/**
+ * Returns a workload like the ones that the operator creates. To test a rejection, override one field with `pod` or
+ * `container`.
+ */
 function workload(kind: string, pod: object = {}, container: object = {}, namespace: string = plain): KubeObject {
   const labels = { app: 'a' };
   const securityContext = { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } };
@@ -85,7 +88,9 @@ function collectionPath(kind: string, namespace: string | undefined): string {
 const create = (user: string | undefined, manifest: KubeObject): Promise<string> =>
   dryRun(user, 'POST', collectionPath(manifest.kind, manifest.metadata.namespace), manifest);
 
-/** The API server applies new policies and RBAC rules asynchronously. */
+/**
+ * How long to poll until a new admission policy or RBAC rule takes effect. The API server applies them asynchronously.
+ */
 const propagation = { timeout: 120_000 };
 const eventually = (request: () => Promise<string>) => expect.poll(request, propagation);
 

@@ -2,12 +2,13 @@ import { appendFileSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startRealCluster, type RealCluster } from '../support/real-cluster.ts';
 
-// Runs before each test file. An operator manages a whole cluster, so each worker has its own cluster, which the
-// worker's first file starts. Tests find the cluster through environment variables.
+// Provides a cluster before each test file runs. Each Vitest worker has its own cluster, because an operator manages a
+// whole cluster. The worker's first test file starts the cluster, and tests find it through environment variables.
 const { TEST_CLUSTERS: folder = '', VITEST_POOL_ID: worker = '1' } = process.env;
 const name = `test-api-${worker}`;
 const file = join(folder, name);
-// Creating the file first ensures that the teardown also stops a cluster whose setup failed.
+// Create the cluster's registration file before starting the cluster. The teardown stops every registered cluster,
+// including one whose start failed.
 appendFileSync(file, '');
 if (statSync(file).size === 0) writeFileSync(file, JSON.stringify(startRealCluster(name, { nodes: 3 })));
 const cluster = JSON.parse(readFileSync(file, 'utf8')) as Omit<RealCluster, 'stop'>;

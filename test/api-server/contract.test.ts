@@ -6,7 +6,10 @@ import { connectToRealApiServer } from '../sandbox-conformance/real-target.ts';
 import { readTranscript } from '../sandbox-conformance/transcript.ts';
 import { testClusterEnv } from './operator.ts';
 
-/** The real API server, which must still match the transcripts that the sandbox is tested against. */
+/**
+ * A connection to a real API server. These tests check that it still behaves as in the recorded transcripts against
+ * which the sandbox (the simulated cluster) is tested.
+ */
 const target = connectToRealApiServer(testClusterEnv('KUBECONFIG'));
 
 afterAll(() => target.close());

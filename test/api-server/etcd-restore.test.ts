@@ -78,7 +78,10 @@ describe('an etcd restore while the operator is running', () => {
   );
 });
 
-/** Retries until a request succeeds. The restart broke the pooled connections, which fail only on their next use. */
+/**
+ * Waits until the restarted API server responds to a request. Retries are needed because a restart breaks the client's
+ * pooled connections, and each one fails on its next use.
+ */
 async function waitForApiServer({ client }: ScenarioHarness): Promise<void> {
   for (;;) {
     try {
@@ -94,7 +97,7 @@ async function passwordOf(scene: ScenarioContext): Promise<unknown> {
   return (await scene.getOrThrow('Secret', 'keystone-db-password'))['data'];
 }
 
-/** Advances the etcd revision with this many writes to an unrelated ConfigMap. */
+/** Advances the etcd revision by writing `changes` times to an unrelated ConfigMap. */
 async function advanceRevision(scene: ScenarioContext, changes: number): Promise<void> {
   const metadata = { name: 'time', namespace: scene.namespace };
   await scene.harness.client.create(Builtin.ConfigMap, { apiVersion: 'v1', kind: 'ConfigMap', metadata });

@@ -11,13 +11,22 @@ interface Assignment {
   readonly value: unknown;
 }
 
-/** The API server rewrites most of these: it changes the unit, rounds up to 1m, or caps the value at 2^63-1. */
+/**
+ * Test values for quantity fields. The API server normalizes most of them: it changes the unit, rounds up to 1m, or
+ * caps the value at 2^63-1.
+ */
 const QUANTITIES = [0, 2, '0.5', '1500m', '1e3', '0.0001', 1_073_741_824, '1024Mi', '1.1Gi', '1.0001Mi', '1e9', '16Ei'];
 
-/** Percentages of replica counts and quorums change their rounding at small numbers. */
+/**
+ * Test values for integer fields. Small numbers exercise the rounding of values that are derived from a replica count,
+ * such as percentages and quorums.
+ */
 const SMALL_INTEGERS = [1, 2, 3, 4, 5];
 
-/** The other fields that an object needs to be valid, by the name of the object. */
+/**
+ * The valid initial value of each nested spec field that cannot start empty, by field name. Test values are set on top
+ * of it.
+ */
 const INITIAL_VALUES: Readonly<Record<string, (schema: OpenApiSchema) => unknown>> = {
   tls: () => ({ caSecretName: 'ca' }),
   public: () => ({ domains: ['cloud.example.org'] }),
@@ -55,7 +64,8 @@ export function specsCoveringAllFields(kind: string): Spec[] {
     const remaining = () => all.filter((assignment) => !covered.has(assignment));
     const coveredBefore = covered.size;
     assignAll(remaining());
-    // Some values depend on another field. For example, 3 replicas require clustering, and a port requires a Service.
+    // Set the values that enable features, and then retry the remaining values. For example, 3 replicas are valid only
+    // with clustering, and a port only with a Service.
     assignAll(all.filter(({ value }) => value === true || value === 'HA' || value === 'fake' || value === 'NodePort'));
     assignAll(remaining());
     if (covered.size === coveredBefore) break;

@@ -13,7 +13,10 @@ import { isWriteRequest, OperatorProcess, testClusterEnv, readOperatorRequests }
 
 const sleepSeconds = (count: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, count * 1000));
 
-/** The sandbox runs all shared scenarios in every tier. A real API server runs all of them only in the nightly tier. */
+/**
+ * Selects which of the shared scenarios run on the real API server: a sample in the `gate` test tier, and all in the
+ * `nightly` tier. The sandbox runs all of them in both tiers.
+ */
 export const scenarioSelection = byTier<ScenarioSelection>({ gate: 'sample', nightly: 'all' });
 
 const kindsByResource = new Map(
@@ -54,7 +57,8 @@ export async function startApiServerHarness(
     clock,
     createNamespace: async (name = `scene-${process.pid}-${(namespaceCount += 1)}`) => {
       const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
-      // The termination messages of these Jobs on success. The simulated nodes do not run containers.
+      // These annotations set the termination messages that the `cell-setup` and `deregister-hosts` Jobs report on
+      // success. The simulated nodes run no containers that could write them.
       const annotations = {
         'cell-setup.sim/message': '0c9d4f0e-6f0f-4a55-9d3c-5b2f3f6f1a77',
         'deregister-hosts.sim/message': 'none',
@@ -81,7 +85,7 @@ export async function startApiServerHarness(
       waitFor('the operator is idle', namespace, async () => {
         if (!(await operator.isIdle())) return false;
         const writesBefore = listWrites(namespace).length;
-        // The operator defers some status updates by up to this interval.
+        // Wait for deferred writes. The operator delays some status updates by up to `statusMessageIntervalMs`.
         await sleepSeconds(statusMessageIntervalMs / 1000);
         return (await operator.isIdle()) && listWrites(namespace).length === writesBefore;
       }),
@@ -89,7 +93,8 @@ export async function startApiServerHarness(
       const annotations = faultAnnotations(component, fault);
       await client.mergePatch(Builtin.Namespace, { name: namespace }, { metadata: { annotations } });
       if (fault !== undefined) return;
-      // Pods that were created during the fault have their own copy of its annotations.
+      // Clear the fault from existing Pods too. A Pod that was created during the fault has its own copy of the fault
+      // annotations.
       const labelSelector = `app.kubernetes.io/component=${component}`;
       const { items } = await client.list(Builtin.Pod, { namespace, labelSelector });
       await Promise.all(items.map(({ metadata: { name } }) => clearPodFaults(namespace, name)));

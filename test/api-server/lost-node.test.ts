@@ -25,7 +25,10 @@ afterAll(async () => {
   kubectl('delete', 'node', ...nodes, '--ignore-not-found');
 });
 
-/** Starts the control plane `c` with four compute nodes. Only its DaemonSets run on them. */
+/**
+ * Starts a control plane named `c` with four compute nodes. The nodes are tainted, so that only DaemonSet Pods run on
+ * them.
+ */
 async function startControlPlane(): Promise<ScenarioContext> {
   const scene = new ScenarioContext(harness, await harness.createNamespace());
   const { namespace } = scene;
@@ -48,7 +51,10 @@ async function startControlPlane(): Promise<ScenarioContext> {
   return scene;
 }
 
-/** kwok simulates only the nodes with this label. Without it, the node stops renewing its Lease and updating its Pods. */
+/**
+ * Simulates the loss or the return of a node by changing its `type` label. kwok simulates only nodes with `type=kwok`,
+ * so any other node stops renewing its Lease and updating its Pods.
+ */
 function setReachable(name: string, isReachable: boolean): void {
   kubectl('label', '--overwrite', 'node', name, `type=${isReachable ? 'kwok' : 'lost'}`);
 }
@@ -95,7 +101,8 @@ it('rolls out all DaemonSets past a lost node, counts the node, and updates it w
     });
   }
 
-  // The replacement Pod stays Pending, so only the Node shows why it is not ready.
+  // Delete the compute Pod on the lost node. Its replacement stays Pending, so the operator can find the cause only in
+  // the Node's status.
   const onLostNode = ['-l', 'app.kubernetes.io/component=compute-node', '--field-selector', `spec.nodeName=${lost}`];
   kubectl('-n', scene.namespace, 'delete', 'pod', ...onLostNode, '--force', '--wait=false');
   await scene.waitFor('the Pod on the lost node is recreated', async () => {

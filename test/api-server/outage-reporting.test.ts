@@ -12,7 +12,7 @@ import { testClusterEnv } from './operator.ts';
 interface PodFault {
   readonly kind: string;
   readonly reason: string;
-  /** Text that the message must include in addition to the name of the Pod. */
+  /** Returns the strings that the outage message must include, in addition to the name of the Pod. */
   readonly messageParts: (node: string) => readonly string[];
   /** The Pod annotations that inject the fault. */
   readonly annotations: Readonly<Record<string, string>>;
@@ -89,7 +89,7 @@ describe('for a resource that was Ready, a Pod that', () => {
       await scene.waitForReady(kind, 'one');
       const outage = (await status()).outages?.at(-1);
       expect(outage).toMatchObject({ kind: 'Pod', name: ref.name, reason });
-      // Kubernetes timestamps have whole seconds.
+      // Compare the times in whole seconds, which is the precision of Kubernetes timestamps.
       const timestamps = [
         faultStartMs,
         Date.parse(outage?.startTime ?? ''),

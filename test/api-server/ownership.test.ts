@@ -51,7 +51,8 @@ describe.concurrent('an object that a user with only the create permission added
       );
     }
     for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await scene.waitForReady(kind, kind.toLowerCase());
-    // The forged checkpoint claims that two of these Jobs have already run.
+    // All three Jobs must have run, although the forged checkpoint (the operator's record of completed Jobs) listed two
+    // of them as complete.
     expect(Object.keys(await scene.jobUids()).toSorted()).toEqual([
       'keystone-bootstrap',
       'keystone-db-create',
@@ -83,8 +84,8 @@ describe.concurrent('an object that a user with only the create permission added
     await waitForNameConflict(scene, 'MariaDB', [root]);
     for (const user of [creator, pvcCreator])
       await expect(adopt(user, adoptionEntry(root, root))).rejects.toMatchObject({ reason: 'Forbidden' });
-    // Permission to edit the custom resource is not enough. A user who can edit the object must also allow the
-    // adoption.
+    // A request to adopt existing objects must have no effect by itself. A user who can edit each object must also
+    // allow the adoption, with an annotation on that object.
     await adopt(editor, adoptionEntry(root, root), adoptionEntry(volume, root));
     await expectUntouched(scene, [root, volume]);
     const allowAdoption = { metadata: { annotations: { [Annotation.allowAdoptionBy]: 'MariaDB/mariadb' } } };
@@ -211,8 +212,8 @@ function getCustomResource(scene: ScenarioContext, kind: string): Promise<KubeOb
 }
 
 /**
- * Waits until the resource is Stalled by a name conflict with one of the objects and its message explains how to adopt
- * it. Returns that object.
+ * Waits until the custom resource is Stalled because one of the given objects occupies a name that it needs. The
+ * condition's message must explain how to adopt the object. Returns the conflicting object.
  */
 async function waitForNameConflict(
   scene: ScenarioContext,
@@ -254,7 +255,7 @@ async function expectUntouched(scene: ScenarioContext, objects: readonly KubeObj
     if (before.kind === 'Secret') expect(current).toEqual(before);
     expect([current.metadata.labels, current.metadata.uid]).toEqual([before.metadata.labels, before.metadata.uid]);
     expect(current.metadata.annotations ?? {}).toMatchObject(before.metadata.annotations ?? {});
-    // Pods do not refer to Services by name, so this check does not apply to them.
+    // Check that no Pod refers to the object. Services are skipped, because Pods do not refer to them by name.
     if (before.kind !== 'Service') expect(pods).not.toContain(`"${name}"`);
     expect(
       writes.filter((write) => write.name === name && write.resource === resourceTypeOf(before.kind).plural),

@@ -203,7 +203,9 @@ function randomSchema(picker: RandomPicker, depth: number, isPlain: boolean): Sc
   }
 }
 
-/** The sandbox evaluates CEL rules only on fields that have a single type. */
+/**
+ * Returns true if the schema allows exactly one type. The sandbox's API server evaluates CEL rules only on such fields.
+ */
 function hasSingleType(schema: Schema | undefined): boolean {
   return (
     schema?.['type'] !== undefined &&

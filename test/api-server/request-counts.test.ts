@@ -83,8 +83,8 @@ async function requestsDuring(action: () => Promise<void>): Promise<AuditedReque
 }
 
 /**
- * Omits status updates, Events and updates of the Job history in the password Secret. Their number depends on the speed
- * of the host, so `npm run bench:cloud` measures it instead.
+ * Omits the requests that only report progress: status updates, Events, and updates of the Job history in the password
+ * Secret. Their number depends on the speed of the host, so `npm run bench:cloud` measures it instead.
  */
 function withoutProgressReports(all: readonly AuditedRequest[]): string[] {
   return all

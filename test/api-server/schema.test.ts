@@ -10,7 +10,10 @@ import { firstSeed } from '../support/tier.ts';
 import { testClusterEnv } from './operator.ts';
 import { permissiveSchema, type SchemaSample, generateSchemaSample } from './random-schemas.ts';
 
-/** The resource type for random schemas. The sandbox must validate each object exactly as a real API server does. */
+/**
+ * The custom resource type whose CRD holds the random schemas. The sandbox must validate each object of this type
+ * exactly as a real API server does.
+ */
 const type: ResourceType = {
   group: 'samples.example.com',
   version: 'v1',
@@ -73,7 +76,7 @@ it('validates updates of objects stored under an earlier schema like a real API 
   }
 });
 
-/** Generates samples whose schemas the sandbox supports. It rejects the CRDs of all others. */
+/** Generates `count` random schemas with values. Schemas that the sandbox rejects as unsupported are skipped. */
 function generateSamples(count: number): SchemaSample[] {
   const random = seededRandom(firstSeed);
   const supported: SchemaSample[] = [];
@@ -149,8 +152,8 @@ async function replaceCrd(next: KubeObject, schema: 'Strict' | 'Lax'): Promise<v
 }
 
 /**
- * Waits until the API server enforces the schema, which happens some time after it accepts the CRD. The probe sets a
- * string field to `[]`, which only the lax schema allows.
+ * Waits until the API server enforces the given schema, because a CRD update takes effect with a delay. It polls with a
+ * dry run that sets a string field to `[]`, which only the lax schema allows.
  */
 async function waitForSchema(schema: 'Strict' | 'Lax'): Promise<void> {
   const index = samples.findIndex((sample) => sample.schema['type'] === 'string');
@@ -169,7 +172,8 @@ async function waitForSchema(schema: 'Strict' | 'Lax'): Promise<void> {
 interface Outcome {
   readonly code: number;
   /**
-   * The stored spec, or the parts of the error message. They are sorted because fields are validated in no fixed order.
+   * The stored spec on success, or the parts of the error message on failure. The parts are sorted because fields are
+   * validated in no fixed order.
    */
   readonly content: unknown;
   readonly causes?: unknown;

@@ -32,8 +32,9 @@ it('an API with 4 replicas becomes Ready', async () => {
   expect(deployment.metadata.annotations).not.toHaveProperty([Annotation.restored]);
 });
 
-// Reconciling every spec on the real API server would take too long. Instead, the operator must find no drift in the
-// sandbox, and the real API server must store each applied object exactly as the sandbox does.
+// Checks that the operator does not mistake API server defaults for drift. Reconciling every spec on a real API server
+// is too slow, so the test has two parts. The operator must find no drift in the sandbox (the simulated cluster). A
+// real API server must then store each applied object exactly as the sandbox did.
 it.each(kinds.map(({ type }) => type.kind))('%s › no field value causes false drift', async (kind) => {
   const applied = new Map<string, AppliedObject>();
   for (const spec of specsCoveringAllFields(kind)) {
@@ -52,7 +53,7 @@ it.each(kinds.map(({ type }) => type.kind))('%s › no field value causes false 
 interface AppliedObject {
   readonly type: ResourceType;
   readonly desired: KubeObject;
-  /** The response of the sandbox. */
+  /** The object as the sandbox's API server stored it. */
   readonly stored: KubeObject;
 }
 
@@ -86,7 +87,8 @@ async function reconcileInSandbox(kind: string, spec: object) {
   const recorder: Partial<KubeClient> = {
     apply: async (type, desired, options) => {
       const stored = await client.apply(type, desired, options);
-      // The operator never compares the spec of a Job. The real API server does not have the optional CRDs.
+      // Collect the object for comparison with the real API server. Skip Jobs, because the operator never checks their
+      // spec for drift. Skip optional types, because the real API server does not have their CRDs.
       if ('spec' in desired && type !== Builtin.Job && type.isOptional !== true)
         objects.push({ type, desired, stored });
       return record(stored);
@@ -104,13 +106,15 @@ async function reconcileInSandbox(kind: string, spec: object) {
     kinds: withStubbedChildren(kind),
   });
 
-  // Zero replicas would block the bring-up, and many replicas are slow. Both are applied afterwards, without Pods.
+  // Create the resource without replica counts of 0, which would keep it from becoming Ready, or above 5, which are
+  // slow. The full spec is applied later, after Pod simulation has stopped.
   const initial: unknown = JSON.parse(JSON.stringify(spec), (name, value: unknown) =>
     /replicas$/i.test(name) && (value === 0 || Number(value) > 5) ? undefined : value,
   );
   await cloud.apply(kind, 'test', initial as object);
   const resource = () => cloud.cr(kind, 'test');
-  // The sandbox has no controller that makes the public endpoints of a control plane ready.
+  // Accept the phase `Ready` as well as the Ready condition. A control plane with public endpoints never gets the
+  // condition here, because the sandbox has no controller that makes those endpoints ready.
   const isUp = () => isReady(resource()) || valueAtPath(resource(), 'status.phase') === 'Ready';
   await clock.advanceUntil(() => isUp() || repairs.size > 0);
   const message = `${JSON.stringify(spec)}: ${conditionOf(resource(), 'Ready')?.message}`;
@@ -122,7 +126,10 @@ async function reconcileInSandbox(kind: string, spec: object) {
   return { objects, repairs: [...repairs] };
 }
 
-/** The resources of a control plane become Ready without creating anything, because their kinds have their own tests. */
+/**
+ * Returns all kinds, with the child kinds of `tested` replaced by stubs that become Ready without creating anything.
+ * The child kinds have their own tests.
+ */
 function withStubbedChildren(tested: string): readonly KindDefinition[] {
   const childTypes = getKindDefinition({ kind: tested }).managedResources.map(({ type }) => type);
   const plan = { version: 1, steps: { Deployed: { description: 'Does nothing.', resources: [] } } };
@@ -146,7 +153,7 @@ function dependenciesOf(kind: string): ResourceManifest[] {
   return [...new Map(manifests.map((manifest) => [manifest[0], manifest])).values()];
 }
 
-/** Omits the addresses and ports that the API server allocates. */
+/** Returns the spec without the IP addresses and node ports that the API server allocates. */
 function comparableSpec({ spec }: KubeObject): unknown {
   const allocated = ['clusterIP', 'clusterIPs', 'nodePort'];
   return JSON.parse(JSON.stringify(spec), (name, value: unknown) => (allocated.includes(name) ? 'allocated' : value));

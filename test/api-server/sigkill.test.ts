@@ -5,7 +5,10 @@ import { byTier } from '../support/tier.ts';
 import { startApiServerHarness } from './harness.ts';
 import { readOperatorRequests } from './operator.ts';
 
-/** The operator is killed as soon as Keystone has a condition with this type and status. */
+/**
+ * The points at which the test kills the operator. Each is the type and status of a Keystone condition that triggers
+ * the kill.
+ */
 const killPoints = byTier({
   gate: [['DBCreated', 'True']],
   nightly: [
@@ -36,7 +39,8 @@ it.each(killPoints)('runs each Job once and keeps its Secrets after SIGKILL at %
   expect(await scene.generatedSecretData()).toMatchObject(secrets);
   expect(await scene.jobUids()).toMatchObject(jobs);
   expect(Object.keys(await scene.jobUids()).toSorted()).toEqual(keystoneJobNames);
-  // A request that SIGKILL interrupts can create its Job without a 201 in the audit log.
+  // Check that no Job was created twice. A Job may be missing from this list, because a create request that SIGKILL
+  // interrupts can succeed without a 201 in the audit log.
   const created = readOperatorRequests()
     .filter(({ namespace, resource, code }) => namespace === scene.namespace && resource === 'jobs' && code === 201)
     .map(({ name }) => name);

@@ -23,7 +23,10 @@ export type RejectedResourceCase = InvalidSpecCase & { readonly kind: string };
 /** An update that the API server must reject. */
 export type RejectedUpdateCase = InvalidUpdateCase & { readonly kind: string };
 
-/** A custom resource that the API server must accept and that the operator must parse as it is stored. */
+/**
+ * A test case with a valid custom resource. The API server must accept it, and the operator must be able to parse the
+ * stored object.
+ */
 export interface AcceptedResourceCase {
   readonly description: string;
   readonly kind: string;
@@ -63,7 +66,7 @@ const fieldsWithRules = new Map(
   [...crdsByKind].map(([kind, crd]) => [kind, listFieldConstraints(crd).filter(({ rules }) => rules.length > 0)]),
 );
 
-/** Returns the CEL rules of a field, given as the API server reports it, such as `spec.tolerations[0]`. */
+/** Returns the CEL rules of a field. `field` is a path as it appears in API errors, such as `spec.tolerations[0]`. */
 export function getCelRulesForField(kind: string, field: string): readonly CelRule[] {
   return fieldsWithRules.get(kind)?.find(({ path }) => matchesSchemaPath(field, path))?.rules ?? [];
 }
@@ -98,8 +101,8 @@ export function buildCustomResource(
 }
 
 /**
- * Returns the test cases for each spec field of a kind. A field that is missing from the tables has none, which fails
- * the coverage test.
+ * Returns the validation test cases for each spec field of a kind. A field with neither shared nor kind-specific cases
+ * gets none, which makes the coverage test fail.
  */
 function fieldCasesOf(kind: string): Record<string, FieldValidationCases> {
   const overrides = validationCasesByKind[kind]?.fields ?? {};
@@ -129,15 +132,16 @@ function propertyNamesAt(kind: string, ...path: readonly string[]): string[] {
 }
 
 /**
- * Returns the test cases of a kind, nested in its control plane section. Fields that the control plane sets itself must
- * be rejected as unknown.
+ * Returns the test cases of a kind, rewritten for the section `name` of the control plane spec, which embeds that
+ * kind's fields. Fields that the control plane sets itself must be rejected as unknown.
  */
 function sectionCases(name: string, kind: string): FieldValidationCases {
   const sectionFields = propertyNamesAt(controlPlaneKind, 'spec', name);
   const fields = Object.entries(fieldCasesOf(kind));
   const managedFields = fields.filter(([field]) => !sectionFields.includes(field)).map(([field]) => field);
   const inherited = mergeFieldCases(Object.fromEntries(fields.filter(([field]) => sectionFields.includes(field))));
-  // The control plane has its own validation rules for clustering.
+  // Skip the kind's spec-level cases that involve these clustering flags, because the control plane validates
+  // clustering with its own rules.
   const clusteringFlags = ['galeraEnabled', 'clusterEnabled', 'enableRaftClustering'];
   const appliesToSection = ({ field, spec, expectedError }: InvalidSpecCase): boolean =>
     field !== 'spec' ||
@@ -154,7 +158,8 @@ function sectionCases(name: string, kind: string): FieldValidationCases {
     ...nestSpec(row),
     field: field.replace(/^spec/, `spec.${name}`),
   });
-  // `ovnRef` would conflict with the `ovnNetwork` section by selecting a second OVN.
+  // Removes `ovnRef` from a spec. In a control plane, it would select a second OVN and conflict with the `ovnNetwork`
+  // section.
   const withoutOvnRef = (spec: unknown): object =>
     Object.fromEntries(Object.entries(spec as object).filter(([field]) => field !== 'ovnRef'));
   return {

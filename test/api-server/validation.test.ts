@@ -34,14 +34,18 @@ let client: HttpKubeClient;
 
 const sectionPath = new RegExp(`^spec\\.(${Object.keys(controlPlaneSectionKinds).join('|')})\\b`);
 
-// Most rows repeat a rule for another kind or another invalid value, and the sandbox validates all of them in
-// `npm test`. The gate sends only the first row of each rule to the API server.
+// The invalid resources to send to the real API server. The `gate` test tier sends only the first case for each
+// validation rule, because most cases repeat a rule with another kind or value. `npm test` runs all cases against the
+// sandbox.
 const selectedCases = byTier({
   gate: [...new Map(rejectedResourceCases.toReversed().map((row) => [ruleOf(row), row])).values()],
   nightly: rejectedResourceCases,
 });
 
-/** Identifies the rule that a row violates, regardless of the kind or control plane section that contains it. */
+/**
+ * Returns a key for the validation rule that a test case violates. The key is the same for every kind and control plane
+ * section that has the rule.
+ */
 function ruleOf({ kind, field, expectedError }: RejectedResourceCase): string {
   const check =
     typeof expectedError === 'string'
@@ -54,7 +58,8 @@ beforeAll(async () => {
   const kubeconfig = testClusterEnv('KUBECONFIG');
   client = new HttpKubeClient(await loadKubeConfig({ clock: systemClock, kubeconfig }), { clock: systemClock });
   await client.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } });
-  // These tests check the format of image references, not the allowlist.
+  // Allow the registries that the test cases use, so that the image allowlist does not interfere with the tests of the
+  // image format.
   await allowImages(client, namespace, 'quay.io', 'docker.io', 'registry.example.com:5000');
 });
 
@@ -165,7 +170,7 @@ async function captureRejection(request: () => unknown): Promise<Rejection> {
     await request();
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    // The client prefixes the message with the request.
+    // Remove the description of the request that the client puts before the API server's message.
     const message = error.message.replace(/^(create|mergePatch) \S+ \S+: /, '');
     return { reason: error.reason, words: message.split(/[ ,[\]]+/).toSorted(), causes: causesOf(error) };
   }

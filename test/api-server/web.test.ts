@@ -130,7 +130,7 @@ describe('the web UI on a real API server', () => {
     const { items } = JSON.parse((await get('/api/v1/resources?q=cache', user)).text) as {
       items: { namespace: string }[];
     };
-    // Other test files also have resources on this cluster.
+    // Ignore resources outside the `web-` namespaces. They belong to other test files that share this cluster.
     const testNamespaces = items.map(({ namespace }) => namespace).filter((name) => name.startsWith('web-'));
     expect(testNamespaces).toEqual(visibleNamespaces);
     const { counts } = JSON.parse((await get('/api/v1/statemachines/Memcached', user)).text) as {

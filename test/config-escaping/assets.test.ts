@@ -3,9 +3,15 @@ import { expect, it } from 'vitest';
 import { stripPython, stripShell } from '../../src/machines/engine/asset.ts';
 import { runSubprocess } from './subprocess.ts';
 
-/** These tests compare each Pod program with its stripped form, using the parsers of Python and Bash. */
+/**
+ * The scripts that run in Pods are shipped without comments. These tests use the Python and Bash parsers to check that
+ * removing the comments leaves each script's code unchanged.
+ */
 
-/** Prints the program on standard input in a normal form, without docstrings and `pass` statements. */
+/**
+ * A Python script that reads Python source from standard input and prints it in a normalized form, without docstrings
+ * and `pass` statements.
+ */
 const normalizePython = `import ast, sys
 
 class RemoveNoOps(ast.NodeTransformer):
@@ -27,7 +33,8 @@ const languages = [
   {
     extension: 'sh',
     strip: stripShell,
-    // Bash parses a function without running it, and `declare -f` prints it without comments.
+    // Normalizes a shell script by wrapping it in a function. Bash parses the function without running it, and `declare
+    // -f` prints it without comments.
     parse: (source: string) => runSubprocess(['bash'], `program() {\n${source}\n}\ndeclare -f program`),
   },
 ];

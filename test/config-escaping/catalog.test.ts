@@ -9,7 +9,10 @@ import { runSubprocess } from './subprocess.ts';
 
 import { renderJobContainer, type ResourceFixture } from './render.ts';
 
-/** These tests run the Keystone catalog Jobs with the Pod's command and with OpenStack's real client libraries. */
+/**
+ * These tests run the Jobs that manage the Keystone catalog. They use each Job's real command and OpenStack's real
+ * client libraries.
+ */
 const python = process.env['TEST_PYTHON'] ?? '';
 const hostilePassword = `'; -- "\\' \\" $x %(y)s # ü 😀 \t\``;
 const adminPassword = `${hostilePassword}\n`;

@@ -31,7 +31,7 @@ it.each(Object.keys(supportedReleases))(
       ...randomUnicodeValues,
       `'; -- "\\' \\" $x %(y)s {0} # ü 😀 \t\``,
     ];
-    // The operator rejects empty passwords.
+    // Leave the empty string out of the test passwords, because the operator rejects empty passwords.
     const passwords = values.filter((value) => value !== '' && value.isWellFormed());
     const names = ['cloud', 'no', 'null', '12', '1.5', '1e3', '0x1f', '0o7', '2001-12-14'];
     const keystone = await new FakeKeystoneServer().start();

@@ -11,7 +11,7 @@ import { runSubprocess } from './subprocess.ts';
 interface Service {
   readonly id: string;
   readonly host: string;
-  /** The state that each successive list request returns. The last state repeats. */
+  /** The states that the fake Nova API reports for this service, one per list request. The last state repeats. */
   readonly states: string[];
   readonly hasServers?: boolean;
 }

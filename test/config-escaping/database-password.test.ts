@@ -6,10 +6,11 @@ import { MariaDBTestServer } from './mariadb-server.ts';
 import { renderConfigFiles, renderJobContainer, type ResourceFixture } from './render.ts';
 
 /**
- * The results of logging in with the right password and with a wrong one.
+ * The results of a database login with the right password and with a wrong one.
  *
- * These tests follow the password of a service's database user along both paths. The Job passes it in SQL to the
- * MariaDB client. The service reads it from keystone.conf with oslo.config and logs in with SQLAlchemy and PyMySQL.
+ * These tests check that a service's database password arrives unchanged in the two places that use it. The Job that
+ * creates the user passes it in SQL to the MariaDB client. The service reads it from keystone.conf with oslo.config and
+ * logs in with SQLAlchemy and PyMySQL.
  */
 interface LoginResult {
   readonly validPassword: unknown;
@@ -89,8 +90,8 @@ function buildFixture(index: number, value: string): ResourceFixture {
 }
 
 /**
- * Runs the Job's real command on the concatenated SQL files of all fixtures. A value that escapes its quotes then
- * breaks the statements that follow it.
+ * Runs the real command of a database Job on the SQL files of all fixtures, joined into one. Joining them exposes
+ * quoting bugs, because a badly quoted value breaks the statements that follow it.
  */
 async function runJob(fixtures: readonly ResourceFixture[], id: 'db-create' | 'db-drop', file: string): Promise<void> {
   const [first] = fixtures;

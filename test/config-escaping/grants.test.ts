@@ -23,8 +23,8 @@ const databasesByKind: Readonly<Record<string, readonly string[]>> = {
 };
 const namePart = fc.string({ unit: fc.constantFrom(...'ax'), minLength: 1, maxLength: 2 });
 /**
- * Pairs of names such as `a-x` and `a0x`. They differ only where the database name has `_`, which is a wildcard in
- * grants.
+ * Generates pairs of similar resource names, such as `a-x` and `a0x`. A `-` becomes `_` in the database name, and `_`
+ * is a wildcard in grants, so an unescaped grant would match both databases.
  */
 const similarNamePairs = fc.array(namePart, { minLength: 2, maxLength: 4 }).chain((parts) =>
   fc.tuple(
@@ -42,7 +42,8 @@ let server: MariaDBTestServer;
 
 beforeAll(async () => {
   server = await MariaDBTestServer.start('root');
-  // A plain GRANT treats `_` as a wildcard.
+  // Create users whose grants are too broad. The database names are not escaped, so GRANT treats each `_` as a
+  // wildcard.
   await executeSql(
     others.map(({ user, names: databases }) =>
       [

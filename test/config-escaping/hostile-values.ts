@@ -1,7 +1,10 @@
 import fc from 'fast-check';
 import type { SecretValueRef } from '../../src/machines/engine/secret-template.ts';
 
-/** A value, and the encodings that must reject it. All other encodings must preserve it. */
+/**
+ * A test value that is hard to quote or escape, with the encodings that must reject it. All other encodings must
+ * preserve it.
+ */
 export interface HostileValue {
   readonly description: string;
   readonly value: string;

@@ -12,7 +12,10 @@ import { renderConfigFiles, type ResourceFixture, type HostPathRewriter } from '
 type InitStatements = (server: MariaDBTestServer) => Promise<string>;
 const noStatements: InitStatements = () => Promise.resolve('');
 
-/** A dedicated MariaDB process on the loopback interface. The same files as in the Pod initialize and start it. */
+/**
+ * A local MariaDB server for tests, which listens on the loopback interface. It is initialized and started with the
+ * same files as a MariaDB Pod.
+ */
 export class MariaDBTestServer {
   readonly folder = mkdtempSync(join(tmpdir(), 'values-'));
   #port = 0;
@@ -32,7 +35,8 @@ export class MariaDBTestServer {
   /** Replaces container paths, users and addresses with their local equivalents. */
   readonly rewriteForHost: HostPathRewriter = (text) =>
     text
-      // Clients connect to 127.0.0.1, which the certificate does not name.
+      // Disable the host name check, because test clients connect to 127.0.0.1 and the server certificate does not
+      // include that address.
       .replaceAll('?ssl_ca=', '?ssl_check_hostname=false&ssl_ca=')
       .replaceAll(/\/etc\/(mariadb|database|openstack)/g, join(this.folder, 'etc'))
       .replaceAll('/var/lib/mysql', join(this.folder, 'lib'))
@@ -61,7 +65,8 @@ export class MariaDBTestServer {
       detached: true,
     });
     this.#child = child;
-    // Child processes must exit with the main process, as they do in a container.
+    // Kills the server's whole process group. This imitates a container, where child processes end when the main
+    // process exits.
     const killProcessGroup = (): void => {
       process.off('exit', killProcessGroup);
       spawnSync('bash', ['-c', `kill -KILL -- -${child.pid}`]);

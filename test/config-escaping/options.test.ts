@@ -32,7 +32,8 @@ it('options.txt lists every package option and whether extraConfig accepts it', 
     }),
   );
   expect(options.length).toBeGreaterThan(2000);
-  // After adding a release, run `TEST_TIER=nightly npm run test:integration -- options -u`. Review the allowed options.
+  // options.txt shows for each OpenStack option whether `extraConfig` allows it. After adding a release, update the
+  // file with `TEST_TIER=nightly npm run test:integration -- options -u` and review the allowed options.
   await expect(formatOptionVerdicts(options)).toMatchFileSnapshot('options.txt');
 });
 
@@ -72,7 +73,10 @@ it('extraConfig accepts multiple values for exactly the multi-valued options', (
 
 const qualifiedName = ([section, key]: PackageOptionList[number]): string => `${section}/${key}`;
 
-/** Merges the option lists of two releases. Each option appears once, with the flags and references of both. */
+/**
+ * Merges the oslo.config option lists of two releases. An option that is in both lists appears once, with the
+ * attributes of both entries combined.
+ */
 function mergeOptions(existing: PackageOptionList, additional: PackageOptionList): PackageOptionList {
   const merged = new Map(existing.map((option) => [option.slice(0, 2).join('/'), option]));
   for (const option of additional) {

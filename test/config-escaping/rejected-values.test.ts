@@ -8,8 +8,8 @@ import { createTestEffectContext, ownedObject, defaultNamespaceRef } from '../su
 import { hostileValues } from './hostile-values.ts';
 
 /**
- * Values that cannot be encoded. The error must name the Secret, and no file may be written, not even a valid earlier
- * one.
+ * Each pair of a value and an encoding that cannot represent it. Rendering must fail with an error that names the
+ * Secret, and must write no file, including the valid ones.
  */
 const rows = hostileValues.flatMap(({ description, value, rejected }) =>
   (rejected?.as ?? []).map((as) => ({ description, value, as })),
@@ -34,7 +34,8 @@ it.each(hostileValues.filter(({ rejected }) => rejected?.as.includes('ini')))(
   'extraConfig rejects $description as a value',
   ({ value }) => {
     const extraConfig = [{ file: 'keystone.conf', section: 'DEFAULT', key: 'x', value }];
-    // The API server never returns an unpaired surrogate, because it replaces invalid Unicode in JSON.
+    // Skip the spec validation for a value with an unpaired surrogate. Such a value never reaches the operator, because
+    // the API server replaces invalid Unicode in JSON.
     if (value.isWellFormed())
       expect(keystone.declaration.spec.safeParse({ extraConfig }).error?.issues).toMatchObject([
         { path: ['extraConfig', 0, 'value'] },

@@ -12,7 +12,7 @@ import { runSubprocess } from './subprocess.ts';
 /** Programs that Kolla installs in addition to the service packages. */
 const kollaPrograms = new Set(['python3', 'uwsgi']);
 
-/** The package that reads each file. */
+/** Maps each configuration file to the OpenStack Python package that reads it. */
 const packageByConfigFile: Readonly<Record<string, string>> = {
   'keystone.conf': 'keystone',
   'glance-api.conf': 'glance',
@@ -32,7 +32,10 @@ const requiredEtcFiles = [
   ...['nova', 'neutron'].map((name) => `${name}/rootwrap.conf`),
 ];
 
-/** Options that the services read but that no package lists, each with the reason. */
+/**
+ * Config options that the services read although no package includes them in its oslo.config option list. Each entry
+ * gives the reason.
+ */
 const unlistedOptions: readonly (readonly [option: string, reason: string])[] = [
   ['service_user/region_name', 'a keystoneauth1 option for the called service'],
   ['manila/endpoint_override', 'a keystoneauth1 option for the called service'],

@@ -22,7 +22,7 @@ export type HostPathRewriter = (text: string) => string;
 
 const ctx = createTestEffectContext();
 
-/** Renders the configuration files of a resource with the kind's real declaration and the real effect. */
+/** Renders the configuration files of a resource with the same code that the operator uses in production. */
 export async function renderConfigFiles(
   fixture: ResourceFixture,
   rewriteForHost: HostPathRewriter = (text) => text,
@@ -60,7 +60,8 @@ export async function renderJobContainer(
 ) {
   const resource = findManagedResource(fixture.kind, id);
   const objects = [...secretObjects(fixture), buildLiveObject(Builtin.Secret, `${fixture.name}-config`)];
-  // A cleanup Job runs only if the checkpoint records the Job that it undoes.
+  // For a cleanup Job, mark the Job that it undoes as completed in the checkpoint (the operator's record of completed
+  // Jobs). The operator would skip the cleanup Job without that entry.
   const storedCheckpoint =
     resource.undoes === undefined ? checkpoint : { dataID: 'd1', jobs: { [resource.undoes]: {} } };
   const { action, message } = resource.observe(buildRenderContext(fixture, { objects, checkpoint: storedCheckpoint }));

@@ -7,8 +7,9 @@ import { mariadbFixture, MariaDBTestServer } from './mariadb-server.ts';
 import { renderConfigFiles } from './render.ts';
 
 /**
- * The MariaDB root password is written to init.sql, which the server reads at startup, and to the client option files.
- * These tests create one account per value in a single init.sql, so the server starts only once.
+ * The values to test as the MariaDB root password. The password is written to init.sql, which the server reads at
+ * startup, and to the client option files. A single init.sql creates one account per value, so the server starts only
+ * once.
  */
 const encodable = hostileValues.filter((row) => !isRejectedByEncoding(row, 'sql', 'option'));
 const values = [...encodable.map(({ value }) => value), ...randomAsciiPasswords];

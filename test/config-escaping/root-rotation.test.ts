@@ -11,7 +11,7 @@ beforeEach(async () => {
 });
 afterEach(() => server.stop());
 
-/** Whether a Job that mounted `admin.cnf` with this password can log in. */
+/** Returns true if a Job can log in as root when its `admin.cnf` contains this password. */
 async function acceptsRoot(password: string): Promise<boolean> {
   server.writeConfigFile(
     'job.cnf',

@@ -10,7 +10,7 @@ import { renderConfigFiles, renderJobContainer, type ResourceFixture, type HostP
 
 interface Installation {
   readonly release: string;
-  /** The directory that replaces the `bin` directory of the image. */
+  /** A local directory that stands in for the `bin` directory of the service's container image. */
   readonly bin: string;
 }
 
@@ -57,7 +57,8 @@ export async function prepareSchemaJob(
       mkdirSync(dirname(target), { recursive: true });
       writeFileSync(target, text);
     }
-    // `keystone-status` opens its keys at the default path before it reads its configuration.
+    // Overlay the Job's files on /etc in a private mount namespace. `keystone-status` opens its keys at their default
+    // path before it reads its configuration.
     const mountEtc = `mount -t overlay -o lowerdir=${root}/etc:/etc overlay /etc && exec "$@"`;
     return runSubprocess(['unshare', '--mount', 'sh', '-c', mountEtc, 'sh', ...job.command], '', job.env);
   };

@@ -27,7 +27,10 @@ function writeProgram(name: string, text: string): void {
   chmodSync(path(name), 0o755);
 }
 
-/** Runs the Job. `check` is shell code. `migration` is Python code that runs before the migration completes. */
+/**
+ * Runs Keystone's schema upgrade Job with fake programs. `check` is the shell code of the fake `keystone-status`.
+ * `migration` is Python code that the fake `keystone-manage` runs before it records the migration as complete.
+ */
 async function upgrade(check: string, migration = '') {
   rmSync(path('migrated'), { force: true });
   writeProgram('keystone-status', `#!/bin/sh\n${check}\n`);

@@ -19,7 +19,10 @@ import { prepareSchemaJob } from './schema-job.ts';
 const names = Object.keys(supportedReleases);
 const upgrades = names.slice(1).map((to, index) => ({ from: names[index] ?? '', to }));
 
-/** Prints how oslo.messaging parses each URL, before and after Nova has filled the template of the cell with it. */
+/**
+ * A Python script that prints how oslo.messaging parses each transport URL in two forms: as configured, and after Nova
+ * has substituted it into the URL template of a cell.
+ */
 const parseCellUrls = `import json, sys
 from nova.objects.cell_mapping import CellMapping
 from oslo_config import cfg
@@ -38,7 +41,7 @@ beforeAll(async () => void (server = await MariaDBTestServer.start('root')));
 afterAll(() => server.stop());
 
 describe.each(upgrades)('OpenStack $to', ({ from, to }) => {
-  // The checks of Neutron and Nova need other services. The e2e tests run them.
+  // Neutron and Nova are left to the e2e tests, because their upgrade checks need other running services.
   it.each(Object.entries({ keystone, glance, placement, barbican }))(
     'runs the upgrade check of %s',
     async (_, kind) => {

@@ -20,7 +20,10 @@ afterAll(() => harness.close());
 
 type Channels = Readonly<Record<string, (output: DiagnosticOutput, faultCase: FaultTestCase) => string>>;
 
-/** The output of each diagnostic channel during a fault. It must name the causing object and describe the problem. */
+/**
+ * Extracts the text that each diagnostic channel (a place where users see problems) shows during a fault. Each text
+ * must name the object that causes the problem and describe the problem.
+ */
 const channelsDuringFault: Channels = {
   'kubectl get': ({ columns }) => String(columns['Waiting-For']),
   'kubectl openstack status': ({ status }, { kind }) => linesWith(status, `${kind}/`),
@@ -32,7 +35,10 @@ const channelsDuringFault: Channels = {
   'a warning in the log': ({ log }) => formatLines(log.filter(({ level }) => level === 'warn')),
 };
 
-/** The output of each diagnostic channel after recovery. It must name the object and the start and end times. */
+/**
+ * Extracts the text that each diagnostic channel (a place where users see problems) shows after recovery. Each text
+ * must name the object that caused the outage and give its start and end times.
+ */
 const channelsAfterFault: Channels = {
   'kubectl openstack history': ({ history }) => history,
   'the web UI': ({ page }) => page,
@@ -51,7 +57,8 @@ describe.each(faultTestCases)('$fault of $component', (faultCase) => {
   beforeAll(async () => {
     const { clock, world } = harness.cloud;
     expect(harness.isAllReady()).toBe(true);
-    // Outages that recur within a few minutes are merged, so wait to keep this one separate.
+    // Advance the clock so that this fault gets its own outage record. The operator merges outages that recur within a
+    // few minutes.
     await clock.advance(15 * 60_000);
     harness.startCapture();
     times.startedAt = clock.now();

@@ -1,4 +1,7 @@
-/** A fault that affects one service of a Ready control plane, and the manually written diagnosis to expect. */
+/**
+ * A test case: a fault in one service of a Ready control plane, and the diagnosis that the operator must report. The
+ * expected diagnosis is written by hand.
+ */
 export interface FaultTestCase {
   /** The name of the sandbox fault, or `cordon`, which marks every node unschedulable. */
   readonly fault: string;
@@ -8,14 +11,17 @@ export interface FaultTestCase {
   readonly trigger?: 'delete-pods' | 'change-image';
   /** The kind of the affected custom resource. */
   readonly kind: string;
-  /** `Kind/name` of the causing object, or a prefix of it. */
+  /** The object that the diagnosis must name as the cause, as `Kind/name` or a prefix of that. */
   readonly object: string;
   readonly reason: string;
-  /** Data that every channel must include. By default, every channel must repeat the whole status message. */
+  /**
+   * Text that every diagnostic output, such as `kubectl get` or the web UI, must include. Defaults to the whole status
+   * message.
+   */
   readonly expectedText?: string;
   /**
-   * The state that the state machine returns to when a step must run again. This appears in the history, not as an
-   * outage.
+   * Set if the fault makes a provisioning step run again. It names the earlier state that the resource returns to
+   * instead of `Degraded`. The history then shows a transition and no outage.
    */
   readonly fallbackState?: string;
   /** How long the fault lasts. Defaults to 4 minutes. */

@@ -11,7 +11,10 @@ import { conditionOf, isReady, namespace, createTestCluster, type TestCluster } 
 import { startTestWebServer } from '../support/web-server.ts';
 import type { FaultTestCase } from './faults.ts';
 
-/** The output of every diagnostic channel for one custom resource. */
+/**
+ * Everything that users can see about one custom resource: its status, kubectl output, web page, Events, logs and
+ * metrics.
+ */
 export interface DiagnosticOutput {
   /** The `kubectl get` output, keyed by column name. */
   readonly columns: Readonly<Record<string, unknown>>;
@@ -20,7 +23,10 @@ export interface DiagnosticOutput {
   readonly outages: readonly Outage[];
   readonly ready: string;
   readonly available: string;
-  /** This field and the next four hold the output of `kubectl openstack` subcommands. */
+  /**
+   * The output of `kubectl openstack why`. `whyAll`, `whyControlPlane`, `status` and `history` also hold output of the
+   * kubectl plugin.
+   */
   readonly why: string;
   readonly whyAll: string;
   readonly whyControlPlane: string;
@@ -45,7 +51,10 @@ export interface LogEntry {
 
 export type DiagnosticsHarness = Awaited<ReturnType<typeof startDiagnosticsHarness>>;
 
-/** Creates a simulated control plane with an operator, and gives access to every diagnostic channel. */
+/**
+ * Creates a simulated control plane with an operator. The returned harness collects what users would see in kubectl,
+ * the web UI, Events, logs and metrics.
+ */
 export async function startDiagnosticsHarness() {
   const nodes = ['one', 'two', 'three'].map((name) => ({ name }));
   const cloud = await createTestCluster({ nodes, delays: 'realistic' });
@@ -138,7 +147,10 @@ export function getResourceByKind(cloud: TestCluster, kind: string): KubeObject 
   return found;
 }
 
-/** Starts and triggers the fault. Returns a function that stops it. */
+/**
+ * Injects a fault. If it affects only new Pods, also causes the Pods to be replaced. Returns a function that removes
+ * the fault.
+ */
 export async function injectFault({ cloud }: DiagnosticsHarness, faultCase: FaultTestCase): Promise<() => void> {
   const { admin, world } = cloud;
   const pods = listAffectedPods(world, faultCase);

@@ -6,13 +6,15 @@ import { getCrdForKind } from '../api-server/validation-cases.ts';
 import { listFieldConstraints } from '../api-server/validation/schema-constraints.ts';
 import { hostileValues } from '../config-escaping/hostile-values.ts';
 
-// These snapshots record the wording. Other tests check which rule rejects which value.
+// These tests snapshot the wording of validation errors. Other tests check which rule rejects which value.
 
 const serviceName = `(?:${Object.values(services)
   .map(({ service }) => service.name)
   .join('|')})`;
 
-/** Masks the names that come from the registry, so that a new service does not change the snapshot. */
+/**
+ * Replaces the names of OpenStack services with a placeholder, so that adding a service does not change the snapshot.
+ */
 const withoutServiceNames = (text: string): string =>
   text.replaceAll(new RegExp(`(?<=^|among |add )${serviceName}(, ${serviceName})*\\b`, 'g'), '<service>');
 

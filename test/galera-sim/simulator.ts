@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { join, relative } from 'node:path';
 import { promisify } from 'node:util';
 
-/** Number of simulator runs in each tier. */
+/** The number of Galera simulator runs in each test tier. */
 export const galeraRunsByTier = { gate: 40, nightly: 600 };
 
 export interface GaleraCampaign {
@@ -14,7 +14,10 @@ export interface GaleraCampaign {
 
 export interface GaleraRunFailure {
   readonly seed: number;
-  /** True if an invariant was violated, false if the agent or the simulator raised another exception. */
+  /**
+   * True if the run violated an invariant that the simulator checks. False if the Galera agent or the simulator raised
+   * any other exception.
+   */
   readonly isViolation: boolean;
   readonly message: string;
 }

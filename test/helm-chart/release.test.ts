@@ -87,12 +87,14 @@ describe('a release on a cluster', () => {
         '-n',
         targetNamespace,
       ];
-      // kubectl exits with 1 if the request is not allowed.
+      // Use `spawnSync`, which does not throw on a non-zero exit code. `kubectl auth can-i` exits with 1 if the request
+      // is not allowed.
       return String(spawnSync(cluster.kubectl, args).stdout).trim();
     };
     for (const namespace of ['one', 'another']) {
       const namespaceArgs = ['-n', namespace, '--create-namespace', '--set', 'scope=Namespace'];
-      // CRDs are cluster-scoped, so later releases share them.
+      // Install with `--take-ownership`, because the CRDs are cluster-scoped and may already belong to another Helm
+      // release.
       const output = helm(
         'install',
         helmReleaseName,

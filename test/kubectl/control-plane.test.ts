@@ -22,7 +22,8 @@ it('shows a control plane starting up, including which service blocks it and why
     await sandbox.waitFor('Neutron blocks the control plane', async () =>
       /Neutron.*ImagePullBackOff/.test(await waitingFor()),
     );
-    // Wait for the control plane's own count, which lags behind the statuses of its services.
+    // Wait until the control plane reports 8 of 9 services as Ready. Its count is updated shortly after the statuses of
+    // the services.
     await sandbox.waitFor('eight of nine are Ready', async () => / 8\/9\b/.test(await kubectl('get', 'oscp')));
     expect(await kubectl('get', 'oscp')).toMatch(
       /^NAME +READY +AVAILABLE +STATE +WAITING-FOR +RELEASE +SERVICES +COMPUTE-NODES/,

@@ -3,7 +3,10 @@ import { expect, it } from 'vitest';
 import { isNightly } from '../support/tier.ts';
 import { SandboxProcess } from './sandbox.ts';
 
-/** The first table of docs/reference/faults.md. An object name that ends in `…` is a prefix. */
+/**
+ * The test cases come from the first table of docs/reference/faults.md. In that table, an object name that ends in `…`
+ * is a prefix.
+ */
 const table = readFileSync('docs/reference/faults.md', 'utf8');
 const reportedFaults = [...table.matchAll(/^\| `([^`]+)` +\| (\w+) +\| `(\w+)` +\| `([^`…]+)…?` +\|(.*)\|$/gm)].map(
   ([, fault = '', kind = '', reason = '', object = '', data = '']) => ({
@@ -18,7 +21,8 @@ const toleratedFaults = [...table.matchAll(/^\| (`[^|]*`) +\| [^|]* +\|$/gm)].fl
   [...cell.matchAll(/`([^`]+)`/g)].map(([, fault = '']) => fault),
 );
 
-// Each fault needs its own sandbox process. The gate runs one fault that is set by a flag and one that is set over HTTP.
+// The faults that the `gate` test tier runs: one that is set by a flag and one that is set over HTTP. Only the nightly
+// tier runs all faults, because each needs its own sandbox process.
 const sample = new Set(['image-missing:api', 'node-lost:sandbox-node']);
 const isSelected = (fault: string): boolean => isNightly || sample.has(fault);
 
@@ -53,7 +57,8 @@ it.concurrent.each(reportedFaults.filter(({ fault }) => isSelected(fault)))(
         const output = await sandbox.kubectl('get', name, '-o', cause);
         return output.startsWith(`${reason} ${object}`) && output.includes(data);
       });
-      // The message changes over time, so it is read again for each comparison.
+      // Wait until `kubectl get` shows the resource's status message. The message changes over time, so each attempt
+      // reads it again.
       await sandbox.waitFor('kubectl get shows the same message', async () => {
         const message = await waitingFor();
         return message !== '' && (await sandbox.kubectl('get', 'openstack')).includes(message.slice(0, 60));

@@ -12,7 +12,7 @@ export const kubectlPath = process.env['KUBECTL'] ?? join(toolCacheDir, 'bin', '
 /** The timeout for any wait on a condition. */
 const waitLimitMs = 200_000;
 
-/** The same limit as a kubectl flag. */
+/** The kubectl `--timeout` flag to use when waiting for a condition. */
 export const kubectlTimeoutFlag = `--timeout=${waitLimitMs}ms`;
 
 /** Arguments that apply the standalone MariaDB, Memcached and Keystone samples. */
@@ -103,7 +103,10 @@ export class SandboxProcess {
     await this.waitFor('all resources are Ready', () => this.isAllReady());
   }
 
-  /** Queries the API directly, because starting kubectl for each poll costs more CPU than the sandbox itself. */
+  /**
+   * Returns true if all expected custom resources are Ready. It queries the API directly, because starting kubectl for
+   * each poll would use more CPU than the sandbox itself.
+   */
   async isAllReady(): Promise<boolean> {
     let ready = 0;
     for (const { type } of kinds) {
@@ -134,7 +137,10 @@ export class SandboxProcess {
     return exited;
   }
 
-  /** Lists the temporary directory, port and process if they still exist. The list must be empty after `stop`. */
+  /**
+   * Lists what the sandbox has left behind: its temporary directory, its open port or its process. The list must be
+   * empty after `stop`.
+   */
   async leftovers(): Promise<string[]> {
     const isListening = await fetch(`${this.url}/version`).then(
       () => true,

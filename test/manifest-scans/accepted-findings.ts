@@ -8,7 +8,10 @@ interface AcceptedFinding {
 }
 
 const operator = 'Deployment/openstack-operator';
-/** Privileged Pods, which both the operator and the namespace must allow (docs/adr/0011-limit-operator-permissions.md). */
+/**
+ * The DaemonSets that run privileged Pods. They are created only if both the operator's settings and the namespace
+ * allow privileged Pods (docs/adr/0011-limit-operator-permissions.md).
+ */
 const nodeAgents = [
   'DaemonSet/cloud-neutron-metadata-agent',
   'DaemonSet/cloud-nova-compute',

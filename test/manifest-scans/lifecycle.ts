@@ -43,7 +43,10 @@ export async function recordResourceLifecycles(): Promise<readonly LifecycleSnap
   return snapshots;
 }
 
-/** Returns the stages in order. Each stage resolves when all resources show its effect. */
+/**
+ * Returns the lifecycle stages, such as creation and deletion, in order. Each is a function that makes a change and
+ * resolves when all resources show its effect.
+ */
 function lifecycleStages(cloud: TestCluster) {
   const { admin, clock, world } = cloud;
   let stopOperator = (): void => {};
@@ -128,7 +131,8 @@ function lifecycleStages(cloud: TestCluster) {
     },
     'it is deleted': async () => {
       await Promise.all(topLevelResources().map(({ kind, metadata }) => admin.delete(cloud.typeOf(kind), metadata)));
-      // A predicate that is always false holds for all resources only when none are left.
+      // Wait until all resources are deleted. `waitForAll` with an always-false predicate succeeds only when no
+      // resources are left.
       await waitForAll(() => false);
       stopOperator();
     },
@@ -137,7 +141,10 @@ function lifecycleStages(cloud: TestCluster) {
 
 const networkNodeLabels = { 'openstack.k8s.io/network': `${namespace}.ovn` };
 
-/** Slows down the workloads that start ahead of their step, so that no state is skipped. */
+/**
+ * A namespace patch that delays a simulated Job and the metadata agent. Both start early, so without the delay they
+ * would finish before the state that waits for them becomes visible.
+ */
 const slowStepsPatch = {
   metadata: {
     labels: { 'pod-security.kubernetes.io/enforce': 'privileged' },

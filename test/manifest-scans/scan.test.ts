@@ -29,8 +29,8 @@ beforeAll(async () => {
 });
 
 /**
- * Returns true if an accepted entry matches the finding. `Job/*` matches every Job, and a check matches by its ID
- * alone.
+ * Returns true if a scanner finding matches an entry of the accepted findings. `pattern` selects objects, where `Job/*`
+ * matches every Job. `check` may be a check ID without its message.
  */
 function matchesFinding(check: string, pattern: string, finding: ScanFinding): boolean {
   const { object } = finding;

@@ -51,7 +51,7 @@ interface KubeScoreResult {
   readonly object_meta: { readonly name: string };
   readonly checks: readonly {
     readonly check: { readonly id: string };
-    /** 10 is OK, 5 is a warning, and 1 is critical. */
+    /** The grade that kube-score gave the check: 10 is OK, 5 is a warning, and 1 is critical. */
     readonly grade: number;
     readonly skipped: boolean;
     readonly comments: readonly { readonly summary: string }[] | null;

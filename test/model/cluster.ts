@@ -15,8 +15,9 @@ export type PodFault = 'hang' | 'fail' | 'neverReady';
 export type ComponentSelector = Readonly<Record<string, string>>;
 
 /**
- * The cluster on which model paths are replayed. It provides admin access and an operator that can be stopped and
- * started. A new cluster has the CRDs of `kinds` and an empty namespace.
+ * The cluster in which a model test replays a path, which is a sequence of changes that drives a state machine. It
+ * provides admin access and an operator that can be stopped and started. A new cluster has the CRDs of `kinds` and an
+ * empty namespace.
  */
 export interface ModelCluster {
   readonly kinds: readonly KindDefinition[];
@@ -26,7 +27,10 @@ export interface ModelCluster {
   /** The transitions that the operator reported, in order. */
   readonly transitions: readonly { readonly kind: string; readonly from: string; readonly to: string }[];
   now(): number;
-  /** Computes the operator's keyed digest. Throws until the operator has been started once. */
+  /**
+   * Returns the digest of `text`, computed with the operator's signing key. Throws if the operator has never been
+   * started.
+   */
   digest(text: string): string;
   /** Returns the latest cached version of an object, as an informer would. */
   get(type: ResourceType, name: string): KubeObject | undefined;

@@ -29,7 +29,10 @@ function* combinations<V>(names: readonly string[], values: readonly V[]): Gener
   for (const tail of combinations(rest, values)) for (const value of values) yield { [first]: value, ...tail };
 }
 
-/** Guards distinguish only done from not done, so `todo` represents every other value. A test below verifies this. */
+/**
+ * The step progress values that the test combines. `todo` stands for every value other than `done`, because guards
+ * distinguish only done from not done. A test below verifies that assumption.
+ */
 const representatives = ['todo', 'done'] as const;
 
 function* allMachineInputs(kind: KindDefinition): Generator<MachineInput> {
@@ -43,7 +46,8 @@ function* allMachineInputs(kind: KindDefinition): Generator<MachineInput> {
     for (const lifecycle of lifecyclePhases) {
       if (lifecycle !== 'deleting') {
         yield { lifecycle, steps: stepStatuses, deletion: noDeletionProgress };
-        // Step health is evaluated only when all steps are done.
+        // Add one input per step in which that step is unhealthy. This is needed only if all steps are done, because
+        // the machine ignores health until then.
         for (const name of kind.stepNames) {
           const unhealthy = { ...createStepStatus('done'), healthy: false };
           if (Object.values(steps).every((progress) => progress === 'done'))
@@ -51,8 +55,8 @@ function* allMachineInputs(kind: KindDefinition): Generator<MachineInput> {
         }
         continue;
       }
-      // Only the deletion steps matter during deletion, so two cases suffice: all regular steps are `todo`, or all are
-      // `done`.
+      // During deletion, test only two combinations of the provisioning steps: all `todo` and all `done`. That is
+      // enough, because only the deletion steps decide the state.
       if (
         !Object.values(steps).every((progress) => progress === 'todo') &&
         !Object.values(steps).every((progress) => progress === 'done')
@@ -86,7 +90,10 @@ const statesOf = (kind: KindDefinition): string[] => [
   ...['Requested', ...deletionSteps].map((step) => `Deleting.${step}`),
 ];
 
-/** Stored states that are allowed to reach a different state for the same input. There are currently none. */
+/**
+ * States that are exempt from the confluence check, which requires the same input to lead to the same state from any
+ * starting state. There are currently none.
+ */
 const exceptions: readonly string[] = [];
 
 describe.each(kindsByStepSequence.map((group) => ({ name: formatKindNames(group), kind: group[0] })))(

@@ -22,7 +22,10 @@ import { buildCustomResource, hasDeletionPolicy } from './specs.ts';
 const isStoppable = (resource: ManagedResource<unknown>): boolean =>
   [...workloadKinds, Builtin.Job.kind].includes(resource.type.kind) || isCustomResource(resource);
 
-/** Returns the blocker that keeps a deletion step from completing, or undefined if the step cannot be blocked. */
+/**
+ * Returns a blocker, which is a fault that keeps the deletion step from completing. Returns undefined if the step
+ * cannot be blocked.
+ */
 export function deletionStepBlocker(kind: KindDefinition, step: DeletionStep): StepBlocker | undefined {
   if (step !== 'Unreferenced' && !hasDeletionPolicy(kind)) return undefined;
   switch (step) {
@@ -58,8 +61,8 @@ export function explainMissingDeletionFault(kind: KindDefinition, step: Deletion
 }
 
 /**
- * Returns the faults that make a deletion step fail or regress. `Removed` has none, because the custom resource
- * disappears when that step completes.
+ * Returns the faults that make a deletion step fail or become incomplete again. The `Removed` step has none, because
+ * the custom resource disappears when that step completes.
  */
 export function deletionFaults(kind: KindDefinition): InjectableFault[] {
   const cleanUp = findCleanUpJob(kind);
@@ -126,7 +129,8 @@ function findCleanUpJob(kind: KindDefinition): ManagedResource<unknown> | undefi
 }
 
 /**
- * Blocks deletion with a finalizer on the first of `resources` that exists. Does nothing if none has been created yet.
+ * Returns a fault that blocks deletion by adding a finalizer to the first of `resources` that exists. The fault has no
+ * effect if none has been created yet.
  */
 function finalizerBlocker(resources: readonly ManagedResource<unknown>[]): StepBlocker | undefined {
   if (resources.length === 0) return undefined;

@@ -90,7 +90,10 @@ describe('the example kind', () => {
 });
 
 describe('a workflow', () => {
-  /** Upgrades the Guestbook, and holds the workflow in each state until `release` is called. */
+  /**
+   * Starts an upgrade of the Guestbook. The upgrade stays in each of its states until the test calls
+   * `release[state]()`.
+   */
   async function startUpgrade() {
     const book = await deployGuestbook();
     await book.until(book.isReady);

@@ -12,12 +12,15 @@ import { faultsAfterCompletion, faultsBeforeCompletion, listStepFaultTargets, bl
 /** All faults that the model tests can inject into a kind, derived from its definition. */
 export interface FaultCatalog extends FaultCapabilities {
   readonly faults: readonly InjectableFault[];
-  /** The changes that cannot be injected, each with the reason. */
+  /** Describes each change in a step's progress that no fault can cause, with the reason. */
   readonly unsupportedFaults: readonly string[];
   blockerFor(step: string): StepBlocker | undefined;
 }
 
-/** Derives the faults and step blockers of `kind`. `kinds` must include its dependencies. */
+/**
+ * Derives from a kind's definition the faults that tests can inject, including those that block each step. `kinds` must
+ * include the kinds that `kind` depends on.
+ */
 export function buildFaultCatalog(kind: KindDefinition, kinds: readonly KindDefinition[]): FaultCatalog {
   const steps = listStepFaultTargets(kind, kinds);
   const blockers = new Map<string, StepBlocker | undefined>([

@@ -22,13 +22,22 @@ export interface InjectableFault {
 /** A fault that has been injected. */
 export interface ActiveFault {
   readonly undo: UndoFault;
-  /** False if the operator repairs the fault immediately. The test then checks only the transitions. */
+  /**
+   * True if the fault lasts until `undo` is called. False if the operator repairs it immediately, in which case the
+   * test checks only the transitions that it caused.
+   */
   readonly isPersistent: boolean;
-  /** True if the step's blocker would mask this fault, and must be removed when the fault is injected. */
+  /**
+   * True if the test must unblock the step when it injects this fault. The blocker (the fault that keeps the step from
+   * completing) would hide this fault's effect.
+   */
   readonly releasesBlocker?: boolean;
 }
 
-/** Keeps a step from completing from the start, so that the machine waits in the preceding state. */
+/**
+ * A fault that is injected before a step starts and keeps it from completing. The state machine then waits in the state
+ * before that step.
+ */
 export interface StepBlocker {
   readonly progress: StepProgress;
   /** Spec fields that the custom resource must be created with. */
@@ -56,7 +65,8 @@ export function isCustomResource(resource: ManagedResource<unknown>): boolean {
 }
 
 /**
- * Returns the fault that stalls the Pods of a managed resource without failing them, or undefined if it has no Pods.
+ * Returns the Pod fault that keeps a managed resource from completing without failing it, such as a hanging Job.
+ * Returns undefined if the resource has no Pods.
  */
 export function stallingFaultFor(resource: ManagedResource<unknown>): PodFault | undefined {
   return resource.verb === 'run'
@@ -67,8 +77,8 @@ export function stallingFaultFor(resource: ManagedResource<unknown>): PodFault |
 }
 
 /**
- * Injects a fault into the Pods of a managed resource. For a nested custom resource, it targets the Pods of the first
- * workload.
+ * Injects a fault into the Pods of a managed resource (an object that the operator creates). If that object is itself a
+ * custom resource, the fault targets the Pods of its first workload.
  */
 export function injectResourcePodFault(
   { cluster, kind, name }: Pick<FaultTarget, 'cluster' | 'kind' | 'name'>,
@@ -92,12 +102,18 @@ export function describeManagedResource(resource: ManagedResource<unknown>): str
   return `${resource.type.kind} '${resource.id}'`;
 }
 
-/** Returns the checkpoint as if the managed resource had never completed. */
+/**
+ * Returns a copy of the checkpoint (the operator's persisted record of completed work) without the entries for one
+ * managed resource.
+ */
 export function withoutCheckpointEntry(checkpoint: Checkpoint, resource: ManagedResource<unknown>): Checkpoint {
   return applyPatch(checkpoint, { jobs: { [resource.id]: undefined }, completed: { [resource.id]: undefined } });
 }
 
-/** Returns the checkpoint as if the Job had run with different inputs. */
+/**
+ * Returns a copy of the checkpoint (the operator's persisted record of completed Jobs) that records different inputs
+ * for this Job, so that the Job appears outdated.
+ */
 export function withStaleJobInputs(checkpoint: Checkpoint, resource: ManagedResource<unknown>): Checkpoint {
   const inputs = Object.keys(checkpoint.jobs[resource.id] ?? {}).map((input) => [input, 'something else']);
   return applyPatch(checkpoint, { jobs: { [resource.id]: Object.fromEntries(inputs) as Record<string, string> } });

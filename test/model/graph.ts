@@ -23,8 +23,8 @@ import { notBeingDeleted } from '../../src/machines/engine/machine/guards.ts';
 import { toMachineValue } from '../../src/machines/engine/machine/state-value.ts';
 
 /**
- * A change to one field of the machine input. `stored` is the exception: it replaces the status with one that names the
- * given state.
+ * One change that a model test makes. Most variants change one field of the state machine's input. The `stored` variant
+ * instead overwrites the state that is stored in the resource's status.
  */
 export type InputChange =
   | { readonly field: 'step'; readonly step: string; readonly value: StepProgress }
@@ -42,7 +42,10 @@ export type StepChange = Extract<InputChange, { readonly step: string }>;
  */
 export type FaultTiming = 'before' | 'after';
 
-/** One event of a path, with the transitions that it triggers and the state in which the machine settles. */
+/**
+ * One step of a test path through the state machine: an input change, the transitions that it triggers, and the
+ * resulting state.
+ */
 export interface PathSegment {
   readonly change: InputChange;
   readonly timing: FaultTiming;
@@ -57,15 +60,18 @@ export interface ModelPath {
   readonly segments: readonly PathSegment[];
 }
 
-/** Describes which step changes the test cluster can produce. */
+/** Describes which changes in a step's progress the tests can cause by injecting faults. */
 export interface FaultCapabilities {
-  /** Returns the progress of a step while its blocker is active, or `done` if the step has no blocker. */
+  /**
+   * Returns the progress that a step has at the start of a test, while a fault blocks it. Returns `done` if the step
+   * cannot be blocked.
+   */
   initialProgress(step: string): StepProgress;
   /** Returns the reason why no fault can cause this change, or undefined if one can. */
   unsupportedReason(change: StepChange, timing: FaultTiming): string | undefined;
 }
 
-/** A transition that input changes alone cannot trigger, and the reason. */
+/** A transition that no change of the state machine's input can trigger, with the reason. */
 export interface UncoveredTransition {
   readonly transition: MachineTransition;
   readonly reason: string;
@@ -74,9 +80,12 @@ export interface UncoveredTransition {
 /** The transitions of a kind's state machine and the paths that cover them. */
 export interface PathModel {
   readonly transitions: readonly MachineTransition[];
-  /** Paths that together cover every transition and every change that the fault capabilities allow. */
+  /** Test paths that together cover every transition and input change that an injected fault can cause. */
   readonly paths: readonly ModelPath[];
-  /** Paths that end by restoring an old status. They cover transitions that input changes alone cannot trigger. */
+  /**
+   * Test paths that end by overwriting the resource's status with an old one, as a backup restore would. They cover the
+   * transitions that no input change can trigger.
+   */
   readonly restorePaths: readonly ModelPath[];
   /** Transitions that input changes alone cannot trigger, including those that `restorePaths` covers. */
   readonly uncovered: readonly UncoveredTransition[];
@@ -121,10 +130,14 @@ export function describeModelTransition(transition: MachineTransition): string {
   return `${transitionName(transition)}${transition.guard === undefined ? '' : ` [${transition.guard}]`}`;
 }
 
-/** Lists the provisioning transitions of a machine. `workflows.ts` tests the transitions of its workflows. */
+/**
+ * Lists the transitions of a kind's state machine, except those of workflows such as an upgrade. `workflows.ts` tests
+ * the workflow transitions.
+ */
 export function listTransitions(machine: KindMachine): MachineTransition[] {
   const transitions = descendantStates(machine.root).flatMap(transitionsOf);
-  // The status history identifies a transition by its source and target, so that pair must be unique.
+  // Reject two transitions with the same source and target. The status history records only that pair, so tests could
+  // not distinguish them.
   const names = transitions.map(transitionName);
   const duplicate = names.find((name, index) => names.indexOf(name) !== index);
   if (duplicate !== undefined) throw new Error(`the machine has two transitions ${duplicate}`);
@@ -176,7 +189,9 @@ function findReachableStates(kind: KindDefinition, capabilities: FaultCapabiliti
   });
 }
 
-/** The first event of a path is XState's initialization event, which has no change. */
+/**
+ * Returns true if the event carries an input change. XState's initialization event, which starts every path, does not.
+ */
 function isChangeEvent(event: ObservedEvent): event is ChangeEvent {
   return 'change' in event;
 }
@@ -211,11 +226,11 @@ function stateKey({ lifecycle, steps, deletion, failure }: MachineInput): unknow
 }
 
 /**
- * Returns the events that can occur next.
+ * Returns the input changes with which a test path can continue from `input`.
  *
- * Steps complete in order, and each one is blocked until the path releases it. Any supported fault can hit the first
- * incomplete step, and a completed step can be reverted. A revert ends the path, because only the repair follows.
- * Deletion steps work the same way, and are explored only if all regular steps are done.
+ * Steps complete in order, and each is blocked until the path unblocks it. The first incomplete step can receive any
+ * supported fault. A completed step can be made incomplete again, which ends the path. Deletion steps follow the same
+ * rules, and are explored only if all provisioning steps are done.
  */
 function eventsFrom(kind: KindDefinition, capabilities: FaultCapabilities, input: MachineInput): ChangeEvent[] {
   const toEvent = (change: InputChange, timing: FaultTiming = 'before'): ChangeEvent => ({
@@ -284,7 +299,8 @@ function eventsFrom(kind: KindDefinition, capabilities: FaultCapabilities, input
     case 'paused':
       return lifecycleChanges(input).map((change) => toEvent(change));
     case 'deleting':
-      // The custom resource disappears with the last deletion step, so a finished deletion cannot be reverted.
+      // Explore the deletion steps only if all provisioning steps are done. A finished deletion is never reverted,
+      // because the custom resource disappears with the last deletion step.
       return allStepsDone
         ? stepEvents(deletionSteps, 0, (step, progress) => ({
             field: 'deletion',
@@ -366,8 +382,8 @@ function coverageItems({ change, timing, transitions }: PathSegment): string[] {
 }
 
 /**
- * Returns the name of a transition that is accepted in place of the given one, if any. A resource that a dependency
- * blocks usually passes through `Degraded` first.
+ * Returns the name of a transition that the test accepts in place of the expected one, if any. When a dependency blocks
+ * a Ready resource, the resource usually becomes `Degraded` first, so `Degraded → X` may replace `Ready → X`.
  */
 export function alternativeTransition(change: InputChange, { from, to }: MachineTransition): string | undefined {
   return change.value === 'blocked' && from === 'Ready' ? transitionName({ from: 'Degraded', to }) : undefined;
@@ -378,8 +394,8 @@ function changeName(change: InputChange, timing: FaultTiming): string {
 }
 
 /**
- * Returns the shortest path after which restoring a status with the transition's source state triggers that transition
- * first.
+ * Returns the shortest test path that triggers `transition` through a simulated backup restore. The last event of the
+ * path overwrites the stored state with the transition's source state. Returns undefined if there is no such path.
  */
 function findRestorePath(
   kind: KindDefinition,
@@ -420,7 +436,8 @@ function explainUncovered(
   };
   if (isStableState || findRestorePath(kind, transition, reachable) === undefined)
     return explainGuard(transition, 'after');
-  // A forward transition is unconditional, or leads to the state that is named after the step of its guard.
+  // Find the transition that advances from the same source state. Such a transition has no guard, or its target state
+  // is named after the step that its guard checks.
   const forwardTransition = transitions.find(
     ({ from, to, guard }) =>
       from === transition.from && (guard === undefined || getGuards(kind).get(guard)?.step === to.split('.').at(-1)),

@@ -4,8 +4,9 @@ import { isNightly } from '../support/tier.ts';
 import { assertModelPasses } from './suite.ts';
 
 /**
- * Every path of these kinds starts by bringing up other services, which is slow. The gate replays one in this many of
- * their paths, and the nightly tier replays all of them. Both tiers test the remaining kinds completely.
+ * For each slow kind, the N for which the `gate` test tier replays only every Nth test path. These kinds are slow
+ * because each path first deploys other services. The nightly tier replays all paths, and both tiers do so for unlisted
+ * kinds.
  */
 const gateStride: Readonly<Record<string, number>> = {
   ...Object.fromEntries(kinds.filter(({ plan }) => plan.dependencies?.['identity']).map(({ type }) => [type.kind, 10])),

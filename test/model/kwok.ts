@@ -114,7 +114,8 @@ class NamespacedCluster implements ModelCluster {
       return new Reflector({ client: this.#admin, clock, random, store, type, ...scope, onError: () => {} });
     });
     for (const reflector of reflectors) this.#reflectorRuns.push(reflector.start(this.#watchAbort.signal));
-    // The API server briefly returns NotFound for a new CRD. The reflector retries.
+    // Wait until every cache has synced. The API server briefly returns NotFound for a new CRD, and the reflector
+    // retries in that case.
     await Promise.all(reflectors.map((reflector) => reflector.synced));
     this.#stores.get('pods')?.store.onChange(({ new: pod }) => {
       if (pod !== undefined) void this.#syncPodFault(pod);
@@ -173,7 +174,8 @@ class NamespacedCluster implements ModelCluster {
       if (predicate()) resolve(true);
     };
     const cleanups = [...this.#stores.values()].map(({ store }) => store.onChange(() => setImmediate(check)));
-    // Poll as well, because time-based conditions such as a retry back-off cause no cache event.
+    // Check the predicate on a timer as well as on cache events. Time-based changes, such as the end of a retry
+    // back-off, cause no event.
     const timer = setInterval(check, 250);
     cleanups.push(
       () => clearInterval(timer),
@@ -226,7 +228,7 @@ class NamespacedCluster implements ModelCluster {
     this.#watchAbort.abort();
     await Promise.all(this.#reflectorRuns);
     await ignoreNotFound(this.#admin.delete(Builtin.Namespace, { name: this.namespace }));
-    // The operator is no longer running, so its finalizers must be removed here.
+    // Remove the finalizers of all custom resources, because the stopped operator cannot remove them.
     for (const { type } of this.kinds) {
       for (const cr of this.list(type, {})) {
         const patch = { metadata: { finalizers: null } };
@@ -249,8 +251,8 @@ class NamespacedCluster implements ModelCluster {
       this.#admin.mergePatch(Builtin.Namespace, { name: this.namespace }, { metadata: { annotations } });
     this.#annotationQueue = this.#annotationQueue.then(annotate);
     await this.#annotationQueue;
-    // The policy of the simulated nodes picks up the namespace annotation with a delay. Annotate existing Pods here.
-    // The Pod watch annotates those that appear in the meantime.
+    // Put the fault annotations directly on the existing Pods, because the annotation on the namespace reaches Pods
+    // only after a delay. The Pod watch annotates any Pod that is created during that delay.
     for (const pod of this.list(Builtin.Pod, component)) await this.#syncPodFault(pod);
   }
 

@@ -17,18 +17,27 @@ import { cacheTransform } from '../../src/runtime/cache/transform.ts';
 import { parseCustomResource } from '../../src/runtime/controller/snapshot.ts';
 import type { ModelCluster } from './cluster.ts';
 
-/** Computes the observed state directly from the cluster. The operator's own cache may lag behind it. */
+/**
+ * Computes the state that the operator would observe for a custom resource. It reads the cluster directly, because the
+ * operator's own cache may lag behind.
+ */
 export function observeLiveCluster(cluster: ModelCluster, kind: KindDefinition, cr: KubeObject): ObservedState {
   return observeCustomResource(kind, parseResourceOrThrow(kind, cr), snapshotOf(cluster, kind, cr));
 }
 
-/** Builds the render context of a custom resource from the current state of the cluster. */
+/**
+ * Builds the render context (the data from which the operator generates a resource's objects) from the current state of
+ * the cluster.
+ */
 export function liveRenderContext(cluster: ModelCluster, kind: KindDefinition, cr: KubeObject): RenderContext<unknown> {
   const snapshot = snapshotOf(cluster, kind, cr);
   return createRenderContext(kind, parseResourceOrThrow(kind, cr), snapshot, snapshot.checkpoint);
 }
 
-/** Builds a render context for an empty cluster. This is sufficient to compute object names. */
+/**
+ * Builds a render context (the data from which the operator generates a resource's objects) as if the cluster were
+ * empty. This is sufficient to compute object names.
+ */
 export function emptyRenderContext(kind: KindDefinition, cr: KubeObject): RenderContext<unknown> {
   const snapshot: ClusterSnapshot = {
     lookup: {
@@ -92,7 +101,9 @@ function snapshotOf(cluster: ModelCluster, kind: KindDefinition, cr: KubeObject)
   };
 }
 
-/** Returns the Secret whose annotation stores the checkpoint, if there is one. */
+/**
+ * Returns the Secret whose annotation stores the checkpoint (the operator's record of completed Jobs), if there is one.
+ */
 export function getCheckpointSecret(
   cluster: ModelCluster,
   kind: KindDefinition,
@@ -105,8 +116,8 @@ export function getCheckpointSecret(
 }
 
 /**
- * Mimics the operator's cache, which contains objects with the managed-by label and external objects that a managed
- * resource watches.
+ * Returns a reader that exposes only the objects that the operator would have cached. These are the objects with the
+ * managed-by label, and the external objects that the kind watches, such as a user's Secret.
  */
 function cacheReaderFor(cluster: ModelCluster, kind: KindDefinition, cr: KubeObject): CacheReader {
   const transform = cacheTransform((text) => cluster.digest(text));

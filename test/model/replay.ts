@@ -57,10 +57,10 @@ export interface ReplaySubject {
 }
 
 /**
- * Replays one path in a new cluster, and closes the cluster.
+ * Replays one test path (a sequence of input changes) in a new cluster, and then closes the cluster.
  *
- * After each event, the cluster must show the change, and the operator must settle in the state that `nextState`
- * computes. At the end all faults are removed, and the resource must become Ready or finish its deletion.
+ * After each change, the operator must settle in the state that `nextState` computes, and the change must be visible in
+ * the cluster. At the end, all faults are removed, and the resource must become Ready or finish its deletion.
  */
 export async function replayPath(
   subject: ReplaySubject,
@@ -101,7 +101,10 @@ class PathReplayer {
     this.#target = { cluster, kind: subject.kind, name: testResourceName(subject.kind), backups: new Map() };
   }
 
-  /** Returns the names of the kind's transitions, starting at index `from` of the cluster's transition log. */
+  /**
+   * Returns the names of the transitions that the operator took for the kind under test, starting at index `from` of
+   * the cluster's transition log.
+   */
   transitionsSince(from: number): string[] {
     const { cluster, kind } = this.#target;
     return cluster.transitions
@@ -110,7 +113,10 @@ class PathReplayer {
       .map(transitionName);
   }
 
-  /** Brings the dependencies to Ready, blocks every step, and creates the custom resource. */
+  /**
+   * Prepares the replay. Deploys the dependencies until they are Ready, injects faults that keep each step from
+   * completing, and creates the custom resource.
+   */
   async setUp(path: ModelPath): Promise<void> {
     const { cluster, kind, name } = this.#target;
     const { faultCatalog } = this.#subject;
@@ -190,7 +196,10 @@ class PathReplayer {
     await this.#waitFor('became Ready', () => isReady(this.#cr()) && this.#isSettledIn('Ready', isHealthy));
   }
 
-  /** Checks that `Retain` kept every object that holds data, and that `Delete` removed them all. */
+  /**
+   * Checks the effect of the deletion policy. `Retain` must have kept every object that holds data, and `Delete` must
+   * have removed them all.
+   */
   #checkData(cr: KubeObject): void {
     const { cluster } = this.#target;
     const shouldDelete = (cr['spec'] as { deletionPolicy?: string } | undefined)?.deletionPolicy === 'Delete';
@@ -292,8 +301,8 @@ class PathReplayer {
   }
 
   /**
-   * Returns true if both the stored status and a fresh evaluation of the cluster are in `state`, and `predicate` is
-   * true.
+   * Returns true if the resource has settled in `state` and `predicate` is true. Settled means that the stored status
+   * has this state, and that recomputing the state from the cluster gives the same result.
    */
   #isSettledIn(state: string, predicate: (observedState: ObservedState) => boolean): boolean {
     const { cluster, kind } = this.#target;

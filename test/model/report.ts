@@ -16,23 +16,23 @@ export interface ModelReport {
   readonly transitions: number;
   /** The number of transitions that were triggered by an input change. */
   readonly covered: number;
-  /**
-   * Transitions that only a restored status triggered, each with the reason. `unreachable` lists those that were never
-   * taken.
-   */
+  /** Transitions that the test could trigger only by restoring an old status, each with the reason. */
   readonly restoredOnly: readonly string[];
   readonly unreachable: readonly string[];
-  /** Transitions that were not taken and are not in the reviewed list, and stale entries of that list. */
+  /**
+   * Errors for transitions that were neither taken nor listed in `reviewedUnreachableTransitions`, and for outdated
+   * entries of that list.
+   */
   readonly coverageErrors: readonly string[];
   readonly failures: readonly string[];
   /**
-   * The transitions, as `from>to`, that an input change triggered (`byClusterChange`) and that only a restored status triggered
-   * (`byStatusRestore`).
+   * The covered transitions, as `from>to`. `byClusterChange` lists those that a change in the cluster triggered.
+   * `byStatusRestore` lists those that were triggered only by restoring an old status.
    */
   readonly coverage: { readonly byClusterChange: readonly string[]; readonly byStatusRestore: readonly string[] };
-  /** The number of faults that were injected, and the number that are reachable. */
+  /** `used` is the number of faults that were injected. `all` is the number of faults that a test path can reach. */
   readonly faults: { readonly used: number; readonly all: number };
-  /** The changes that cannot be injected, each with the reason. */
+  /** Describes each change in a step's progress that no fault can cause, with the reason. */
   readonly unsupportedFaults: readonly string[];
 }
 
@@ -48,15 +48,21 @@ export interface ModelOptions {
   /** The number of paths to replay concurrently, each in its own cluster. Defaults to 1. */
   readonly concurrency?: number;
   /**
-   * Covers every transition and input change, but not every fault that can cause a change. Use it for kinds with many
-   * dependencies.
+   * If true, the test covers every transition and input change, but does not try every fault that can cause each
+   * change. Use it for kinds with many dependencies.
    */
   readonly transitionsOnly?: boolean;
   /** Additional spec fields for the custom resource under test. */
   readonly spec?: object;
-  /** Replays one in this many paths. Defaults to 1. Transitions on the other paths need not be taken. */
+  /**
+   * Replays only every Nth test path. Defaults to 1, which replays all. Transitions that occur only on skipped paths do
+   * not count as missing coverage.
+   */
   readonly every?: number;
-  /** Transitions, as `from → to`, that have no path. Defaults to the kind's entry in `reviewedUnreachable`. */
+  /**
+   * The transitions, as `from → to`, that no test path is expected to reach. Defaults to the kind's entry in
+   * `reviewedUnreachableTransitions`.
+   */
   readonly unreachable?: readonly string[];
 }
 

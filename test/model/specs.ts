@@ -59,7 +59,10 @@ export function defaultDependenciesOf(
   });
 }
 
-/** Returns the kind of a nested custom resource, or undefined if the managed resource is of another type. */
+/**
+ * Returns the kind definition of a managed resource that is itself a custom resource, such as the Keystone of a control
+ * plane. Returns undefined for any other managed resource.
+ */
 export function kindOfManagedResource(
   resource: ManagedResource<unknown>,
   kinds: readonly KindDefinition[],
@@ -79,8 +82,8 @@ export function hasDeletionPolicy(kind: KindDefinition): boolean {
 }
 
 /**
- * Finds the spec field that makes `resource` refer to an external object called `name`. Returns merge patches that set
- * and unset the field, or undefined if there is no such field.
+ * Finds the spec field through which a user makes the managed resource refer to an existing object, such as a Secret.
+ * Returns merge patches that set the field to `name` and unset it, or undefined if there is no such field.
  */
 export function findReferencePatch(
   kind: KindDefinition,
@@ -92,7 +95,8 @@ export function findReferencePatch(
     const cr = buildCustomResource(kind, 'default', 'probe', set);
     if (typeof parseCustomResource(kind, cr) === 'string') continue;
     const isReferenced = resource.watches?.(emptyRenderContext(kind, cr)).some(({ ref }) => ref.name === name);
-    // Unset the whole top-level field, because the sibling fields may be invalid without this one.
+    // To unset the reference, remove the whole top-level spec field that contains it. The fields next to the reference
+    // may be invalid without it.
     if (isReferenced === true) return { set, unset: nested(path.slice(0, 1), null), field: path.join('.') };
   }
   return undefined;
@@ -142,7 +146,7 @@ export function defineReferrerKind(kind: KindDefinition): KindDefinition {
   );
 }
 
-/** Returns the spec of a cluster with three members, which may share a node. */
+/** Returns the spec fields that run a database or broker kind as a cluster of three Pods, which may share a node. */
 export function threeMemberSpec(kind: KindDefinition): object {
   return { ...clusteredSpecByKind[kind.declaration.kind]?.(3), spread: 'Preferred' };
 }

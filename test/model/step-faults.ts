@@ -29,9 +29,9 @@ export interface StepFaultTargets {
   readonly kind: KindDefinition;
   readonly step: string;
   readonly resources: readonly ManagedResource<unknown>[];
-  /** One outage for each dependency of the step. */
+  /** For each custom resource that the step depends on, a fault that makes it not Ready. */
   readonly outages: readonly DependencyOutage[];
-  /** The first managed resource whose Pods can be stalled. */
+  /** The step's first Job or workload whose Pods a fault can keep from finishing or becoming ready. */
   readonly stallable: ManagedResource<unknown> | undefined;
 }
 
@@ -43,7 +43,8 @@ interface DependencyOutage {
 
 export function listStepFaultTargets(kind: KindDefinition, kinds: readonly KindDefinition[]): StepFaultTargets[] {
   const scope = emptyRenderContext(kind, buildCustomResource(kind, 'default', 'probe'));
-  // A resource that is already complete in an empty cluster is either unnecessary or disabled.
+  // Returns true if the step has to wait for this managed resource with the default spec. A resource that counts as
+  // complete in an empty cluster is unnecessary or disabled.
   const isRequired = (resource: ManagedResource<unknown>) =>
     resource.verb === 'require' || !resource.observe(scope).completed;
   return kind.stepNames.map((step) => {
@@ -79,8 +80,8 @@ function outageOf(dependency: { readonly kind: KindDefinition; readonly name: st
 }
 
 /**
- * Returns a blocker for the step, using the first method that applies: stall its Pods, create a name conflict, or refer
- * to a missing object in the spec.
+ * Returns a fault that keeps the step from completing. It uses the first method that applies: stall the step's Pods,
+ * occupy the name of one of its objects, or make the spec refer to a missing object.
  */
 export function blockerForStep({ kind, resources, stallable }: StepFaultTargets): StepBlocker | undefined {
   if (stallable !== undefined) return { progress: 'working', inject: (target) => stall(target, stallable) };
@@ -108,7 +109,7 @@ export function blockerForStep({ kind, resources, stallable }: StepFaultTargets)
   return undefined;
 }
 
-/** Returns the faults that change the progress of a step while it is still blocked. */
+/** Returns the faults that a test can inject into a step that has not completed yet, such as a failing Job. */
 export function faultsBeforeCompletion({
   kind,
   step,
@@ -117,7 +118,8 @@ export function faultsBeforeCompletion({
   stallable,
 }: StepFaultTargets): InjectableFault[] {
   const defineFault = faultFactory(step, 'before');
-  // If the blocker only stalls Pods, the step's objects exist and its dependencies are Ready.
+  // The resources that exist while the test blocks the step. If it is blocked by stalling Pods, the operator has
+  // created all of them. With any other blocking method, none is assumed to exist.
   const created = stallable === undefined ? [] : resources;
   const hasNoJobs = resources.every(({ verb }) => verb !== 'run');
   return [
@@ -146,7 +148,7 @@ export function faultsBeforeCompletion({
   ];
 }
 
-/** Returns the faults that revert a completed step. */
+/** Returns the faults that make a completed step incomplete again. */
 export function faultsAfterCompletion({
   kind,
   step,
@@ -155,7 +157,8 @@ export function faultsAfterCompletion({
   stallable,
 }: StepFaultTargets): InjectableFault[] {
   const defineFault = faultFactory(step, 'after');
-  // These Jobs are skipped for a new custom resource, but may have to run later.
+  // If the step has nothing to do for a new custom resource, target the Jobs that it skipped. They may have to run
+  // later.
   const { resources: apply = [] } = kind.plan.steps[step] ?? {};
   const skippedJobs = resources.length > 0 ? [] : apply.filter(({ verb }) => verb === 'run');
   return [
@@ -185,7 +188,8 @@ export function faultsAfterCompletion({
         case 'generate':
           return [
             defineFault('lost', `${describeManagedResource(resource)} is deleted`, async (target) => {
-              // The Secret becomes irreplaceable only when its PVC exists, and that PVC can belong to the next step.
+              // Wait for the PVCs of all steps up to and including the next one. The operator refuses to regenerate a
+              // deleted Secret only once the PVC whose data depends on it exists.
               for (const claim of claimsUpTo(kind, kind.stepNames.indexOf(step) + 1))
                 await waitForCreation(target, claim);
               if (isIrreplaceable(target, resource))
@@ -209,7 +213,8 @@ export function faultsAfterCompletion({
                 ]
               : []),
             foreignOwnerFault(defineFault, resource),
-            // Skip resources that others depend on. Their deletion blocks until a user deletes the dependents.
+            // Add the deletion faults only if no other child resource depends on this one. Deleting a resource that has
+            // dependents blocks until a user deletes them.
             ...(isShared(kind, resource)
               ? []
               : [
@@ -221,7 +226,8 @@ export function faultsAfterCompletion({
                 ]),
           ];
         case 'claim':
-          // Recovery from a lost volume requires manual intervention, and no transition needs this fault.
+          // PVCs get no faults. Recovery from a lost volume requires manual intervention, and no transition needs such
+          // a fault to be covered.
           return [];
       }
     }),
@@ -236,7 +242,10 @@ export function faultsAfterCompletion({
   ];
 }
 
-/** Returns true if `resource` is a custom resource that another nested custom resource of the kind depends on. */
+/**
+ * Returns true if `resource` is a child custom resource of `kind` on which another child depends, such as the MariaDB
+ * of a control plane.
+ */
 function isShared(kind: KindDefinition, resource: ManagedResource<unknown>): boolean {
   if (!isCustomResource(resource)) return false;
   const nestedKinds = kind.managedResources.flatMap((other) => kindOfManagedResource(other, allKinds) ?? []);
@@ -262,7 +271,8 @@ function faultFactory(step: string, timing: FaultTiming): FaultFactory {
 
 async function stall(target: FaultTarget, resource: ManagedResource<unknown>): Promise<UndoFault> {
   const undo = await injectResourcePodFault(target, resource, stallingFaultFor(resource) ?? 'hang');
-  // A nested custom resource reports the failure with a short delay.
+  // If the stalled resource is a child custom resource, wait until it is no longer Ready. Its status reflects the Pod
+  // fault after a short delay.
   if (isCustomResource(resource) && target.cluster.get(target.kind.type, target.name) !== undefined)
     await target.cluster.waitFor(() => !isReady(tampering.getLiveObject(target, resource)));
   return undo;
@@ -341,7 +351,10 @@ function claimsUpTo(kind: KindDefinition, index: number): ManagedResource<unknow
   return steps.flatMap(({ resources }) => resources.filter(({ verb }) => verb === 'claim'));
 }
 
-/** Waits until the live object exists. A step creates its objects even while its Pods are stalled. */
+/**
+ * Waits until the operator has created the object of a managed resource. This works for a blocked step, because a step
+ * creates its objects even while its Pods are stalled.
+ */
 async function waitForCreation(target: FaultTarget, resource: ManagedResource<unknown>) {
   await target.cluster.waitFor(() => tampering.getLiveObject(target, resource) !== undefined);
   const live = tampering.getLiveObject(target, resource);
@@ -350,8 +363,8 @@ async function waitForCreation(target: FaultTarget, resource: ManagedResource<un
 }
 
 /**
- * Returns true if the operator would not regenerate the object. This is determined by observing the resource with the
- * object hidden from the cache.
+ * Returns true if the operator would refuse to regenerate the object after its deletion. To find out, it evaluates the
+ * managed resource with the object hidden from the cache.
  */
 function isIrreplaceable(target: FaultTarget, resource: ManagedResource<unknown>): boolean {
   const scope = tampering.renderContextOfTarget(target);

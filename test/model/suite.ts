@@ -6,9 +6,12 @@ import { runModelTest, type ModelOptions } from './report.ts';
 import { threeMemberSpec } from './specs.ts';
 
 export interface ModelRunOptions extends Pick<ModelOptions, 'transitionsOnly' | 'every'> {
-  /** Tests the kind as a cluster with three members. */
+  /** If true, tests a database or broker kind as a cluster of three Pods. */
   readonly members?: boolean;
-  /** Opens a namespace on a real API server. Defaults to the sandbox. */
+  /**
+   * Opens each test cluster as a namespace on a real API server. If omitted, the test uses the sandbox (the in-process
+   * simulated cluster).
+   */
   readonly real?: ModelOptions['open'];
 }
 

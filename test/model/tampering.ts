@@ -26,7 +26,10 @@ export interface FaultTarget {
   readonly cluster: ModelCluster;
   readonly kind: KindDefinition;
   readonly name: string;
-  /** The managed resources as they were when deletion started, by ID. */
+  /**
+   * Copies of the objects that the operator manages for the custom resource, taken when its deletion started. The keys
+   * are the IDs of the managed resources.
+   */
   readonly backups: Map<string, KubeObject>;
 }
 
@@ -51,8 +54,8 @@ function requireLiveObject(target: FaultTarget, resource: ManagedResource<unknow
 }
 
 /**
- * Creates an unowned object with the name and labels of a managed resource. Call it before the operator creates that
- * resource.
+ * Causes a name conflict: creates an object that has the name and labels of a managed resource but does not belong to
+ * the operator. Call it before the operator creates its own object.
  */
 export async function createConflictingObject(
   target: FaultTarget,
@@ -80,8 +83,8 @@ export async function assignForeignOwner(target: FaultTarget, resource: ManagedR
   const live = requireLiveObject(target, resource);
   const { annotations = {}, ownerReferences = [] } = live.metadata;
   const patch = (metadata: object) => client.mergePatch(resource.type, refOf(live), { metadata });
-  // Use a wrong signature instead of none. The operator would still treat an unsigned object as its own if the status
-  // records it.
+  // Replace the ownership signature with a wrong one. Removing it is not enough, because the operator treats an
+  // unsigned object as its own if the status lists that object.
   const foreignOwnership = {
     [Annotation.owner]: 'Other/owner',
     [Annotation.signature]: target.cluster.digest('an object of another owner'),
@@ -99,7 +102,7 @@ export async function deleteLiveObject(target: FaultTarget, resource: ManagedRes
   await target.cluster.client.delete(resource.type, refOf(live), { propagationPolicy: 'Background' });
 }
 
-/** Deletes an irreplaceable object. The returned function restores it from a backup. */
+/** Deletes an object that the operator cannot regenerate. Returns a function that restores it from a backup. */
 export async function deleteWithBackup(target: FaultTarget, resource: ManagedResource<unknown>): Promise<UndoFault> {
   const live = requireLiveObject(target, resource);
   await deleteLiveObject(target, resource);
@@ -180,8 +183,9 @@ function withoutJobControllerLabels(job: KubeObject): KubeObject {
 }
 
 /**
- * Stops the operator, edits the checkpoint as if an older backup had been restored, and starts the operator again. If
- * `resource` is a Job, this also deletes the Job, its Pods, and any other Job that holds the same lock.
+ * Simulates the restore of an older checkpoint (the operator's persisted record of completed Jobs): stops the operator,
+ * edits the checkpoint, and starts the operator again. If `resource` is a Job, it also deletes that Job, its Pods, and
+ * any other Job that holds the same lock.
  */
 export async function rewriteCheckpoint(
   target: FaultTarget,
@@ -216,7 +220,8 @@ export async function rewriteCheckpoint(
     const isGone = () => getLiveObject(target, job) === undefined && cluster.list(Builtin.Pod, labels).length === 0;
     if (!(await cluster.waitFor(isGone))) throw new Error(`the Pods of the Job '${job.id}' were not deleted`);
   }
-  // If the operator observed the completed object again, it would write it back to the checkpoint.
+  // Wait until the resource no longer appears complete before restarting the operator. The operator would record a
+  // complete resource in its checkpoint again and so undo the edit.
   if (!(await cluster.waitFor(() => !resource.observe(renderContextOfTarget(target)).completed)))
     throw new Error(`'${resource.id}' is still complete`);
   await cluster.startOperator();

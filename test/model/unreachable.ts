@@ -1,6 +1,12 @@
-/** Reviewed transitions that the model tests cannot take. Any other transition without a path fails the tests. */
+/**
+ * Lists the state machine transitions that the model tests cannot trigger, each reviewed by hand. The tests fail if any
+ * other transition is not covered.
+ */
 
-/** The kind has no clean-up Jobs, so its `CleanedUp` step is always done. */
+/**
+ * The transitions that are unreachable for a kind without clean-up Jobs, because its `CleanedUp` deletion step is
+ * always done.
+ */
 export const unreachableWithoutCleanUp = [
   'Deleting.CleanedUp → Deleting.Stopped',
   'Deleting.Removed → Deleting.Stopped',
@@ -16,14 +22,16 @@ export const reviewedUnreachableTransitions: Readonly<Record<string, readonly st
   OVNNetwork: unreachableWithoutCleanUp,
   Memcached: [
     ...unreachableWithoutCleanUp,
-    // Memcached has no data, so its `Removed` step is always done.
+    // This transition is unreachable because Memcached stores no data, so its `Removed` deletion step is always done.
     'Deleting.Removed → Deleting.CleanedUp',
   ],
-  // The `NodesReady` step has no objects with the default spec, which is the spec that the model tests use.
+  // These transitions are unreachable because Neutron's `NodesReady` step is always done. It has no objects with the
+  // default spec, which the model tests use.
   Neutron: ['NodesReady → Bootstrapped', 'Ready → Bootstrapped', 'Degraded → Bootstrapped'],
   OpenStackControlPlane: [
     ...unreachableWithoutCleanUp,
-    // The same applies to the `PublicEndpointsReady` step.
+    // These transitions are unreachable because the `PublicEndpointsReady` step is always done. It has no objects with
+    // the default spec, which the model tests use.
     'PublicEndpointsReady → CoreServicesReady',
     'Ready → CoreServicesReady',
     'Degraded → CoreServicesReady',

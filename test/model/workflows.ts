@@ -16,7 +16,10 @@ export function guardsOfPaths({ states }: Workflow<never>): string[][] {
   return from(Object.keys(states)[0] ?? '');
 }
 
-/** Returns the guards of each path, and every variation of them in which one guard has the opposite result. */
+/**
+ * Returns the sets of satisfied guards to test. There is one set for each path through the workflow, plus every variant
+ * of that set with one guard added or removed.
+ */
 function guardVariations(workflow: Workflow<never>): string[][] {
   return guardsOfPaths(workflow).flatMap((path) => [
     path,
@@ -27,10 +30,10 @@ function guardVariations(workflow: Workflow<never>): string[][] {
 }
 
 /**
- * Explores a workflow with `xstate/graph`. Each set of satisfied guards is observed in every state. Returns a
- * description of each violation of these properties:
+ * Checks a workflow (a parallel region of a kind's state machine, such as an upgrade) with `xstate/graph`. It sends
+ * each set of satisfied guards to every state. Returns a description of each violation of these properties:
  *
- * - Convergence: the region ends in the state that managed resources see, whichever state it started in.
+ * - Convergence: from any state, the region ends in the state that `nextWorkflowState` computes from the guards alone.
  * - The region can stop in every state.
  * - Every transition is taken for some input.
  */

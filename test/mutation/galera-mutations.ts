@@ -1,6 +1,8 @@
 import type { Mutation } from './mutation.ts';
 
-/** The sort key that selects the member that bootstraps the cluster. */
+/**
+ * A code pattern that matches the sort key with which the Galera agent elects the member that bootstraps the cluster.
+ */
 const electionOrder = { before: 'key=lambda $NAME:', code: '(-($$$SEQNO or 0), not $$$IS_LAST, $NAME)' };
 
 /** Bugs in the Python agent that runs in Galera Pods. The Galera simulator must detect each of them. */

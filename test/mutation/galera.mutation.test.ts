@@ -5,7 +5,7 @@ import { MutationWorkspace } from './workspace.ts';
 
 const gateSample: GaleraCampaign = { firstSeed: 1, runs: galeraRunsByTier.gate };
 
-/** The highest seed to try if the gate sample does not detect a mutation. */
+/** The highest simulator seed to try if the default seeds of the `gate` test tier do not detect a mutation. */
 const LAST_SEED = 300;
 
 let workspace: MutationWorkspace;

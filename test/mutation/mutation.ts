@@ -4,19 +4,25 @@ export interface Mutation {
   readonly id: string;
   /** The bug and its effect. */
   readonly description: string;
-  /** Applied in order. */
+  /** The source edits that introduce the bug, applied in order. */
   readonly edits: readonly MutationEdit[];
 }
 
-/** Replaces one piece of code. `before`, `code` and `after` are patterns that must match together, once in `src`. */
+/**
+ * A source edit that replaces one piece of code. The patterns `before`, `code` and `after`, in sequence, must match
+ * exactly one place in `src`.
+ */
 export interface MutationEdit {
-  /** Context that precedes `code` and is kept. */
+  /** A pattern for the text directly before `code`. It helps to locate the edit and is not replaced. */
   readonly before?: string;
   /** The code to replace. If it is omitted, the replacement is inserted between `before` and `after`. */
   readonly code?: string;
-  /** Context that follows `code` and is kept. */
+  /** A pattern for the source text that follows `code`. The edit leaves this text unchanged. */
   readonly after?: string;
-  /** Can use the metavariables of this edit and of earlier edits. If it is omitted, `code` is deleted. */
+  /**
+   * The text that replaces `code`. It can use metavariables (named captures) from the patterns of this edit and of
+   * earlier edits. If it is omitted, `code` is deleted.
+   */
   readonly replacement?: string;
 }
 
@@ -105,7 +111,7 @@ function compile({ before = '', code = '', after = '' }: MutationEdit): RegExp {
     }
     if (/^\w/.test(token)) return String.raw`\b${token}\b`;
     if (`'"`.includes(token)) return `['"]`;
-    // Formatters add and remove trailing commas.
+    // Makes a comma optional before a closing bracket, because formatters add and remove trailing commas.
     if (token === ',') return String.raw`(?:,|(?=[)\]}]))`;
     return ')]}'.includes(token) ? `(?:,${gap})?\\${token}` : `\\${token}`;
   };

@@ -1,6 +1,9 @@
 import type { Mutation } from './mutation.ts';
 
-/** Bugs that OpenStack operators are known to have. A marked Vitest test must detect each of them. */
+/**
+ * Source code changes that each introduce a bug that OpenStack operators are known to have. For each one, a Vitest test
+ * that is marked as its detector must fail.
+ */
 export const operatorMutations: readonly Mutation[] = [
   {
     id: 'container-without-command',

@@ -4,18 +4,22 @@ import { operatorMutations } from './operator-mutations.ts';
 import { MutationWorkspace } from './workspace.ts';
 
 let workspace: MutationWorkspace;
-/** One instance runs all detecting tests, so that the configuration and each global setup run once. */
+/**
+ * The Vitest instance that runs the tests against the mutated code. All mutations share it, so that the configuration
+ * and each global setup run only once.
+ */
 let vitest: Vitest;
 let testFiles: TestSpecification[];
-/** The project of the detecting test, for each detected mutation. */
+/** One entry for each detected mutation: the name of the Vitest project whose test detected it. */
 const detectedIn: string[] = [];
 
 beforeAll(async () => {
   const originalDirectory = process.cwd();
   workspace = new MutationWorkspace();
-  // Tests read files relative to the working directory.
+  // Changes to the temporary copy of the repository, because tests read files relative to the working directory.
   process.chdir(workspace.root);
-  // Only the gate's test files and samples are used, so the gate alone detects every mutation that passes here.
+  // Selects the `gate` test tier, the default and smaller test run. This proves that the mutations are detected without
+  // the nightly tests.
   vi.stubEnv('TEST_TIER', 'gate');
   vi.stubEnv('TEST_SEED', undefined);
   vitest = await createVitest({ watch: false, cache: false, includeTaskLocation: true, reporters: [{}] });
@@ -92,7 +96,9 @@ function resultsOf({ testModule, moduleId }: TestSpecification): { tests: TestCa
   return { tests, errors: [...suiteErrors, ...tests.flatMap((test) => test.result().errors ?? [])] };
 }
 
-/** Several mutations can share a test file or a test. */
+/**
+ * Caches the result of `compute` for each test selection, because several mutations can share a test file or a test.
+ */
 function memoize<T>(compute: (specification: TestSpecification) => T): (specification: TestSpecification) => T {
   const results = new Map<string, T>();
   return (specification) => {

@@ -33,7 +33,10 @@ export class MutationWorkspace {
     symlinkSync(resolve('node_modules'), join(this.root, 'node_modules'));
   }
 
-  /** Returns the files that the mutation changes, without writing them. Throws if the mutation is stale. */
+  /**
+   * Returns the files that the mutation changes, without writing them. Throws if a pattern of the mutation no longer
+   * matches the source exactly once.
+   */
   mutate(mutation: Mutation): FileContentsByPath {
     return applyMutation(this.#sources, mutation);
   }

@@ -171,7 +171,7 @@ export class UpgradeTestCluster {
   async waitForSettled(operator: VersionedOperatorProcess): Promise<void> {
     await this.waitForAllReady();
     await this.waitForIdle(operator);
-    // The first check may have seen the statuses that the previous operator wrote.
+    // Checks readiness again, because the first check may have read statuses that the previous operator process wrote.
     await this.waitForAllReady();
   }
 

@@ -4,7 +4,10 @@ import { API_GROUP } from '../../src/machines/engine/custom-resource.ts';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';
 import { conditionStatusOf, qualifiedNameOf, statusOf } from './objects.ts';
 
-/** Kinds that every operator process creates and that carry no state. */
+/**
+ * Kinds that the disruption checks ignore. Every operator process creates such objects, and they hold no state that an
+ * upgrade must keep.
+ */
 const transientKinds = new Set(['Event', 'Lease']);
 
 /** Kinds that run work or hold data. Creating one during an upgrade means that work was repeated or data was lost. */
@@ -58,8 +61,8 @@ function disruptionsOf({ type, object, previous }: StoreEvent): string[] {
     ];
   }
   if (object.kind === 'Secret') {
-    // Config Secrets can differ between versions, and Pods read them only at startup. A resulting restart is detected
-    // on the Pod.
+    // Ignores changes to config Secrets (the Secrets with an owner reference), because their content can differ between
+    // operator versions. If such a change restarts a Pod, the check of the Pod reports it.
     if (object.metadata.ownerReferences !== undefined) return [];
     const currentData = (object['data'] ?? {}) as Record<string, string>;
     const data = Object.entries((previous?.['data'] ?? {}) as Record<string, string>);
@@ -82,7 +85,8 @@ export function findRepeatedWork(events: readonly StoreEvent[]): string[] {
     const { ownerReferences = [] } = object.metadata;
     const job = ownerReferences.find(({ kind }) => object.kind === 'Pod' && kind === 'Job');
     const name = job === undefined ? qualifiedNameOf(object) : `Pod of Job/${job.name}`;
-    // The budget of a migration exists only while its Job runs. Creating it a second time is still reported.
+    // Allows the deletion of the PodDisruptionBudget that protects a migration Job, because it exists only while the
+    // Job runs. Creating it a second time is reported.
     const isMigrationBudget = object.kind === 'PodDisruptionBudget' && /-(db-sync|online-migrations)$/.test(name);
     if (type === 'DELETED') return isMigrationBudget ? [] : [`${name} was deleted`];
     if (type === 'ADDED') return seen.size < seen.add(name).size ? [] : [`${name} was created again`];
@@ -105,6 +109,9 @@ export interface PersistedResourceState {
   readonly uid: string | undefined;
   readonly since: string | undefined;
   readonly history: readonly object[] | undefined;
-  /** Later versions may add fields. */
+  /**
+   * The operator's persisted record of completed Jobs and database volumes. A newer operator version may add fields to
+   * it.
+   */
   readonly checkpoint: object | undefined;
 }

@@ -73,7 +73,8 @@ export async function replaceOperator(
 }
 
 /**
- * Lists the disruptive events. Rollouts are allowed between different versions, but not when a build replaces itself.
+ * Describes the events that an operator upgrade must not cause. Pod rollouts are allowed only if the old and the new
+ * operator are different versions.
  */
 export function findUpgradeDisruptions(events: readonly StoreEvent[]): string[] {
   return findDisruptions(baselineOperatorVersion === currentOperatorVersion ? events : withoutRolloutEvents(events));

@@ -61,12 +61,14 @@ function hasCommit(commit: string): boolean {
 }
 
 /**
- * Provides `node_modules`, as a symlink to this checkout if the lock files match. The symlink is recreated on every
- * run, because its previous target may have been deleted or changed.
+ * Provides `node_modules` in `folder`. If `folder` has the same lock file as this checkout, it gets a symlink to this
+ * checkout's `node_modules`. The symlink is recreated on every run, because its previous target may have been deleted
+ * or changed.
  */
 function installDependencies(folder: string): void {
   const modules = join(folder, 'node_modules');
-  // npm writes this file last.
+  // Reuses a complete installation. npm writes `.package-lock.json` last, so the file shows that the installation
+  // finished.
   if (isFolder(modules) && existsSync(join(modules, '.package-lock.json'))) return;
   if (isFolder(modules)) rmSync(modules, { recursive: true });
   if (readLockFile(folder) === readLockFile(repositoryRoot)) {

@@ -6,8 +6,8 @@ import { checkConformance, withConformanceSetup } from './suite.ts';
 import { readTranscript } from './transcript.ts';
 
 /**
- * These tests replay the recorded requests against the sandbox and compare its responses with those of a real API
- * server.
+ * These tests check that the sandbox (the simulated API server) behaves like a real API server. They replay recorded
+ * requests against the sandbox and compare its responses with the recorded ones.
  */
 let target: ApiServerTarget;
 let finish = (): void => {};

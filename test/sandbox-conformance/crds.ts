@@ -63,8 +63,8 @@ function readOperatorCrds(): CrdManifest[] {
 }
 
 /**
- * Creates or updates a CRD and waits until it is served. A rejected CRD is only logged, because the scenarios that use
- * it fail.
+ * Creates or updates a CRD and waits until it is served. If the server rejects the CRD, the error is logged and not
+ * thrown. The scenarios that need the CRD then report the failure.
  */
 async function installCrd(target: ApiServerTarget, definition: CrdManifest): Promise<void> {
   const { name } = definition.metadata;

@@ -40,7 +40,10 @@ export class ResponseNormalizer {
     return this.#walk(value, '');
   }
 
-  /** Registers generated names first, so that they are also replaced in text that precedes the `name` field. */
+  /**
+   * Finds and registers the server-generated object names in a response. This runs before any replacement, so that a
+   * name is replaced even in text that precedes its `name` field.
+   */
   #collectGeneratedNames(value: unknown): void {
     if (Array.isArray(value)) {
       for (const item of value) this.#collectGeneratedNames(item);

@@ -14,7 +14,8 @@ export function connectToRealApiServer(kubeconfig: string): ApiServerTarget {
     key: decodeBase64(user['client-key-data']),
   };
   const connection = createHttpConnection({ url: cluster.server, tls });
-  // A namespace can wait a long time for deletion, because earlier scenarios have queued their own namespaces.
+  // The timeout is long because deleting a namespace can be slow: the namespaces of earlier scenarios are queued for
+  // deletion first.
   const waitTimeoutMs = 180_000;
   return { ...connection, name: 'the real server', waitTimeoutMs, close: () => Promise.resolve(connection.end()) };
 }

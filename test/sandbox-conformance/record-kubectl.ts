@@ -29,7 +29,10 @@ const namespace = 'contract-kubectl';
 const target = connectToRealApiServer(kubeconfig);
 const folder = mkdtempSync(join(tmpdir(), 'contract-kubectl-'));
 const recorded: RecordedRequest[] = [];
-/** Maps resourceVersions and UIDs to the placeholders that replace them in later requests. */
+/**
+ * Maps each resourceVersion and UID in a response to a placeholder. Recorded requests that reuse the value contain the
+ * placeholder instead.
+ */
 const placeholders = new Map<string, string>();
 
 const server = createServer((request, response) => {

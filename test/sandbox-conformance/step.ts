@@ -21,25 +21,34 @@ export interface RequestStep {
   /** The path including the query string, not URL-encoded. */
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
-  /** A string is sent unchanged. Any other value is sent as JSON. */
+  /** The request body. A string is sent unchanged, and any other value is sent as JSON. */
   readonly body?: unknown;
   /** The name under which later steps refer to the response. */
   readonly as?: string;
   /** Repeats the request until the response meets this condition. Only the last response is compared. */
   readonly until?: PollCondition;
-  /** Selects the part of the response to compare, when the whole response cannot be identical. */
+  /**
+   * Selects the part of the response to compare. Set it if the rest differs between the simulated and the real API
+   * server.
+   */
   readonly projection?: ResponseProjection;
-  /** The reason that the sandbox rejects this request instead of approximating the real behavior. */
+  /**
+   * Set if the sandbox (the simulated API server) intentionally rejects this request as unsupported. The text gives the
+   * reason.
+   */
   readonly unsupportedReason?: string;
 }
 
-/** An expected status code, an expected value at a path in the body, or an expected number of list items. */
+/**
+ * The condition that ends the polling of a request: a status code, a value at a path in the body, or a number of list
+ * items.
+ */
 export type PollCondition =
   | { readonly status: number }
   | { readonly at: readonly (string | number)[]; readonly is: unknown }
   | { readonly items: number };
 
-/** Selects the part of a response body to compare. The name is stored in the transcript. */
+/** Selects the part of a response body to compare. `name` labels the selection in the file of recorded responses. */
 export interface ResponseProjection {
   readonly name: string;
   readonly select: (body: never) => unknown;

@@ -32,8 +32,8 @@ export async function recordTranscript(
 }
 
 /**
- * Runs a suite and compares the responses with a transcript. If `expectRejections` is true, steps with an `unsupportedReason` must
- * be rejected as unsupported instead of matching the transcript.
+ * Runs a suite and compares the responses with the recorded ones. If `expectRejections` is true, the server must
+ * instead reject each step that has an `unsupportedReason`.
  */
 export async function checkConformance(
   target: ApiServerTarget,

@@ -3,7 +3,10 @@ import { ScenarioContext } from './harness.ts';
 
 export const minimalControlPlaneSpec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
 
-/** The custom resources that the control plane named `cloud` creates, grouped by phase. */
+/**
+ * The custom resources that the control plane `cloud` creates, grouped by deployment phase. Each phase starts when the
+ * previous one is Ready.
+ */
 export const resourcesByPhase = [
   ['MariaDB/cloud-mariadb', 'RabbitMQ/cloud-rabbitmq', 'Memcached/cloud-memcached', 'OVNNetwork/cloud-ovn'],
   ['Keystone/cloud-keystone'],

@@ -46,7 +46,7 @@ export function registerControlPlaneScenarios(
           const crs = await Promise.all(names.map((ref) => ctx.getOrThrow(...(ref.split('/') as [string, string]))));
           return {
             createdAt: Math.min(...crs.map(({ metadata }) => Date.parse(metadata.creationTimestamp ?? ''))),
-            // Condition timestamps have a resolution of one second.
+            // The time at which the last resource of this phase became Ready, with a resolution of one second.
             readyAt: Math.max(...crs.map((cr) => Date.parse(conditionOf(cr, 'Ready')?.lastTransitionTime ?? ''))),
           };
         }),
@@ -87,7 +87,7 @@ export function registerControlPlaneScenarios(
       ).toEqual([]);
       const texts = (await harness.logsAndMetrics?.()) ?? [];
       expect(texts.filter((text) => containsSecretValue(text, secrets))).toEqual([]);
-      // The names and annotations of the Secrets must not contain a password either.
+      // Checks that no password appears in a Secret outside its data, such as in its name or annotations.
       const metadata = (await ctx.list('Secret')).map((secret) => ({ ...secret, data: {} }));
       expect(
         metadata.filter((object) => containsSecretValue(JSON.stringify(object), secrets)).map(formatKindAndName),
@@ -148,7 +148,8 @@ export function registerControlPlaneScenarios(
         const current = await ctx.getOrThrow('Memcached', 'cloud-memcached');
         return !Object.keys(added).some((field) => field in (current['spec'] as object));
       });
-      // The Memcached controller may have applied the fields before they were removed.
+      // Waits until the Deployment has its original image and no nodeSelector. The Memcached controller may have copied
+      // the added fields to it before they were removed.
       await ctx.waitFor('the Deployment is reverted', async () => {
         const current = await ctx.getOrThrow('Deployment', 'cloud-memcached');
         return (
@@ -255,7 +256,8 @@ export function registerControlPlaneScenarios(
       );
       await harness.fault(ctx.namespace, 'bootstrap', undefined);
       await waitForControlPlaneReady(ctx);
-      // Existing resources must also be updated while an earlier phase is unhealthy.
+      // Makes the API Pods unready, including Keystone's. The control plane must pass spec changes on to Placement and
+      // Glance even though Keystone, which is deployed before them, is unhealthy.
       await harness.fault(ctx.namespace, 'api', { neverReady: true });
       const jobs = await ctx.jobUids();
       await ctx.patch('OpenStackControlPlane', 'cloud', {
@@ -368,7 +370,8 @@ export function registerControlPlaneScenarios(
       await harness.fault(ctx.namespace, 'endpoint-remove', { hang: true });
       await ctx.delete('OpenStackControlPlane', 'cloud');
       await ctx.waitForCondition('OpenStackControlPlane', 'cloud', 'Ready', 'Terminating');
-      // While the clean-up Jobs of the services hang, their dependencies must not be deleted.
+      // Keystone and MariaDB must not be deleted yet, because the hanging clean-up Jobs of the other services depend on
+      // them.
       expect((await ctx.getOrThrow('Keystone', 'cloud-keystone')).metadata.deletionTimestamp).toBeUndefined();
       expect((await ctx.getOrThrow('MariaDB', 'cloud-mariadb')).metadata.deletionTimestamp).toBeUndefined();
       await harness.fault(ctx.namespace, 'endpoint-remove', undefined);
@@ -411,7 +414,8 @@ export function registerControlPlaneScenarios(
       const countFor = (name: string): number => owners.filter((owner) => owner.startsWith(`${name}-`)).length;
       expect(countFor('cloud')).toBe(countFor('other'));
       expect(countFor('cloud') + countFor('other')).toBe(owners.length);
-      // Readiness is derived from the Pods of the Jobs. The Job controller updates the Job status about a second later.
+      // Waits for the Job statuses, which can lag behind Ready. The operator detects success from a Job's Pod, about a
+      // second before the Job controller updates the Job.
       await ctx.waitFor('every Job is complete', async () =>
         (await ctx.list('Job')).every((job) => conditionOf(job, 'Complete')?.status === 'True'),
       );

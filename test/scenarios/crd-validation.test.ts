@@ -112,8 +112,9 @@ it.each(Object.entries(controlPlaneSectionKinds))(
     const rules = getCrdSchema(getCrdForKind(kind)).properties?.['spec']?.['x-kubernetes-validations'] ?? [];
     const fieldsIn = (rule: string): string[] => [...rule.matchAll(/[sS]elf\.(\w+)/g)].map(([, field = '']) => field);
     const dropped = rules.filter(({ rule }) => !sectionRules.includes(rule));
-    // Skip rules that refer only to fields that the control plane sets itself. Also skip clustering rules, because the
-    // control plane has its own.
+    // Returns true if a CEL rule of a component's CRD must also be in that component's section of the control plane
+    // CRD. Rules on fields that the section lacks are exempt. Clustering rules are exempt because the control plane has
+    // its own.
     const isApplicable = (rule: string): boolean =>
       !/(galera|cluster)Enabled|enableRaft/.test(rule) &&
       fieldsIn(rule).some((field) => field in (section?.properties ?? {}));
@@ -134,8 +135,8 @@ function applyUpdate(old: KubeObject, spec: object): KubeObject {
 }
 
 /**
- * Returns the validation errors that `run` throws, by field. Unknown fields are parsed from the error message, because
- * the error has no causes for them.
+ * Returns the validation errors that `run` throws, each with its field. Unknown fields are parsed from the error
+ * message, because the error's `causes` list omits them.
  */
 function validationErrorsOf(run: () => unknown): readonly { field: string; message: string }[] {
   try {

@@ -27,14 +27,14 @@ interface Inventory {
 /** The managed objects that remain after a deletion. */
 type Remainder = 'all' | 'data' | 'nothing';
 
-/** A row of the table in docs/concepts/deletion.md: a deletion method and its outcome under each policy. */
+/** A row of the table in docs/concepts/deletion.md: a deletion method and its outcome for each `deletionPolicy`. */
 interface DeletionCase {
   readonly method: string;
   readonly perform: (ctx: ScenarioContext) => Promise<void>;
   /** The manual step that is required before the custom resources can be applied again. */
   readonly recover?: (ctx: ScenarioContext) => Promise<void>;
   readonly leaves: Readonly<Record<Policy, Remainder>>;
-  /** Whether the Job that drops the database runs, by policy. */
+  /** For each `deletionPolicy`, whether the Job that drops the database runs. */
   readonly dropsDatabase: Readonly<Record<Policy, boolean>>;
   /** True if only the operator is removed and the custom resources remain. */
   readonly keepsCustomResources?: boolean;
@@ -44,7 +44,7 @@ const deleteEach = (propagation: 'Background' | 'Foreground' | 'Orphan') => asyn
   for (const kind of resources) await ctx.delete(kind, kind.toLowerCase(), propagation);
 };
 
-/** Deletions that affect one namespace. Each policy is tested in its own namespace. */
+/** Deletion methods that affect one namespace. Each `deletionPolicy` is tested in its own namespace. */
 const namespacedCases: readonly DeletionCase[] = [
   {
     method: 'background deletion',
@@ -82,7 +82,10 @@ const namespacedCases: readonly DeletionCase[] = [
   },
 ];
 
-/** Deletions that affect the whole cluster. One stack for each policy exists when the deletion runs. */
+/**
+ * Deletion methods that affect the whole cluster. Each runs once, while one set of resources exists for each
+ * `deletionPolicy`.
+ */
 const clusterWideCases: readonly DeletionCase[] = [
   {
     method: 'removal of the operator only',
@@ -131,7 +134,7 @@ export function registerDeletionScenarios(
     let harness: Awaited<ReturnType<typeof open>>;
     beforeAll(async () => void (harness = await open()));
     afterAll(async () => {
-      // A failed test can leave terminating CRDs, which would block other suites.
+      // Reinstalls the CRDs if a failed test left them terminating, because they would block other suites.
       await forceReinstallCrds(harness);
       await harness.end();
     });
@@ -144,7 +147,8 @@ export function registerDeletionScenarios(
     const test = isConcurrent ? it.concurrent : it;
 
     describe('deletion in one namespace', () => {
-      // Delete is the policy under which the operator and the garbage collector compete for the same objects.
+      // The reduced test run covers only `deletionPolicy: Delete`. Under that policy, the operator and the garbage
+      // collector race to delete the same objects.
       const selected = selection === 'all' ? policies : (['Delete'] as const);
       const cells = namespacedCases.flatMap((row) => selected.map((policy) => ({ ...row, row, policy })));
       test.each(cells)(
@@ -193,7 +197,8 @@ function specOf(policy: Policy): object {
 
 async function waitForStack(ctx: ScenarioContext): Promise<void> {
   for (const kind of resources) await ctx.waitForReady(kind, kind.toLowerCase());
-  // Readiness is derived from the Pods of the Jobs. The Job controller updates the Job status about a second later.
+  // Waits for the Job statuses, which can lag behind Ready. The operator detects success from a Job's Pod, about a
+  // second before the Job controller updates the Job.
   await ctx.waitFor('every Job is complete', async () =>
     (await ctx.list('Job')).every((job) => conditionOf(job, 'Complete')?.status === 'True'),
   );
@@ -234,7 +239,8 @@ async function expectRemainder(row: DeletionCase, { ctx, policy, before }: Stack
       );
   }
   if (remainder === 'all') {
-    // Give the garbage collector and the operator time to delete something by mistake.
+    // Waits until the operator is idle, so that a wrong deletion by the operator or the garbage collector would show in
+    // the next assertion.
     await ctx.settle();
     expect(await takeInventory(ctx)).toEqual(before);
   } else {

@@ -48,7 +48,8 @@ export function registerDriftScenarios(
         tamper: (ctx: ScenarioContext) =>
           ctx.patch(kind, name, { metadata: { labels: { 'app.kubernetes.io/managed-by': null } } }),
         isRepaired: async (ctx: ScenarioContext) => {
-          // A finished Job needs no repair, because the checkpoint records its success.
+          // Skips Jobs. The operator does not repair a finished Job, because it has already persisted the Job's
+          // success.
           if (kind === 'Job') return true;
           return (
             (await ctx.get(kind, name))?.metadata.labels?.['app.kubernetes.io/managed-by'] === 'openstack-operator'

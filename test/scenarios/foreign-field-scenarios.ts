@@ -13,10 +13,13 @@ interface ForeignEdit {
   readonly kind: string;
   readonly name: string;
   readonly description: string;
-  /** Edits the spec in place, as a third party would. `object` does the same for the whole object. */
+  /**
+   * Edits the object's spec in place, as a third party would. To edit other parts of the object, use the `object`
+   * callback.
+   */
   readonly spec?: (spec: Fields) => void;
   readonly object?: (object: KubeObject) => void;
-  /** False if the sandbox does not simulate this field, and therefore rejects it. */
+  /** False if the sandbox (the simulated cluster) does not support the edited field and rejects the edit. */
   readonly isSimulated?: false;
 }
 
@@ -143,7 +146,8 @@ export function registerForeignFieldScenarios(
   { isReal, selection = 'all' }: { readonly isReal: boolean; readonly selection?: ScenarioSelection },
 ): void {
   const { it, itInSample } = testRegistrarsFor(selection);
-  // The sample contains the changes that the sandbox cannot simulate.
+  // Selects the edits to test. Edits that the simulated cluster supports run only if all scenarios are selected. The
+  // other edits run whenever the API server is real.
   const selected = edits.filter(({ isSimulated = true }) => (isSimulated ? selection === 'all' : isReal));
   describe(name, () => {
     let harness: Awaited<ReturnType<typeof open>>;
@@ -161,7 +165,8 @@ export function registerForeignFieldScenarios(
     const applyEdit = async ({ kind, name, spec, object }: ForeignEdit): Promise<void> => {
       for (;;) {
         const live = structuredClone(await ctx.getOrThrow(kind, name));
-        // Reset the drift back-off, so that each edit counts as the first one.
+        // Removes the annotation that records earlier drift corrections, so that the operator reverts this edit without
+        // a back-off delay.
         delete live.metadata.annotations?.[Annotation.restored];
         spec?.(live['spec'] as Fields);
         object?.(live);
@@ -191,7 +196,7 @@ export function registerForeignFieldScenarios(
         for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await ctx.waitForReady(kind, kind.toLowerCase());
         expect(await ctx.jobUids()).toEqual(jobs);
         expect(await ctx.generatedSecretData()).toEqual(data);
-        // Events are written asynchronously.
+        // Polls for the Event, because the operator writes Events asynchronously.
         await ctx.waitFor('an Event reports the repair', async () =>
           (await ctx.list('Event')).some(
             ({ reason, note }) => reason === 'Repaired' && String(note).includes(`${row.kind}/${row.name}`),
@@ -240,7 +245,8 @@ export function registerForeignFieldScenarios(
         return conditionOf(await ctx.getOrThrow('Keystone', 'keystone'), 'Ready')?.reason === 'Overridden';
       });
       await ctx.waitForCondition('Keystone', 'keystone', 'Ready', 'False', '192.0.2.1', '--show-managed-fields');
-      // The back-off schedule can be checked only on virtual time.
+      // Checks the back-off between repairs only on the simulated cluster, because the check needs an hour of virtual
+      // time.
       if (!isReal) {
         const before = await countWrites();
         for (let minute = 0; minute < 60; minute += 1) {

@@ -3,12 +3,16 @@ import { expect, it } from 'vitest';
 import { forbiddenOptionMessages } from '../../src/machines/openstack/forbidden-options.ts';
 import { kindByConfigFile, formatOptionVerdicts, optionNamesForFile, parseOptionList } from '../support/options.ts';
 
-/** All options of all services. `test/config-escaping/options.test.ts` compares this list with the packages. */
+/**
+ * The file that lists every configuration option of every OpenStack service. `test/config-escaping/options.test.ts`
+ * checks the list against the installed OpenStack packages.
+ */
 const path = new URL('../config-escaping/options.txt', import.meta.url);
 const options = parseOptionList(readFileSync(path, 'utf8'));
 
 it('accepts or rejects each OpenStack option in extraConfig as the snapshot lists', async () => {
-  // After you change the rejected options, run `npx vitest run options -u` and review the diff of the snapshot.
+  // The snapshot records which options the CRDs accept or reject. After you change those rules, run `npx vitest run
+  // options -u` and review the diff.
   await expect(formatOptionVerdicts(options)).toMatchFileSnapshot(path.pathname);
 });
 

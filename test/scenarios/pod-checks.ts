@@ -33,8 +33,8 @@ interface KeyRef {
 type ObjectGetter = (kind: string, name: string) => Promise<KubeObject | undefined>;
 
 /**
- * Lists the dangling references of a Pod and its violations of the `restricted` security profile. Simulated nodes would
- * run such a Pod without an error.
+ * Lists a Pod's references to missing objects and its violations of the `restricted` Pod Security profile. Tests need
+ * this check because simulated nodes run such a Pod without an error.
  */
 export async function findPodSpecProblems(pod: KubeObject, getObject: ObjectGetter): Promise<string[]> {
   const spec = pod['spec'] as PodSpec;

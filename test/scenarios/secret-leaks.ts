@@ -1,8 +1,8 @@
 import type { KubeObject } from '../../src/kube/object.ts';
 
 /**
- * Returns the decoded values of the generated Secrets that have at least 12 characters. Config Secrets are skipped,
- * because they only embed these values.
+ * Returns the decoded values in the generated Secrets, except values shorter than 12 characters. Config Secrets are
+ * skipped, because their passwords are copies of these values.
  */
 export function generatedSecretValues(secrets: readonly KubeObject[]): string[] {
   const values = secrets

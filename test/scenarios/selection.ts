@@ -1,8 +1,8 @@
 import { it, type TestAPI, type TestFunction } from 'vitest';
 
 /**
- * Selects the shared scenarios to register. The sample contains the scenarios that depend most on real Kubernetes
- * behavior: defaulting, server-side apply, RBAC, garbage collection and the workload controllers.
+ * Selects whether a suite runs all scenarios or only a sample. The sample contains the scenarios that depend most on
+ * real Kubernetes behavior: defaulting, server-side apply, RBAC, garbage collection and the workload controllers.
  */
 export type ScenarioSelection = 'sample' | 'all';
 
@@ -10,7 +10,10 @@ type Register = ((title: string, test: TestFunction) => void) & Pick<TestAPI, 'e
 
 const registerNothing: Register = Object.assign(() => {}, { each: () => () => {} });
 
-/** Returns `itInSample`, which always registers a test, and `it`, which does so only if all scenarios are selected. */
+/**
+ * Returns two functions that declare tests. A test declared with `itInSample` always runs. A test declared with `it`
+ * runs only if `selection` is `all`.
+ */
 export function testRegistrarsFor(selection: ScenarioSelection): {
   readonly it: Register;
   readonly itInSample: Register;

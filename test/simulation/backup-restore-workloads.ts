@@ -4,12 +4,12 @@ import { getPath } from './invariant-context.ts';
 import type { ScenarioContext, SimulationWorkload } from './workload.ts';
 
 /**
- * Workloads that delete a namespace and restore it from a backup before the operator starts. The backup has no UIDs,
- * owner references, resourceVersions, statuses or finished Jobs. The operator must re-adopt all objects unchanged. An
- * administrator only has to confirm that the new volume contains the restored data.
+ * Test scenarios that delete a namespace and restore it from a backup before the operator starts. The backup has no
+ * UIDs, owner references, resourceVersions, statuses or finished Jobs. The operator must re-adopt all objects
+ * unchanged. An administrator only has to confirm that the new volume contains the restored data.
  */
 
-/** Listed in the order in which backup tools restore them. */
+/** The resource types in the backup, in the order in which backup tools restore them. */
 const restoredTypes: readonly ResourceType[] = [
   Builtin.Secret,
   Builtin.ConfigMap,
@@ -30,7 +30,7 @@ function toBackupObject({ metadata, ...rest }: KubeObject): KubeObject {
   const copy = structuredClone(rest) as Record<string, unknown>;
   delete copy['status'];
   const spec = copy['spec'] as Record<string, unknown> | undefined;
-  // The cluster assigns new values to these fields.
+  // Omits the volume name and the cluster IPs from the backup, because the cluster assigns new ones on restore.
   for (const field of ['volumeName', 'clusterIP', 'clusterIPs']) if (spec?.[field] !== 'None') delete spec?.[field];
   return {
     ...copy,
@@ -50,7 +50,7 @@ function takeBackup(ctx: ScenarioContext, isIncluded: (object: KubeObject) => bo
       .filter(isIncluded)
       .map((object) => [type, toBackupObject(object)] as const);
   return {
-    // Kubernetes creates this ConfigMap in every namespace.
+    // Backs up all objects except the ConfigMap `kube-root-ca.crt`, which Kubernetes creates in every namespace.
     managedObjects: restoredTypes
       .flatMap(backUpType)
       .filter(([, { metadata }]) => metadata.name !== 'kube-root-ca.crt'),
@@ -86,7 +86,10 @@ const stalledReasonOf = (ctx: ScenarioContext, resource: string): unknown => {
   )?.reason;
 };
 
-/** Allows the adoption of all objects that have the labels of a resource, and lists them in its `adopt` annotation. */
+/**
+ * Requests that a custom resource (`Kind/name`) adopts all objects that have its labels. Marks each object as adoptable
+ * and lists it in the resource's `adopt` annotation.
+ */
 async function adopt(ctx: ScenarioContext, resource: string): Promise<void> {
   const [kind = '', name = ''] = resource.split('/');
   const belongsToResource = ({ metadata: { labels } }: KubeObject): boolean =>
@@ -113,7 +116,8 @@ function restoreWorkload({ name, isIncluded, isKeyLost = false }: RestoreVariant
   return {
     name: `keystone restored ${name}`,
     kinds,
-    // The operator applies the restored objects again, so the number of updates varies.
+    // Generations are not compared between runs, because the operator reapplies the restored objects a varying number
+    // of times.
     ignoreGenerations: true,
     setup: async (ctx) => {
       for (const resource of resources) {
@@ -168,7 +172,8 @@ function restoreWorkload({ name, isIncluded, isKeyLost = false }: RestoreVariant
 
 export const backupRestoreWorkloads: readonly SimulationWorkload[] = [
   restoreWorkload({ name: 'with all objects', isIncluded: () => true }),
-  // Backup tools skip the objects with this label, and the operator recreates them.
+  // Restores a backup that omits the objects with the exclude-from-backup label, as backup tools do. The operator must
+  // recreate those objects.
   restoreWorkload({
     name: 'without excluded objects',
     isIncluded: ({ metadata }) => metadata.labels?.[excludeFromBackupLabel] !== 'true',

@@ -6,19 +6,34 @@ import { etcdRestoreWorkloads } from './etcd-restore-workloads.ts';
 import type { SimulationWorkload } from './workload.ts';
 import { serviceWorkloads } from './service-workloads.ts';
 
-/** How much of a campaign one test tier runs, in addition to one fault-free run of each workload. */
+/**
+ * The number of simulation runs that a test tier (gate or nightly) performs for a campaign, which is a group of test
+ * scenarios. One fault-free run of each scenario is always added.
+ */
 export interface CampaignSampleSize {
   /** Number of random runs, on consecutive seeds. */
   readonly randomRuns: number;
-  /** Runs one in this many single faults of each workload, and at least one. If it is omitted, no single faults run. */
+  /**
+   * The sampling interval for runs that inject exactly one fault. With N, one in N of a scenario's possible faults is
+   * tested, and at least one. If it is omitted, none are tested.
+   */
   readonly faultStride?: number;
-  /** Runs one in this many leader pauses, with a second process on standby. If it is omitted, no pauses run. */
+  /**
+   * The sampling interval for runs that pause the leader while a second process is on standby. With N, one in N of the
+   * possible pauses is tested. If it is omitted, none are tested.
+   */
   readonly pauseStride?: number;
 }
 
-/** A group of workloads and the number of runs that each test tier performs on them. */
+/**
+ * A group of test scenarios (workloads), and how many simulation runs the gate tests and the nightly tests perform on
+ * them.
+ */
 export interface SimulationCampaign {
-  /** A seed selects a workload by index, so a change to this list changes the run that each seed produces. */
+  /**
+   * The test scenarios of the campaign. A random run selects one by an index derived from its seed, so editing this
+   * list changes the run that each seed produces.
+   */
   readonly workloads: readonly SimulationWorkload[];
   readonly gate: CampaignSampleSize;
   readonly nightly: CampaignSampleSize;

@@ -8,18 +8,21 @@ import type { UserAction, ScenarioContext, SimulationWorkload } from './workload
 import { buildLifecycleWorkloads, newerImage, type KindFixture } from './service-workloads.ts';
 
 /**
- * Workloads of the `clusters` campaign, which tests Galera, RabbitMQ and Raft clusters that tolerate the loss of one
- * member.
+ * Test scenarios for Galera, RabbitMQ and Raft clusters that tolerate the loss of one replica. They form the `clusters`
+ * simulation campaign.
  */
 
 interface ClusterFixture extends KindFixture {
-  /** The name of the StatefulSet whose Pods the workloads inspect. */
+  /** The name of the StatefulSet whose Pods the test scenarios inspect. */
   readonly statefulSet: string;
   /** Returns the spec of a cluster with the given number of members. */
   readonly specForSize: (members: number) => object;
   /** The spec field that configures the volume size. */
   readonly storageField: string;
-  /** Entries for `mayDiffer` when a scale-up is reverted as soon as `statefulSet` has a second Pod. */
+  /**
+   * The fields that may differ from the fault-free run in the scenario that reverts a scale-up as soon as `statefulSet`
+   * has a second Pod.
+   */
   readonly mayGrowBeforeRollback: readonly string[];
 }
 
@@ -36,7 +39,8 @@ const clusters: readonly ClusterFixture[] = [
   defineCluster('OVNNetwork', 'ovn', {
     statefulSet: 'ovn-nb-db',
     storageField: 'dbStorage',
-    // The southbound database scales independently, so its additional volumes may not have been recorded yet.
+    // The operator's record of the second and third southbound volumes may differ between runs. The southbound database
+    // scales independently, so the scale-up can be reverted before they are recorded.
     mayGrowBeforeRollback: fieldDiffIds(
       'OVNNetwork/ovn',
       'status.machine.checkpoint.volumes.sb-db-data-1',
@@ -46,10 +50,13 @@ const clusters: readonly ClusterFixture[] = [
   }),
 ];
 
-/** Each member runs on its own node. Realistic delays keep a restarted Pod from becoming ready immediately. */
+/**
+ * The simulated cluster has one node for each of the three replicas. Its realistic delays keep a restarted Pod from
+ * becoming ready immediately.
+ */
 const world: SimulationWorkload['world'] = { nodes: ['a', 'b', 'c'].map((name) => ({ name })), delays: 'realistic' };
 
-/** Returns one user action per member that deletes its Pod. */
+/** Returns three simulated user actions. Each deletes one Pod of the cluster's StatefulSet. */
 const podDeletions = ({ statefulSet }: ClusterFixture): UserAction[] =>
   [0, 1, 2].map((ordinal) => (ctx) => ctx.remove(Builtin.Pod, `${statefulSet}-${ordinal}`));
 
@@ -58,8 +65,8 @@ function workloadsFor(cluster: ClusterFixture): SimulationWorkload[] {
   const self = `${kind}/${name}`;
   const patchSpec = (ctx: ScenarioContext, spec: object): Promise<void> => ctx.patch(kind, name, { spec });
   /**
-   * Makes the first member unready and waits until the operator must have observed it. Returns a function that undoes
-   * this.
+   * Makes Pod 0 of the cluster unready, and waits long enough for the operator to observe that under any fault. Returns
+   * a function that lets the Pod recover.
    */
   const breakFirstMember = async (ctx: ScenarioContext): Promise<() => void> => {
     const restorePods = ctx.setPodBehavior(`${statefulSet}-0`, { neverReady: true });

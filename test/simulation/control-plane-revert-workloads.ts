@@ -6,7 +6,7 @@ import type { DeletionPropagation, ScenarioContext, SimulationWorkload } from '.
 import { prerequisiteSetupFor, isJobRunning, type KindFixture } from './service-workloads.ts';
 
 /**
- * Workloads that revert an image change of Glance, Nova or a control plane, or delete a control plane with orphan
+ * Test scenarios that revert an image change of Glance, Nova or a control plane, or delete a control plane with orphan
  * propagation.
  */
 
@@ -33,7 +33,8 @@ function revertWorkload(name: string, target: ImageTarget, job: string, behavior
   return {
     name: `${name} reverted while ${job} ${behavior === slowJob ? 'runs' : 'cannot pull its image'}`,
     kinds: target.kinds,
-    // Whether the Jobs run again for the old image depends on how far they got with the new image.
+    // The number of Job runs may differ from the fault-free run. Whether a Job reruns with the old image depends on how
+    // far it got with the new image before the revert.
     mayDiffer: { always: [id, `${target.resourceName}-db-sync`].flatMap(revertedJobDiffIds) },
     ignoreGenerations: true,
     setup: target.setup,
@@ -84,8 +85,8 @@ const controlPlaneKeystone: ImageTarget = {
 };
 
 /**
- * Returns a workload that orphans all objects of a control plane. A new control plane with the same name must re-adopt
- * them.
+ * Returns a test scenario that deletes a control plane but leaves its objects orphaned. A new control plane with the
+ * same name must re-adopt them.
  */
 function orphanDeletionWorkload(
   deletionPolicy: 'Retain' | 'Delete',

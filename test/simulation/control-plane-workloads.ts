@@ -10,7 +10,10 @@ import { getPath } from './invariant-context.ts';
 import type { ScenarioContext, SimulationWorkload } from './workload.ts';
 import { buildLifecycleWorkloads, isJobRunning, type KindFixture } from './service-workloads.ts';
 
-/** Workloads of the `clouds` campaign. They cover whole control planes and the kinds that `services` omits. */
+/**
+ * Test scenarios of the `clouds` simulation campaign. They cover whole control planes, and the kinds that the
+ * `services` campaign does not test.
+ */
 
 const keystoneStack = ['MariaDB/mariadb', 'Memcached/memcached', 'Keystone/keystone'];
 const brokerAndOvn = ['RabbitMQ/rabbitmq', 'OVNNetwork/ovn'];
@@ -85,7 +88,7 @@ export async function deployControlPlane(ctx: ScenarioContext, spec: object = {}
   await ctx.waitForReady(cloud);
 }
 
-/** Returns a workload that deploys a control plane without faults and then patches its spec. */
+/** Returns a test scenario that deploys a control plane without faults and then patches its spec. */
 function specChangeWorkload(
   name: string,
   patch: object,
@@ -126,9 +129,11 @@ const specialWorkloads: readonly SimulationWorkload[] = [
   specChangeWorkload('upgrade', { keystone: { image: 'quay.io/openstack.kolla/keystone:2026.1-newer' } }),
   specChangeWorkload('release upgrade', { release: '2026.2' }),
   controlPlaneWorkload('release upgrade and rollback', {
-    // The rollback can overlap with the upgrade, so the number of spec changes varies.
+    // Generations are not compared between runs. The rollback can overlap with the upgrade, so the number of spec
+    // changes varies.
     ignoreGenerations: true,
-    // The rollback starts when the upgrade reaches Placement, so Placement may or may not have migrated its schema.
+    // Placement's schema migration may differ from the fault-free run. The rollback starts when the upgrade reaches
+    // Placement, so the migration may or may not have run.
     mayDiffer: {
       always: [
         ...jobRunDiffIds('cloud-placement-db-sync'),
@@ -149,7 +154,8 @@ const specialWorkloads: readonly SimulationWorkload[] = [
         'the upgrade has reached Placement',
         () => getPath(findComponent(ctx, 'Placement', 'placement'), 'spec', 'release') === '2026.2',
       );
-      // A delayed watch must not let the upgrade reach Nova, whose schema does not allow a rollback.
+      // Blocks the db-sync Jobs until the operator has observed the rollback. Without this, a delayed watch could let
+      // the upgrade reach Nova, whose schema cannot be rolled back.
       const resume = ctx.setPodBehavior('db-sync', { hang: true });
       await ctx.patch(controlPlane, 'cloud', { spec: { release: '2026.1' } });
       await ctx.waitFor('the operator has observed the rollback', () => {
@@ -167,11 +173,11 @@ const specialWorkloads: readonly SimulationWorkload[] = [
   specChangeWorkload('change', { memcached: { resources: { limits: { memory: '1Gi' } } }, placement: { replicas: 2 } }),
   specChangeWorkload('compute scale-up', { nova: { virtType: 'fake', computeReplicas: 2 } }),
   controlPlaneWorkload('network switch', {
-    // If the operator has not yet observed the deletion of the first OVNNetwork, it applies that reference to Neutron
-    // again before it applies the new one.
+    // Generations are not compared between runs, because the number of updates to Neutron varies. With a stale cache,
+    // the operator can write the old `ovnRef` to Neutron once more before it writes the new one.
     ignoreGenerations: true,
-    // A late apply restores the previous `ovnRef`, so the operator deletes the finished Job. No new Job may run for
-    // that reference.
+    // Allows the finished ovn-sync Job to be deleted, but not to run again. A delayed write can restore Neutron's
+    // previous `ovnRef`, which makes the operator delete that Job.
     mayDiffer: {
       afterLateWrite: [
         'deleted Job/cloud/cloud-neutron-ovn-sync',
@@ -187,7 +193,8 @@ const specialWorkloads: readonly SimulationWorkload[] = [
       await ctx.patch(controlPlane, 'cloud', { spec: { ovnNetwork: null, neutron: { ovnRef: 'shared' } } });
       await ctx.waitForDeletion('OVNNetwork/cloud-ovn');
       await ctx.waitForReady(cloud);
-      // Switch back to a managed OVNNetwork. While it is not Ready, the operator must still update the later phases.
+      // Switches back to an OVNNetwork that the control plane creates, and keeps that OVNNetwork unready. The operator
+      // must update Neutron and Placement anyway, although they are deployed after it.
       const restorePods = ctx.setPodBehavior('nb-db', { neverReady: true });
       const revertedSpec = { ovnNetwork: {}, neutron: { ovnRef: null }, placement: { replicas: 2 } };
       await ctx.patch(controlPlane, 'cloud', { spec: revertedSpec });
@@ -263,12 +270,14 @@ const specialWorkloads: readonly SimulationWorkload[] = [
     name: 'placement deletion during bring-up',
     kinds: placement.kinds,
     mayDiffer: {
-      // The bring-up continues until the operator observes the deletion.
+      // Placement's Jobs, Deployment and Service may be created a varying number of times, because the operator keeps
+      // deploying until it observes the deletion.
       inRandomRuns: [
         ...jobRunDiffIds(...placementJobs.map((id) => `placement-${id}`)),
         ...recreationDiffIds('Deployment/placement-api', 'Service/placement-api'),
       ],
-      // A create that arrives after the deletion has finished leaves a Secret, because data has no owner reference.
+      // A delayed create request can leave a Secret behind after the deletion has finished. Generated Secrets have no
+      // owner reference, so the garbage collector does not remove it.
       afterLateWrite: [...recreationDiffIds(...placementSecrets), ...existenceDiffIds(...placementSecrets)],
     },
     setup: async (ctx) => buildLifecycleWorkloads(placement)[0]?.setup?.(ctx),

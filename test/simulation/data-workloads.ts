@@ -7,7 +7,7 @@ import { revertedChangeWorkloads } from './revert-workloads.ts';
 import type { SimulationWorkload } from './workload.ts';
 import { serviceFixtures } from './service-workloads.ts';
 
-/** Workloads of the `data` campaign, which tests data retention and object ownership. */
+/** Test scenarios for data retention and object ownership. They form the `data` simulation campaign. */
 export const dataSafetyWorkloads: readonly SimulationWorkload[] = [
   ...revertedChangeWorkloads,
   ...buildDeletionWorkloads(serviceFixtures),
@@ -16,5 +16,8 @@ export const dataSafetyWorkloads: readonly SimulationWorkload[] = [
   ...foreignWriterWorkloads,
 ];
 
-/** Workloads of the `cloud-data` campaign, which tests data safety for Glance, Nova and whole control planes. */
+/**
+ * Test scenarios for the data safety of Glance, Nova and whole control planes. They form the `cloud-data` simulation
+ * campaign.
+ */
 export const cloudDataSafetyWorkloads: readonly SimulationWorkload[] = cloudRevertWorkloads;

@@ -3,7 +3,7 @@ import { jobRunDiffIds, recreationDiffIds } from './may-differ.ts';
 import type { DeletionPropagation, ScenarioContext, SimulationWorkload } from './workload.ts';
 import type { KindFixture } from './service-workloads.ts';
 
-/** Workloads that delete a resource with each propagation policy and deletion policy, and then recreate it. */
+/** Test scenarios that delete a resource with each propagation policy and `deletionPolicy`, and then recreate it. */
 
 const dataTypes: readonly ResourceType[] = [Builtin.Secret, Builtin.PersistentVolumeClaim];
 const runtimeTypes: readonly ResourceType[] = [Builtin.Deployment, Builtin.StatefulSet, Builtin.Service];
@@ -41,13 +41,17 @@ const snapshotJobs = (ctx: ScenarioContext): string =>
     .sort()
     .join();
 
-/** Entries for `mayDiffer` for the objects that a foreground deletion removes, by kind. */
+/**
+ * The objects that a foreground deletion removes, by the kind of their owner. Their creation and deletion counts may
+ * differ from the fault-free run.
+ */
 const ownedObjects: Readonly<Record<string, readonly string[]>> = {
   Memcached: recreationDiffIds('Deployment/memcached', 'Service/memcached'),
   MariaDB: recreationDiffIds('StatefulSet/mariadb', 'Service/mariadb', 'Secret/mariadb-config'),
   Keystone: [
     ...recreationDiffIds('Deployment/keystone-api', 'Service/keystone-api', 'Secret/keystone-config'),
-    // This Job runs only if the garbage collector finishes before the operator reaches its clean-up step.
+    // The db-drop Job may or may not run. It runs only if the garbage collector finishes before the operator starts to
+    // clean up the database.
     ...jobRunDiffIds('keystone-db-drop'),
   ],
 };
@@ -69,8 +73,8 @@ export function deleteAndRecreateWorkload(
   return {
     name: `${kind.toLowerCase()} deletion, ${propagation}, ${deletionPolicy}, then recreation${isOperatorStopped ? ', with the operator stopped' : ''}`,
     kinds,
-    // The operator recreates the objects that the garbage collector deletes until it observes the deletion of their
-    // owner.
+    // In a foreground deletion, the owned objects may be created and deleted extra times. The garbage collector deletes
+    // them, and the operator recreates them until it observes that their owner is being deleted.
     mayDiffer: { inRandomRuns: propagation === 'Foreground' ? (ownedObjects[kind] ?? []) : [] },
     setup: async (ctx) => {
       for (const resource of resources) {

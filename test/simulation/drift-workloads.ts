@@ -4,7 +4,10 @@ import { existenceDiffIds, revertCounterDiffIds } from './may-differ.ts';
 import { getPath, isConditionTrue } from './invariant-context.ts';
 import type { UserAction, ScenarioContext, SimulationWorkload } from './workload.ts';
 
-/** Users delete and edit managed objects at random times, starting during the first bring-up. */
+/**
+ * Test scenarios in which users delete and edit the operator's objects at random times, starting during the first
+ * deployment.
+ */
 
 const kinds = ['MariaDB', 'Memcached', 'Keystone'];
 const namespace = 'cloud';
@@ -28,7 +31,10 @@ function edit(type: ResourceType, name: string, patch: object): UserAction {
   return async (ctx) => void (await ctx.userClient.mergePatch(type, { namespace, name }, patch));
 }
 
-/** Deletes the Jobs whose success is in the checkpoint. The operator must not run them again. */
+/**
+ * Deletes the Jobs whose success the operator has persisted in its checkpoint annotation. The operator must not run
+ * them again.
+ */
 async function deleteRecordedJobs(ctx: ScenarioContext): Promise<void> {
   const checkpoint = ctx.find(Builtin.Secret, 'keystone-db-password')?.metadata.annotations?.[Annotation.record];
   for (const id of jobs) {
@@ -73,9 +79,10 @@ function bringUpInOrder(order: readonly string[]): SimulationWorkload {
     ignoreGenerations: true,
     mayDiffer: {
       inRandomRuns: [
-        // The operator recreates the objects that the user deleted.
+        // Allows extra creations of the objects that the user deleted, because the operator recreates them.
         ...deletedObjects.map(([type, name]) => `created ${type.kind}/${namespace}/${name}`),
-        // It does not recreate finished Jobs.
+        // Allows the Jobs to be missing at the end, because the operator does not recreate a finished Job that the user
+        // deleted.
         ...jobs.flatMap((id) => [...existenceDiffIds(`Job/keystone-${id}`), `deleted a Pod of Job/keystone-${id}`]),
         ...revertCounterDiffIds(
           ...deployments.flatMap((name) => [`Deployment/${name}`, `Service/${name}`]),
@@ -85,7 +92,7 @@ function bringUpInOrder(order: readonly string[]): SimulationWorkload {
     },
     run: async (ctx) => {
       for (const kind of order) await ctx.apply(kind, kind.toLowerCase());
-      // The last edit happens within 80 seconds.
+      // Waits until all random user edits are done. The last one happens within 80 seconds.
       await ctx.advanceTime(90_000);
       await ctx.waitForReady(...kinds.map((kind) => `${kind}/${kind.toLowerCase()}`));
     },

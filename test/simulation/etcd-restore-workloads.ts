@@ -31,7 +31,8 @@ async function rotatePassword(ctx: ScenarioContext, nonce: string): Promise<void
 interface RestoreCase {
   readonly name: string;
   /**
-   * Makes changes that the restore discards. They must have no side effects that `afterRestore` would not also have.
+   * Makes changes after the etcd snapshot, which the restore then discards. Their side effects must be a subset of
+   * those of `afterRestore`, because the result is compared with a run of `afterRestore` alone.
    */
   readonly beforeRestore: (ctx: ScenarioContext) => Promise<void>;
   /** Makes the changes that follow the restore. */
@@ -69,12 +70,16 @@ const restoreCases: readonly RestoreCase[] = [
   },
 ];
 
-/** Workloads that restore etcd from a snapshot while the operator runs. Later changes must have their normal effect. */
+/**
+ * Test scenarios that restore etcd from a snapshot while the operator runs. Changes made after the restore must have
+ * their normal effect.
+ */
 export const etcdRestoreWorkloads: readonly SimulationWorkload[] = restoreCases.map(
   ({ name, beforeRestore, afterRestore }) => ({
     name: `keystone etcd restore: ${name}`,
     kinds: services,
-    // Requests in flight can create objects for a resource that the restore removed. The garbage collector deletes them.
+    // The Service and Deployment named `undone` may be created and deleted extra times. Requests in flight can create
+    // them after the restore has removed their owner, and the garbage collector then deletes them.
     mayDiffer: { inRandomRuns: recreationDiffIds('Service/undone', 'Deployment/undone') },
     setup: bringUp,
     run: async (ctx) => {
@@ -95,7 +100,10 @@ export const etcdRestoreWorkloads: readonly SimulationWorkload[] = restoreCases.
   }),
 );
 
-/** The same workloads without the restore and the discarded changes. They define the expected final state. */
+/**
+ * The etcd restore scenarios without the restore and without the changes that it discards. Their final state is the
+ * expected result of the real scenarios.
+ */
 export const etcdRestoreBaselineWorkloads: readonly SimulationWorkload[] = restoreCases.map(
   ({ name, afterRestore }) => ({
     name: `keystone: ${name}`,

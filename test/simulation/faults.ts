@@ -5,7 +5,8 @@ import type { SimulatedProcess } from './process.ts';
 export type RequestVerb = 'get' | 'list' | 'watch' | 'create' | 'apply' | 'replace' | 'mergePatch' | 'delete';
 
 /**
- * An API request from an operator process. `number` counts from 1 once fault injection starts, and is 0 before that.
+ * An API request from an operator process. `number` is its sequence number, which starts at 1 when fault injection
+ * begins. Earlier requests have the number 0.
  */
 export interface SimulatedRequest {
   readonly number: number;
@@ -21,7 +22,9 @@ export interface SimulatedRequest {
 export type RequestFault =
   /** The connection fails, so the request never reaches the server. */
   | 'unsent'
-  /** This and the next six faults are error responses. The request has no effect. */
+  /**
+   * The faults from `conflict` to `unavailable` make the server return an error response. The request has no effect.
+   */
   | 'conflict'
   | 'expired'
   | 'forbidden'
@@ -91,7 +94,10 @@ export function requestFaultsFor({ verb }: Pick<SimulatedRequest, 'verb'>): read
   }
 }
 
-/** Pauses matter only if a standby process can become the leader during the pause. */
+/**
+ * The faults that pause the operator process. They are useful only in runs with a standby process, which can become the
+ * leader during the pause.
+ */
 export const processPauseFaults: readonly RequestFault[] = ['pause before', 'pause after'];
 
 /** A request fault that returns an error and has no effect on the server. */

@@ -2,7 +2,9 @@ import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/obje
 import { revertCounterDiffIds } from './may-differ.ts';
 import type { UserAction, ScenarioContext, SimulationWorkload } from './workload.ts';
 
-/** Workloads in which users, other controllers or a second operator write to managed objects. */
+/**
+ * Test scenarios in which users, other controllers or a second operator write to the objects that the operator manages.
+ */
 
 const kinds = ['MariaDB', 'Memcached', 'Keystone'];
 const resources = ['MariaDB/mariadb', 'Memcached/memcached', 'Keystone/keystone'];
@@ -20,13 +22,15 @@ const editedObjects: readonly (readonly [ResourceType, string])[] = [
 ];
 
 /**
- * Patches that each remove one ownership marker. Removing both markers from a data object would disown it permanently.
+ * Patches that each remove one sign of the operator's ownership from an object: its labels, its owner references or its
+ * annotations. No patch removes all signs, because the operator would then permanently lose a Secret or PVC.
  */
 const markerRemovals: readonly ((object: KubeObject) => object)[] = [
   () => ({ metadata: { labels: null } }),
   ({ metadata }) =>
     metadata.annotations?.['openstack.k8s.io/signature'] === undefined ? {} : { metadata: { ownerReferences: null } },
-  // Remove annotations only from an object with an owner reference, which is sufficient to establish ownership.
+  // Removes the annotations if the object has an owner reference, which alone proves ownership. Removes the labels from
+  // any other object.
   ({ metadata }) => ({
     metadata: (metadata.ownerReferences ?? []).length === 0 ? { labels: null } : { annotations: null },
   }),
@@ -83,7 +87,8 @@ const secondOperator: SimulationWorkload = {
     for (let second = 0; second < 60 && isSame(); second++) await ctx.advanceTime(1_000);
     const isUnchanged = isSame();
     ctx.check('the second operator changes no object', isUnchanged);
-    // Two operators that revert each other's changes would write forever.
+    // Stops the second operator if it changed an object, because the two operators would revert each other's changes
+    // forever.
     if (!isUnchanged) installation.stop();
     await ctx.patch('Keystone', 'keystone', { spec: { replicas: 2 } });
     await ctx.waitForReady(...resources);

@@ -18,11 +18,11 @@ export interface InvariantChecker {
    */
   onRequestProcessed?(request: SimulatedRequest, changed: boolean, error: unknown): void;
   /**
-   * `request` is the operator request that caused the change. It is undefined for users, controllers and the garbage
-   * collector.
+   * Called when a stored object changes. `request` is the operator request that caused the change. It is undefined if a
+   * user, a built-in controller or the garbage collector did.
    */
   onObjectChanged?(event: StoreEvent, request: SimulatedRequest | undefined): void;
-  /** Called after the workload has finished and the operator has been idle. */
+  /** Called at the end of a run, after the test scenario has finished and the operator has become idle. */
   onRunEnd?(): void;
 }
 
@@ -37,11 +37,19 @@ export interface InvariantContext {
   isUserWrite(): boolean;
   /** Returns true if an object with this UID has ever existed, even if an etcd restore has removed it. */
   hasEverExisted(uid: string): boolean;
-  /** Returns true if the workload created the object with `ScenarioContext.createUnowned`. */
+  /**
+   * Returns true if the test scenario planted the object with `ScenarioContext.createUnowned`, so the operator does not
+   * own it.
+   */
   isInjected(object: KubeObject): boolean;
-  /** See `SimulationWorkload.ignoreGenerations`. */
+  /**
+   * True if the number of spec updates in the test scenario depends on timing. See
+   * `SimulationWorkload.ignoreGenerations`.
+   */
   readonly ignoreGenerations: boolean;
-  /** See `SimulationWorkload.hasDrift`. */
+  /**
+   * True if users edit or delete the operator's objects during the first deployment. See `SimulationWorkload.hasDrift`.
+   */
   readonly hasDrift: boolean;
   faultCount(): number;
   reportViolation(invariant: string, message: string): void;
@@ -62,7 +70,8 @@ export function findStoredObject(
 }
 
 /**
- * Returns the kind that the labels of a managed object name, or undefined if the operator does not manage the object.
+ * Returns the custom resource kind that manages the object, according to the object's labels. Returns undefined if the
+ * operator does not manage the object.
  */
 export function findManagingKind(ctx: InvariantContext, object: KubeObject): KindDefinition | undefined {
   const { labels } = object.metadata;
@@ -153,8 +162,8 @@ export function getJobEnvValue(job: KubeObject, name: string): string | undefine
 }
 
 /**
- * Returns true if the Job uses the database. This applies to all Jobs of a kind that depends on MariaDB, except catalog
- * Jobs.
+ * Returns true if the Job with this ID uses the database. All Jobs of a kind that depends on MariaDB do, except those
+ * that edit the Keystone service catalog.
  */
 export function isDatabaseJob({ plan, managedResources }: KindDefinition, id: string): boolean {
   const usesDatabase = Object.values(plan.dependencies ?? {}).some(({ kind }) => kind === 'MariaDB');
@@ -167,8 +176,9 @@ export function isDatabaseJob({ plan, managedResources }: KindDefinition, id: st
 const catalogJobIds: readonly string[] = ['endpoint-create', 'endpoint-remove'];
 
 /**
- * Tracks the custom resources that were deleted with orphan or foreground propagation. The finalizer that indicates the
- * policy can be removed before the resource is, so it must be recorded. Recreating a resource clears its entry.
+ * Tracks the custom resources that were deleted with orphan or foreground propagation. Only a finalizer shows the
+ * propagation policy, and it can disappear before the resource does, so this class records it. Recreating a resource
+ * clears its entry.
  */
 export class DeletionPropagationTracker {
   readonly #names = new Set<string>();
@@ -178,7 +188,7 @@ export class DeletionPropagationTracker {
     this.#finalizer = finalizer;
   }
 
-  /** Must be called for every change of a custom resource. */
+  /** Updates the tracker from a store event. Call it for every change of a custom resource. */
   observe({ type, object }: StoreEvent): void {
     const name = `${object.metadata.namespace}/${formatKindAndName(object)}`;
     if (type === 'ADDED') this.#names.delete(name);
@@ -191,8 +201,8 @@ export class DeletionPropagationTracker {
 }
 
 /**
- * Returns true if the object allows adoption by a custom resource, and that resource lists the object's UID for
- * adoption.
+ * Returns true if a user has requested the adoption of the object. That takes two annotations: one on the object that
+ * allows a custom resource to adopt it, and one on that resource that lists the object's UID.
  */
 export function isAdoptionRequested(ctx: InvariantContext, { kind, metadata }: KubeObject): boolean {
   const { namespace = '', name, uid, annotations } = metadata;
@@ -228,14 +238,17 @@ export function listControlledResources(ctx: InvariantContext, owner: KubeObject
     );
 }
 
-/** The kinds in each phase of a control plane, in deployment order. */
+/**
+ * The kinds that a control plane deploys, grouped into phases in deployment order. Each phase starts when the previous
+ * one is Ready.
+ */
 export const controlPlanePhases: readonly (readonly string[])[] = [
   ['MariaDB', 'RabbitMQ', 'Memcached', 'OVNNetwork'],
   ['Keystone'],
   ['Glance', 'Placement', 'Neutron', 'Nova'],
 ];
 
-/** Returns the index of the phase that contains the kind, or -1. */
+/** Returns the index of the control plane deployment phase that contains the kind, or -1. */
 export function controlPlanePhaseOf(kind: string): number {
   return controlPlanePhases.findIndex((phase) => phase.includes(kind));
 }
@@ -255,8 +268,8 @@ export function isConditionTrue(object: KubeObject | undefined, type: string): b
 }
 
 /**
- * Returns the Job whose success this object shows: a Complete Job, or the Job of a Succeeded Pod (which is visible
- * earlier).
+ * Returns the succeeded Job that `object` represents: the object itself if it is a Complete Job, or its Job if it is a
+ * Succeeded Pod. A Pod shows the success earlier than its Job.
  */
 export function findSucceededJob(ctx: Pick<InvariantContext, 'api'>, object: KubeObject): KubeObject | undefined {
   if (object.kind === 'Job') return isConditionTrue(object, 'Complete') ? object : undefined;

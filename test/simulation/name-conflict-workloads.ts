@@ -3,9 +3,9 @@ import { getPath } from './invariant-context.ts';
 import type { ScenarioContext, SimulationWorkload } from './workload.ts';
 
 /**
- * Workloads in which an unowned object has a name that a resource needs, and has every label and annotation that an
- * attacker can guess. The resource must report NameConflict and must not use the object until a user deletes it or
- * requests its adoption.
+ * Test scenarios in which an object that the operator does not own has a name that a custom resource needs. The object
+ * has every label and annotation that an attacker can guess. The resource must report NameConflict and must not use the
+ * object until a user deletes it or requests its adoption.
  */
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
@@ -143,7 +143,10 @@ function hasNameConflict(ctx: ScenarioContext, resource: string): boolean {
   return stalled?.reason === 'NameConflict';
 }
 
-/** Returns a workload in which unowned objects block a new resource until they are deleted or adopted. */
+/**
+ * Returns a test scenario in which existing objects with conflicting names block a new resource until they are deleted
+ * or adopted.
+ */
 function nameConflictWorkload(
   { name, kinds, prerequisites, resource, unownedObjects }: ConflictCase,
   resolution: 'deleted' | 'adopted',
@@ -204,7 +207,10 @@ const replacedPassword: SimulationWorkload = {
   },
 };
 
-/** Only data objects are worth adopting. The operator can recreate all other objects from the spec. */
+/**
+ * Returns true if all conflicting objects of a test case are Secrets or PVCs. Adoption is tested only for those,
+ * because the operator can recreate all other objects from the spec.
+ */
 const hasOnlyDataObjects = ({ unownedObjects }: ConflictCase): boolean =>
   unownedObjects.every(({ type }) => type === Builtin.Secret || type === Builtin.PersistentVolumeClaim);
 

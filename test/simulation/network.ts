@@ -24,7 +24,10 @@ export interface RequestObserver {
   onRequestProcessed(request: SimulatedRequest, changed: boolean, error: unknown): void;
 }
 
-/** Longer than the lease, so that another process is the leader when a paused process resumes. */
+/**
+ * The duration of an injected process pause. It exceeds the lease duration, so that another process is the leader when
+ * the paused process resumes.
+ */
 const pauseMs = 25_000;
 
 /** Carries API requests on virtual time, numbers them, and injects the faults of a `FaultProfile`. */
@@ -32,7 +35,10 @@ export class SimulatedNetwork {
   readonly #clock: Clock;
   readonly #store: ObjectStore;
   readonly #observer: RequestObserver;
-  /** Can be replaced at any time. If it is undefined, no faults are injected. */
+  /**
+   * Selects the faults and delays to inject. It can be replaced at any time. If it is undefined, no faults are
+   * injected.
+   */
   faultProfile: FaultProfile | undefined;
   /** Faults are injected, and requests and events are numbered, only while this is true. */
   areFaultsEnabled = false;
@@ -45,7 +51,7 @@ export class SimulatedNetwork {
   readonly faults: { readonly at: string; readonly fault: RequestFault | WatchEventFault }[] = [];
   readonly log: SimulatedRequest[] = [];
   steps = 0;
-  /** Number of etcd restores so far. Requests and resourceVersions from an earlier epoch are invalid. */
+  /** The number of etcd restores so far. Requests and resourceVersions from before the latest restore are invalid. */
   epoch = 0;
 
   #delay: { readonly matches: (request: SimulatedRequest) => boolean; readonly deliveries: (() => void)[] } | undefined;
@@ -77,7 +83,10 @@ export class SimulatedNetwork {
     return fault;
   }
 
-  /** Implements `ScenarioContext.operator.delayRequests`. */
+  /**
+   * Makes matching requests fail for the sender, and holds them until the test delivers them to the server. Implements
+   * `ScenarioContext.operator.delayRequests`.
+   */
   delay(matches: (request: SimulatedRequest) => boolean): DelayedRequests {
     const deliveries: (() => void)[] = [];
     this.#delay = { matches, deliveries };
@@ -91,7 +100,8 @@ export class SimulatedNetwork {
   }
 
   /**
-   * Executes a request with its selected fault. Aborting rejects immediately, but the request still reaches the server.
+   * Executes a request and injects the fault that the fault profile selects for it. If the caller aborts, the promise
+   * rejects immediately, but the request reaches the server anyway.
    */
   async execute<T>(
     unnumbered: Omit<SimulatedRequest, 'number'>,
@@ -177,7 +187,8 @@ export class SimulatedNetwork {
       }
       const before = this.#store.version;
       this.currentRequest = request;
-      // The sandbox applies the write synchronously, before it returns the promise.
+      // The simulated API server applies the write synchronously inside `run`, so `currentRequest` can be cleared
+      // without awaiting the response.
       const response = run();
       this.currentRequest = undefined;
       const changed = this.#store.version !== before;

@@ -23,7 +23,10 @@ export interface BugInjection {
   readonly client?: (client: KubeClient, clock: Clock) => KubeClient;
   readonly clock?: (process: SimulatedProcess) => Clock;
   readonly fence?: (client: KubeClient, canWrite: () => boolean) => KubeClient;
-  /** With `skip election`, every process acts as the leader. With `never step down`, a former leader keeps writing. */
+  /**
+   * Injects a leader election bug. With `skip election`, every process acts as the leader. With `never step down`, a
+   * former leader keeps writing.
+   */
   readonly election?: 'skip election' | 'never step down';
 }
 

@@ -26,8 +26,8 @@ const comparedTypes: readonly ResourceType[] = [
 ];
 
 /**
- * Returns the normalized JSON of every object that the operator creates or could damage. Events are excluded because
- * their delivery is best-effort.
+ * Returns the normalized JSON of every object that the operator creates or could damage, for comparison between runs.
+ * Kubernetes Events are excluded because their delivery is best-effort.
  */
 export function captureNormalizedState(
   api: SandboxApi,
@@ -55,17 +55,19 @@ function normalizeObject(api: SandboxApi, object: KubeObject, secrets: ReadonlyM
   const { annotations } = copy.metadata;
   const checkpoint = annotations?.[Annotation.record];
   if (annotations !== undefined && checkpoint !== undefined) {
-    // These fields are persisted only together with the next required checkpoint write, so their values depend on
-    // timing.
+    // Omits three fields of the checkpoint (the operator's persisted record of completed Jobs) from the comparison. The
+    // operator saves them only when another change requires a write, so their values depend on timing.
     const { completed: _5, digests: _6, owner: _7, ...rest } = JSON.parse(checkpoint) as Record<string, unknown>;
     annotations[Annotation.record] = JSON.stringify(rest);
   }
-  // An injected fault and the recovery from it add entries to the history and the outage list.
+  // Omits the state history and the outage list from the comparison, because an injected fault and the recovery from it
+  // add entries to both.
   const machine = getPath(copy, 'status', 'machine') as Record<string, unknown> | undefined;
   if (machine !== undefined) delete machine['history'];
   delete copy.status?.['outages'];
   if (object.kind === 'Secret') decodeSecretData(copy, secrets);
-  // Deployment conditions contain the hashed name of a ReplicaSet, and cluster IPs depend on the allocation order.
+  // Omits values that vary between runs. Deployment conditions contain the hashed name of a ReplicaSet, and cluster IPs
+  // depend on the allocation order.
   if (object.kind === 'Deployment') delete copy.status?.['conditions'];
   if (object.kind === 'StatefulSet') {
     delete copy.status?.['currentRevision'];
@@ -87,7 +89,8 @@ function normalizeObject(api: SandboxApi, object: KubeObject, secrets: ReadonlyM
       .replaceAll(/\d{4}-\d\d-\d\dT[0-9:.]+Z/g, '<time>')
       .replaceAll(/pvc-[0-9a-f-]{36}/g, '<volume>')
       .replaceAll(/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g, (uid) => nameOfUid(api, uid))
-      // The Job that created a database may have been replaced since.
+      // Uses one placeholder for the recorded UID of the Job that created a database, whether that Job exists or has
+      // been replaced.
       .replaceAll(/(db-create|dataID)(\W+)<uid of (Job\/[^>]*-db-create|a deleted object)>/g, '$1$2<uid of its Job>')
       .replaceAll(/\b10(\.\d{1,3}){3}\b/g, (address) => nameOfAddress(api, address))
   );
@@ -107,7 +110,7 @@ function withoutGenerations(object: KubeObject): KubeObject {
 /** A `JSON.stringify` replacer that sorts keys, so that equal objects produce equal text. */
 function sortKeys(_: string, value: unknown): unknown {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
-  // This annotation only records that Pod creation was rejected for a while.
+  // Omits the last-retry annotation from the comparison. It only shows that Pod creation was temporarily rejected.
   const fields = Object.entries(value).filter(([name]) => name !== Annotation.askedAgain);
   return Object.fromEntries(fields.sort(([a], [b]) => (a < b ? -1 : 1)));
 }
@@ -135,7 +138,7 @@ function decodeSecretData(secret: KubeObject, secrets: ReadonlyMap<string, strin
   secret['data'] = Object.fromEntries(data) as Record<string, string>;
 }
 
-/** One difference between a run and the fault-free run of the same workload. */
+/** One difference between a run with faults and the fault-free run of the same test scenario. */
 export interface RunDifference {
   /**
    * Identifies the difference in one of three forms:
@@ -170,11 +173,15 @@ function fieldDifferences(key: string, path: readonly string[], expected: unknow
   const [left, right] = [fieldsOf(expected), fieldsOf(actual)];
   const names = left === undefined || right === undefined ? [] : Object.keys({ ...left, ...right });
   const nested = names.flatMap((name) => fieldDifferences(key, [...path, name], left?.[name], right?.[name]));
-  // Two values with equal fields can still differ in their order.
+  // Reports the whole value if no nested field differs. That happens when two values have the same fields in a
+  // different order.
   return nested.length > 0 ? nested : [{ id: `${key} ${path.join('.')}`, expected, actual }];
 }
 
-/** Returns the fields of an object, an array or a serialized object, or undefined. Conditions are keyed by type. */
+/**
+ * Returns the fields of an object, an array or a JSON string that contains an object. Returns undefined for any other
+ * value. Status conditions are keyed by their type instead of their index.
+ */
 function fieldsOf(value: unknown): Record<string, unknown> | undefined {
   if (typeof value === 'string' && value.startsWith('{"')) return JSON.parse(value) as Record<string, unknown>;
   if (Array.isArray(value) && value.every((item) => getPath(item, 'lastTransitionTime') !== undefined))

@@ -5,17 +5,26 @@ import type { FaultProfile } from './network.ts';
 import { runSimulation, type SimulationReport, type SimulationOptions } from './simulation.ts';
 import type { UserAction, SimulationWorkload } from './workload.ts';
 
-/** The parameters that a seed determines: the workload, the number of processes, the faults and the user actions. */
+/**
+ * The parameters of a random run, all derived from one seed: the test scenario, the number of operator processes, the
+ * faults and the user actions.
+ */
 export interface RandomFaultSchedule {
   readonly seed: number;
   readonly workload: SimulationWorkload;
   readonly hasStandby: boolean;
   readonly faultProfile: FaultProfile;
-  /** Concurrent user actions. `atMs` is relative to the start of the workload's `run` function. */
+  /**
+   * The user actions that run concurrently with the test scenario. `atMs` is relative to the start of the scenario's
+   * `run` function.
+   */
   readonly userActions: readonly { readonly atMs: number; readonly action: UserAction }[];
 }
 
-/** Derives a schedule from a seed. The selected workload also depends on the `workloads` list. */
+/**
+ * Derives the parameters of a random run from a seed. The seed selects one of `workloads`, so the same seed can select
+ * another scenario if that list changes.
+ */
 export function generateFaultSchedule(seed: number, workloads: readonly SimulationWorkload[]): RandomFaultSchedule {
   const random = seededRandom(seed);
   const pick = <T>(list: readonly T[]): T => list[Math.floor(random.fraction() * list.length)]!;
@@ -50,13 +59,17 @@ export function generateFaultSchedule(seed: number, workloads: readonly Simulati
   };
 }
 
-/** Runs a schedule, optionally on an operator with an injected bug. */
+/**
+ * Runs the simulation with the scenario, faults and user actions of a schedule. `injection` optionally adds a
+ * deliberate bug to the operator.
+ */
 export function runFaultSchedule(
   { seed, workload, faultProfile, hasStandby, userActions }: RandomFaultSchedule,
   injection: BugInjection = {},
 ): Promise<SimulationReport> {
   const scheduleUserActions: SimulationOptions['scheduleUserActions'] = (ctx, after) => {
-    // An action fails if its target does not exist at that time. Such failures are ignored.
+    // Schedules the user actions and ignores their errors, because the target of an action may not exist at the
+    // scheduled time.
     for (const { atMs, action } of userActions) after(atMs, () => action(ctx).catch(() => undefined));
   };
   return runSimulation(workload, { seed, faultProfile, size: hasStandby ? 2 : 1, injection, scheduleUserActions });

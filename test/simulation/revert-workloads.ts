@@ -5,8 +5,9 @@ import { getPath, isConditionTrue } from './invariant-context.ts';
 import type { UserAction, ScenarioContext, SimulationWorkload } from './workload.ts';
 
 /**
- * Workloads that revert a change at each stage of its Job and rollout, or at random times. At the end, the database,
- * the Pods and the checkpoint must match the original spec.
+ * Test scenarios that change a Keystone and revert the change, either at each stage of the resulting Job and rollout or
+ * at random times. At the end, the database, the Pods and the operator's record of completed Jobs must match the
+ * original spec.
  */
 
 const newerImage = 'quay.io/openstack.kolla/keystone:2026.1-newer';
@@ -78,7 +79,10 @@ async function bringUp(ctx: ScenarioContext): Promise<void> {
   await ctx.waitForReady(...resources);
 }
 
-/** The stage at which a change is reverted, and the Job behavior that makes this stage last long enough to observe. */
+/**
+ * The stage at which a test reverts a change. `behavior` makes the Job's Pod stay in that stage long enough for the
+ * test to detect it.
+ */
 interface RevertPoint {
   readonly name: string;
   readonly behavior?: PodBehavior;
@@ -128,7 +132,7 @@ const rolloutRevertPoints: readonly RevertPoint[] = [
 
 const [, duringImagePull, duringJobRun] = jobRevertPoints as readonly [RevertPoint, RevertPoint, RevertPoint];
 
-/** An additional failure that happens around the revert. */
+/** An additional failure that a test injects just before or after it reverts a change. */
 interface Disruption {
   readonly name: string;
   readonly around: (ctx: ScenarioContext, change: Change, revert: () => Promise<void>) => Promise<void>;
@@ -171,8 +175,8 @@ function revertWorkload(change: Change, point: RevertPoint, disruption = noDisru
   return {
     name: `keystone ${change.name} reverted ${point.name}${disruption.name}`,
     kinds,
-    // Whether the Job reruns with the old inputs depends on how far the change got before the operator observed the
-    // revert.
+    // The number of Job runs may differ from the fault-free run. Whether the Job reruns with the old inputs depends on
+    // how far the change got before the operator observed the revert.
     mayDiffer: { always: change.job === undefined ? [] : revertedJobDiffIds(`keystone-${change.job}`) },
     ignoreGenerations: true,
     setup: bringUp,
@@ -192,7 +196,10 @@ function revertWorkload(change: Change, point: RevertPoint, disruption = noDisru
   };
 }
 
-/** Waits for a fixed time. A Secret change does not increase the generation, so the Ready condition can be stale. */
+/**
+ * Gives the operator 90 s of virtual time to converge. Waiting for Ready is not enough: a Secret change does not
+ * increase the generation, so a stale Ready condition appears current.
+ */
 async function waitForConvergence(ctx: ScenarioContext): Promise<void> {
   await ctx.advanceTime(90_000);
 }
@@ -221,7 +228,8 @@ function observeProgress(
 const randomRevertWorkload: SimulationWorkload = {
   name: 'keystone changes reverted at random times',
   kinds,
-  // Each change of the image or the password that the operator observes runs a Job.
+  // The number of db-sync and db-create runs may vary, because a Job runs for each image or password change that the
+  // operator observes before it is reverted.
   mayDiffer: { inRandomRuns: ['keystone-db-sync', 'keystone-db-create'].flatMap(revertedJobDiffIds) },
   ignoreGenerations: true,
   userActions: [imageChange, passwordChange, configChange, replicasChange].flatMap(({ apply, revert }) => [

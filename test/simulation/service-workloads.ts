@@ -7,7 +7,10 @@ import type { ScenarioContext, SimulationWorkload } from './workload.ts';
 
 export const newerImage = 'quay.io/openstack.kolla/other:2026.1-newer';
 
-/** Describes how the lifecycle workloads deploy and change one kind. */
+/**
+ * Describes how the generic lifecycle scenarios (deployment, upgrade, spec change and deletion) create and change a
+ * resource of one kind.
+ */
 export interface KindFixture {
   readonly kind: string;
   readonly kinds: readonly string[];
@@ -77,7 +80,10 @@ async function applyAndWait(
   await ctx.waitForReady(...resources);
 }
 
-/** Returns the workloads that apply to every kind: bring-up, upgrade, spec change, deletion and status loss. */
+/**
+ * Returns the test scenarios that apply to every kind: first deployment, upgrade, spec change, deletion and status
+ * loss.
+ */
 export function buildLifecycleWorkloads(fixture: KindFixture): SimulationWorkload[] {
   const { kind, kinds, name, resources, change, prerequisites = [] } = fixture;
   const setup = prerequisiteSetupFor(fixture);
@@ -158,7 +164,8 @@ const specialWorkloads: readonly SimulationWorkload[] = [
   {
     // The db-sync Job fails twice and logs the database password, which the operator must not leak.
     name: 'keystone failing Job',
-    // The number of attempts can vary, because the failure count is lost if a status write is lost.
+    // The number of db-sync attempts may differ from the fault-free run. The operator keeps the failure count in the
+    // status, so a lost status write loses a count.
     mayDiffer: {
       inRandomRuns: [
         ...jobRunDiffIds('keystone-db-sync'),

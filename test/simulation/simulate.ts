@@ -1,4 +1,7 @@
-/** Replays a simulation run, or runs more of a campaign than the test tiers do. See docs/contributing/simulation.md. */
+/**
+ * A command-line tool that replays one simulation run, or performs more runs than the gate and nightly tests do. See
+ * docs/contributing/simulation.md.
+ */
 import { parseArgs } from 'node:util';
 import { simulationCampaigns, type CampaignName } from './campaigns.ts';
 import { injectedBugsByCampaign } from './injected-bugs/search.ts';

@@ -41,12 +41,15 @@ export interface SimulationReport extends RunOutcome {
 
 const minuteMs = 60_000;
 const namespace = 'cloud';
-/** Longer than all back-offs, leases, watchdogs and Job retries combined. */
+/**
+ * The maximum virtual time that a scenario waits for a condition. It is longer than all back-offs, leases, watchdogs
+ * and Job retries combined.
+ */
 const waitTimeoutMs = 90 * minuteMs;
 
 /**
- * Runs one workload with one fault profile, from an empty cluster until the operator has been idle for 30 minutes of
- * virtual time. The same options always produce the same run.
+ * Runs one test scenario with one fault profile, from an empty cluster until the operator has been idle for 30 minutes
+ * of virtual time. The same options always produce the same run.
  */
 export async function runSimulation(
   workload: SimulationWorkload,
@@ -102,7 +105,8 @@ export async function runSimulation(
   const userClient = world.client({ manager: 'kubectl' });
   const runAsUser = <T>(run: () => Promise<T>): Promise<T> => {
     isUserWriting = true;
-    // The sandbox applies the write synchronously, before it returns the promise.
+    // The simulated API server applies the write synchronously inside `run`, so `isUserWriting` can be reset without
+    // awaiting the response.
     const response = run();
     isUserWriting = false;
     return response;
@@ -119,8 +123,8 @@ export async function runSimulation(
       isRestoring = true;
       world.api.restore(snapshot);
       isRestoring = false;
-      // The restore invalidates the history that the checkers recorded. Start new checkers and replay the restored
-      // objects.
+      // Replaces the invariant checkers and replays the restored objects to them, because the etcd restore invalidates
+      // the history that the old checkers recorded.
       checkers = createInvariantCheckers(invariantContext, log);
       restoreEvents.sort((left, right) => replayOrderOf(left) - replayOrderOf(right));
       for (const event of restoreEvents)
@@ -214,7 +218,7 @@ export async function runSimulation(
   }
 }
 
-/** A condition that the workload waits for did not become true in time. */
+/** Thrown if a condition that the test scenario waits for does not become true in time. */
 class WaitTimeoutError extends Error {}
 
 function createScenarioContext(
@@ -330,11 +334,15 @@ function countEvent(counts: Map<string, number>, type: string, object: KubeObjec
   if (subject !== undefined) counts.set(`${verb} ${subject}`, (counts.get(`${verb} ${subject}`) ?? 0) + 1);
 }
 
-/** Maps every value of a generated Secret to `secret/key`, so that the oracle can replace it with a placeholder. */
+/**
+ * Maps every value of a generated Secret to `secret/key`. The comparison of two runs uses this map to replace the
+ * random values with placeholders.
+ */
 function recordSecretValues(secretValues: Map<string, string>, secret: KubeObject): void {
   const { name, ownerReferences = [] } = secret.metadata;
   const isDigestKey = [operatorNamespace, secondOperatorNamespace].includes(secret.metadata.namespace ?? '');
-  // A rendered configuration Secret can lose its owner reference, so the name is checked too.
+  // Identifies Secrets with rendered configuration files, which are skipped. The `-config` suffix is checked because
+  // such a Secret can lose its owner reference.
   const isRendered = ownerReferences.length > 0 || name.endsWith('-config');
   if (isRendered || (parseOwnerAnnotation(secret) === undefined && !isDigestKey)) return;
   for (const [key, value] of Object.entries((secret['data'] ?? {}) as Record<string, string>))

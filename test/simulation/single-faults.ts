@@ -9,7 +9,10 @@ import type { FaultProfile } from './network.ts';
 import type { SimulationReport } from './simulation.ts';
 import type { SimulationWorkload } from './workload.ts';
 
-/** One fault at one request or watch event of a workload. With `hasStandby`, two operator processes run. */
+/**
+ * One fault, injected at one API request or watch event of a test scenario. If `hasStandby` is true, two operator
+ * processes run.
+ */
 export interface SingleFault {
   readonly workload: SimulationWorkload;
   readonly hasStandby: boolean;

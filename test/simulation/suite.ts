@@ -20,7 +20,10 @@ export async function assertTrialsPass(trials: readonly SimulationTrial[]): Prom
   if (failures.length > 0) throw new Error(failures.join('\n'));
 }
 
-/** Declares the tests of a campaign, at the size of the current tier. */
+/**
+ * Declares the Vitest tests for a campaign (a group of simulation scenarios). The test tier, gate or nightly,
+ * determines the number of runs.
+ */
 export function describeCampaign(name: CampaignName): void {
   const { workloads } = simulationCampaigns[name];
   const size = byTier<CampaignSampleSize>(simulationCampaigns[name]);

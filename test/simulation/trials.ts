@@ -16,11 +16,17 @@ export interface SimulationTrial {
   readonly workload: SimulationWorkload;
   /** The shell command that repeats this run. */
   readonly replay: string;
-  /** Resolves to the violated invariants and the unexpected differences from the fault-free run. Empty means passed. */
+  /**
+   * Runs the simulation. Resolves to the violated invariants and the unexpected differences from the fault-free run. An
+   * empty list means that the run passed.
+   */
   run(injection?: BugInjection): Promise<readonly string[]>;
 }
 
-/** Runs with at most one fault share a seed, so that they are identical up to the fault. */
+/**
+ * The seed of fault-free runs and single-fault runs. Sharing it makes a single-fault run identical to the fault-free
+ * run until the fault occurs.
+ */
 const fixedSeed = 1;
 
 export function faultFreeTrial(campaign: CampaignName, workload: SimulationWorkload): SimulationTrial {
@@ -38,7 +44,10 @@ export function faultFreeTrial(campaign: CampaignName, workload: SimulationWorkl
   };
 }
 
-/** Returns one trial for each of `runs` consecutive seeds. Each seed selects one of `workloads`. */
+/**
+ * Returns one random simulation run for each of `runs` consecutive seeds. Each seed selects one of the scenarios in
+ * `workloads`.
+ */
 export function randomTrials(
   campaign: CampaignName,
   { seed: firstSeed, runs }: { readonly seed: number; readonly runs: number },
@@ -50,10 +59,12 @@ export function randomTrials(
     return {
       title: `seed ${seed}, ${workload.name}`,
       workload,
-      // The selection consumes one random number for any list, so naming the workload does not change the run.
+      // The replay command names the scenario. This reproduces the same run, because selecting a scenario consumes one
+      // random number whatever the length of the list.
       replay: commandLine('random', campaign, '--workload', workload.name, '--seed', seed, '--runs', 1),
       run: async (injection) => {
-        // A schedule holds the state of its random source, so every run needs a new one.
+        // Generates the fault schedule again for each run, because running a schedule advances its random number
+        // generator.
         const report = await runFaultSchedule(generateFaultSchedule(seed, workloads), injection);
         return violationsOf(workload, report, workload.mayDiffer?.inRandomRuns);
       },
@@ -61,12 +72,18 @@ export function randomTrials(
   });
 }
 
-/** Returns every single fault of a workload. With `hasStandby`, returns every pause of the leader instead. */
+/**
+ * Returns every fault that can be injected on its own into a test scenario. If `hasStandby` is true, returns every
+ * possible pause of the leader instead.
+ */
 export async function listSingleFaults(workload: SimulationWorkload, hasStandby: boolean): Promise<SingleFault[]> {
   return enumerateSingleFaults(workload, await baselineOf(workload, hasStandby), hasStandby);
 }
 
-/** Returns one in `stride` of the faults, rounded up. The seed determines the offset. */
+/**
+ * Returns a sample of one in `stride` faults, with the sample size rounded up. The seed determines the offset of the
+ * first one.
+ */
 export function sampleSingleFaults(singleFaults: readonly SingleFault[], stride: number, seed: number): SingleFault[] {
   const offset = Math.floor(seededRandom(seed + singleFaults.length).fraction() * singleFaults.length);
   return singleFaults.filter((_, index) => ((index + offset) % singleFaults.length) % stride === 0);
@@ -91,7 +108,7 @@ export function singleFaultTrial(campaign: CampaignName, singleFault: SingleFaul
   };
 }
 
-/** Returns the single faults and leader pauses of a workload that a tier runs. */
+/** Returns the sampled simulation runs of a scenario that each inject one fault or one pause of the leader. */
 export async function sampledFaultTrials(
   campaign: CampaignName,
   workload: SimulationWorkload,
@@ -120,7 +137,10 @@ const baselines = {
   withStandby: new Map<SimulationWorkload, Promise<SimulationReport>>(),
 };
 
-/** Returns the cached fault-free run of a workload, with one process or with two. */
+/**
+ * Returns the cached fault-free run of a test scenario. The run uses two operator processes if `hasStandby` is true,
+ * and one by default.
+ */
 function baselineOf(workload: SimulationWorkload, hasStandby = false): Promise<SimulationReport> {
   const cache = hasStandby ? baselines.withStandby : baselines.single;
   const report =
@@ -140,8 +160,9 @@ async function violationsOf(
   const allowed = [...always, ...extra, ...(hasLateWrite ? afterLateWrite : [])];
   const isAllowed = (id: string): boolean =>
     allowed.some((entry) => id === entry || id.startsWith(`${entry}.`)) ||
-    // A late create can arrive after the deletion has finished, when the name of the db-drop Job is free again. The
-    // garbage collector deletes that Job, and dropping a database twice is harmless.
+    // Allows extra creations and deletions of the db-drop Job after a delayed write. A delayed create request can
+    // recreate the Job after its owner is gone. The garbage collector deletes it, and dropping a database twice is
+    // harmless.
     (hasLateWrite && /^(created|deleted) .*-db-drop$/.test(id));
   const unexpected = findRunDifferences(await baselineOf(workload), report).filter(({ id }) => !isAllowed(id));
   return [

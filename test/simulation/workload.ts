@@ -4,7 +4,7 @@ import type { PodBehavior } from '../../src/sandbox/nodes/behavior.ts';
 import type { SimulatedClusterOptions } from '../../src/sandbox/cluster.ts';
 import type { SimulatedRequest } from './faults.ts';
 
-/** The API through which a workload acts as a user, inspects the cluster and advances virtual time. */
+/** The API that a test scenario uses to act as a user, inspect the cluster and advance virtual time. */
 export interface ScenarioContext {
   readonly userClient: KubeClient;
   typeOf(kind: string): ResourceType;
@@ -37,14 +37,20 @@ export interface ScenarioContext {
   readonly operator: {
     /** Kills all operator processes. Requests in flight still reach the server. */
     stop(): void;
-    /** Starts new operator processes, which load the digest key and checkpoints from the cluster. */
+    /**
+     * Starts new operator processes. They have no in-memory state and load the operator's persisted state from the
+     * cluster.
+     */
     start(): void;
     /**
-     * Makes matching requests fail for the sender but stay in flight. This reproduces races that random runs rarely
-     * hit.
+     * Makes matching requests fail for the sender, and holds them so that the test can deliver them to the server
+     * later. This reproduces races that random runs rarely hit.
      */
     delayRequests(matches: (request: SimulatedRequest) => boolean): DelayedRequests;
-    /** Starts a second installation, with its own namespace and digest key, that watches the same resources. */
+    /**
+     * Starts a second, independent installation of the operator that watches the same resources. It has its own
+     * namespace and its own key for signing objects.
+     */
     startSecondOperator(): { readonly stop: () => void };
   };
   /**
@@ -53,7 +59,7 @@ export interface ScenarioContext {
   snapshotEtcd(): () => void;
 }
 
-/** Requests that stay in flight until the workload delivers them. */
+/** API requests that are held until the test scenario delivers them to the server. */
 export interface DelayedRequests {
   count(): number;
   /** Delivers the delayed requests to the server and stops delaying new ones. */
@@ -62,7 +68,7 @@ export interface DelayedRequests {
 
 export type DeletionPropagation = 'Background' | 'Foreground' | 'Orphan';
 
-/** An action that a simulated user performs concurrently with a workload. */
+/** An action that a simulated user performs concurrently with a test scenario. */
 export type UserAction = (ctx: ScenarioContext) => Promise<void>;
 
 /**
@@ -70,21 +76,25 @@ export type UserAction = (ctx: ScenarioContext) => Promise<void>;
  */
 export interface SimulationWorkload {
   readonly name: string;
-  /** The kinds that the operator manages in this workload. Fewer kinds make the run faster. */
+  /** The custom resource kinds that the operator manages in this scenario. Fewer kinds make the run faster. */
   readonly kinds: readonly string[];
   /** The nodes and delays of the simulated cluster. Defaults to one node and minimal delays. */
   readonly world?: Pick<SimulatedClusterOptions, 'nodes' | 'delays'>;
   /** Creates the initial state. No faults are injected while it runs. */
   readonly setup?: (ctx: ScenarioContext) => Promise<void>;
   /**
-   * Differences from the fault-free run that depend on timing and are therefore correct. Each entry is the `id` of a
-   * `RunDifference`. An entry that names a field also covers its subfields. The invariants apply regardless.
+   * The allowed differences between a run with faults and the fault-free run. List only differences that are caused by
+   * timing. Each entry is the `id` of a `RunDifference`, and an entry for a field covers its subfields. The invariants
+   * are checked regardless of this list.
    */
   readonly mayDiffer?: {
     readonly always?: readonly string[];
     /** Differences that are allowed only in random runs, which have several faults. */
     readonly inRandomRuns?: readonly string[];
-    /** Differences that are allowed only in runs with a late write or a paused process. */
+    /**
+     * Differences that are allowed only if a fault paused a process, or delivered a write after the operator had
+     * stopped waiting for it.
+     */
     readonly afterLateWrite?: readonly string[];
   };
   /**
@@ -92,9 +102,15 @@ export interface SimulationWorkload {
    * then not compared, and a rollout back to an earlier configuration is allowed.
    */
   readonly ignoreGenerations?: boolean;
-  /** Users edit or delete managed objects during the bring-up, so an edit can race with the first Ready status. */
+  /**
+   * Set this if users edit or delete the operator's objects during the first deployment. Such an edit can race with the
+   * first Ready status.
+   */
   readonly hasDrift?: boolean;
-  /** Random runs perform some of these actions at random times. The workload must still reach the same final state. */
+  /**
+   * User actions that random runs may perform at random times. The scenario must reach the same final state with or
+   * without them.
+   */
   readonly userActions?: readonly UserAction[];
   /** Runs the scenario while faults are injected. */
   readonly run: (ctx: ScenarioContext) => Promise<void>;

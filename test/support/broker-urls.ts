@@ -1,4 +1,7 @@
-/** URLs of an external broker that the operator accepts. `upgrade-programs.test.ts` passes them through Nova's code. */
+/**
+ * URLs of an external message broker that the operator accepts. `upgrade-programs.test.ts` also tests them against
+ * Nova's own code.
+ */
 export const acceptedBrokerUrls = [
   'rabbit://nova:pw@mq.example.org:5672/nova',
   'rabbit://nova:pw@10.0.0.1:5672',

@@ -6,14 +6,19 @@ const random = { bytes: (count: number) => randomBytes(count), fraction: () => 0
 const notBefore = Date.UTC(2020, 0, 1);
 const farFuture = Date.UTC(2100, 0, 1);
 
-/** A user-provided CA named `CN=authority`. `notAfter` is in milliseconds since the epoch. */
+/**
+ * Creates a test CA with the subject `CN=authority`, which stands in for a CA that a user provides. `notAfter` is in
+ * milliseconds since the epoch.
+ */
 export async function createTestCa(notAfter = farFuture): Promise<CertificateAuthority> {
   const key = generatePrivateKeyPem(random);
   const request = { usage: 'ca', subject: { commonName: 'authority' }, notBefore, notAfter } as const;
   return { key, certificate: await issueCertificate(key, request, random) };
 }
 
-/** The content of a Secret that cert-manager writes, with a certificate named `CN=member`. */
+/**
+ * Issues a certificate with the subject `CN=member`, and returns it as the Secret data that cert-manager would write.
+ */
 export async function issueTestTlsSecretData(
   ca: CertificateAuthority,
   dnsNames: readonly string[],

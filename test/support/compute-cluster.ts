@@ -9,7 +9,10 @@ export const computeNodeNames = ['n1', 'n2', 'n3', 'n4'];
 export const networkNodeLabel = 'openstack.k8s.io/network';
 const labels = { [networkNodeLabel]: `${namespace}.c-ovn`, 'openstack.k8s.io/compute': `${namespace}.c-nova` };
 export const computeNodeTaint = { key: 'compute', effect: 'NoSchedule' } as const;
-/** Pins a service to one node. Its DaemonSets use the tolerations and ignore the nodeSelector. */
+/**
+ * Returns scheduling settings that place a service's Pods on `node`, except for its DaemonSet Pods. The operator passes
+ * only the toleration to DaemonSets, which lets them run on the tainted compute nodes.
+ */
 export const pinToNode = (node: string) => ({
   nodeSelector: { 'kubernetes.io/hostname': node },
   tolerations: [{ key: computeNodeTaint.key, operator: 'Exists' }],
@@ -19,8 +22,8 @@ const settings = { ...defaultOperatorConfig, allowPrivileged: true };
 export type ComputeCluster = Awaited<ReturnType<typeof startComputeCluster>>;
 
 /**
- * Starts the Ready control plane `c` with four compute nodes on the simulated cluster. Everything but the DaemonSets runs
- * on a fifth node, so losing a compute node affects only DaemonSet Pods.
+ * Starts a simulated cluster with a Ready control plane named `c` and four compute nodes. Only DaemonSet Pods run on
+ * the compute nodes, so losing one affects nothing else. All other Pods run on a fifth node.
  */
 export async function startComputeCluster(spec: object = {}) {
   const scheduling = pinToNode('control');

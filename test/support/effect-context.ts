@@ -8,7 +8,10 @@ import { createSandboxClient } from '../../src/sandbox/api/client.ts';
 import { buildObject, seededRandom, createTestApi } from '../../src/sandbox/test-fixtures.ts';
 import { digest } from './render-context.ts';
 
-/** An effect context with its own simulated API server. `calls` records the API requests that the effects made. */
+/**
+ * A context for testing the operator's effects (its API writes) against a private simulated API server. `calls` records
+ * the requests that the effects made.
+ */
 export interface TestEffectContext extends EffectContext {
   readonly api: SandboxApi;
   readonly admin: KubeClient;
@@ -44,7 +47,10 @@ export function createTestEffectContext(): TestEffectContext {
 
 export const defaultNamespaceRef = (name: string) => ({ namespace: 'default', name });
 
-/** Builds an object that `Keystone/a` owns through annotations, as is the case for objects that hold data. */
+/**
+ * Builds an object that the Keystone `a` owns through signed annotations instead of an owner reference. The operator
+ * marks Secrets and PVCs that hold data in this way.
+ */
 export function ownedObject(type: ResourceType, name: string, rest: Record<string, unknown> = {}): KubeObject {
   const signature = ownershipSignature(
     { sign: digest, namespace: 'default', kind: 'Keystone', name: 'a' },

@@ -22,8 +22,8 @@ export class EtcdSnapshot {
   /**
    * Restores the snapshot while the clients of the cluster keep running. Resolves when the API server is available.
    *
-   * `everything` restarts the whole Kubernetes control plane, which is the correct procedure. `etcd` leaves the API
-   * server running, so its lists keep returning objects that the restore rolled back.
+   * With `restart` set to `everything`, the whole Kubernetes control plane restarts, which is the correct procedure.
+   * With `etcd`, the API server keeps running, so its lists keep returning objects that the restore rolled back.
    */
   async restore(restart: 'everything' | 'etcd'): Promise<void> {
     if (restart === 'everything') this.stop();

@@ -1,8 +1,8 @@
 import { supportedReleases, type OpenStackRelease } from '../../src/machines/openstack/releases.ts';
 
 /**
- * A fictional release with a contract migration for Keystone. Keystone 2026.2 can use its schema until that migration
- * runs.
+ * The name of a fictional OpenStack release in which Keystone has a contract migration (one that removes old schema
+ * elements). Keystone 2026.2 can use this release's schema until that migration runs.
  */
 export const fakeReleaseName = '2099.1';
 

@@ -2,14 +2,17 @@ import { expect, it } from 'vitest';
 import type { Observation } from '../../src/machines/engine/managed-resource.ts';
 
 /**
- * An asymmetric matcher for a message that contains all of `data`, in any order. Pass object names, field paths, flags and
- * other data, but no wording.
+ * Returns an asymmetric matcher for a message that contains every item of `data`, in any order. Pass only facts such as
+ * object names, field paths and flags, so that rewording the message does not break the test.
  */
 export function mentioning(...data: readonly (string | number)[]): string {
   return expect.stringMatching(mentions(...data)) as string;
 }
 
-/** The pattern of `mentioning`, for `toMatch` and `toThrow`. A number does not match a part of a longer number. */
+/**
+ * Returns a regular expression that matches a message containing every item of `data`, in any order. Use it with
+ * `toMatch` and `toThrow`. A number does not match part of a longer number.
+ */
 export function mentions(...data: readonly (string | number)[]): RegExp {
   const patterns = data.map((item) =>
     typeof item === 'number' ? `(?<!\\d)${item}(?!\\d)` : item.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&'),
@@ -51,7 +54,10 @@ export function messageThrownBy(action: () => unknown): string | undefined {
   return undefined;
 }
 
-/** Returns the message that explains the pending action of an observation, or undefined if there is none. */
+/**
+ * Returns the reason for the action that the operator plans to take on an observed object, or undefined if there is
+ * none.
+ */
 export function actionCause({ action }: Observation): string | undefined {
   return action !== undefined && 'why' in action ? action.why : undefined;
 }

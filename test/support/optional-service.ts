@@ -6,7 +6,10 @@ import { conditionOf, createTestCluster, isReady } from './test-cluster.ts';
 const controlPlaneKind = 'OpenStackControlPlane';
 const coreKinds = ['Keystone', 'Glance', 'Placement', 'Neutron', 'Nova'];
 
-/** Starts an operator on three nodes, with helpers for the control plane `cloud`. Both stop when the test ends. */
+/**
+ * Starts an operator on a simulated three-node cluster, and returns helpers for the control plane `cloud`. The operator
+ * and the cluster stop when the test ends.
+ */
 export async function startControlPlaneFixture(kinds?: readonly KindDefinition[]) {
   const nodes = ['a', 'b', 'c'].map((name) => ({ name }));
   const cluster = await createTestCluster({ nodes, ...(kinds && { kinds }) });
@@ -40,8 +43,8 @@ export async function startControlPlaneFixture(kinds?: readonly KindDefinition[]
 }
 
 /**
- * Deploys `spec` and asserts that the optional service `kind` gets the features of the control plane. The spec must have
- * release 2025.1 and enable the service, HA, TLS, network policies and least privilege.
+ * Deploys a control plane and asserts that its shared settings reach the optional service `kind`. `spec` must set
+ * release 2025.1 and enable that service, HA, TLS, network policies and least privilege.
  */
 export async function expectControlPlaneFeatures(
   { cluster, component, deploy, readSecretKey }: Awaited<ReturnType<typeof startControlPlaneFixture>>,

@@ -22,12 +22,15 @@ export type ServiceOption = readonly [file: string, section: string, key: string
 
 const testImages = readFileSync(new URL('../../cluster/images/names', import.meta.url), 'utf8').split(/\s/);
 
-/** The services whose packages the test images contain. Only their options can be listed. */
+/**
+ * The OpenStack services that are installed in the test images. Configuration options can be listed only for these
+ * services.
+ */
 const packagedServices = kinds.filter(isOpenStackService).filter(({ service }) => testImages.includes(service.image));
 
 /**
- * Maps the first config file of each packaged service to its kind. One file is enough, because a service reads the same
- * options from all of its files.
+ * Maps one config file name of each service in the test images to the service's kind. One file is enough, because a
+ * service reads the same options from all of its files.
  */
 export const kindByConfigFile: Readonly<Record<string, string>> = Object.fromEntries(
   packagedServices.flatMap(({ type: { kind } }) => {
@@ -37,7 +40,10 @@ export const kindByConfigFile: Readonly<Record<string, string>> = Object.fromEnt
   }),
 );
 
-/** Returns the names in one group of restricted options, for the service that reads `file`. */
+/**
+ * Returns the names of the options that users may not set freely in `extraConfig`, limited to the category `group` and
+ * to the service that reads `file`.
+ */
 export function optionNamesForFile(file: string, group: string): readonly string[] {
   const kind = packagedServices.find(({ type }) => type.kind === kindByConfigFile[file]);
   return restrictedOptionNames(kind?.service.restrictedOptions ?? [], group);
@@ -46,13 +52,19 @@ export function optionNamesForFile(file: string, group: string): readonly string
 /** The pseudo file name for options of shared libraries, which every service reads. */
 export const sharedOptionsFile = 'every file';
 
-/** The rules that restrict the value of an option, by part of their CEL expression. */
+/**
+ * The CEL rules that restrict the value of a config option. Maps a label for each rule to a substring that identifies
+ * its expression.
+ */
 const valueRules = {
   'short names only': "self.value.matches('^[^.]*$')",
   'seconds only': "self.value.matches('^[0-9]{1,7}$')",
 };
 
-/** Returns the verdict for the rule that reported `message`, or undefined if the rule is not about a specific option. */
+/**
+ * Returns a short label for the validation rule that rejected a config option with `message`. Returns undefined if the
+ * rule is not about a specific option.
+ */
 function verdictFor(kind: string, message: string): string | undefined {
   const category = Object.entries(forbiddenOptionMessages).find(([, text]) =>
     message.includes(text.slice(optionName.length)),
@@ -63,7 +75,8 @@ function verdictFor(kind: string, message: string): string | undefined {
 }
 
 /**
- * Validates each option as an `extraConfig` entry. Returns one line for each combination of file, section and verdict.
+ * Validates each option as an `extraConfig` entry and formats the results. Options with the same file, section and
+ * result (accepted, or the reason for rejection) share one line.
  */
 export function formatOptionVerdicts(options: readonly ServiceOption[]): string {
   return [...Object.keys(kindByConfigFile), sharedOptionsFile].flatMap((file) => linesOf(file, options)).join('');

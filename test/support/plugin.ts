@@ -4,7 +4,10 @@ import { text } from 'node:stream/consumers';
 import { toolCacheDir } from './tools.ts';
 
 const pluginPath = join(import.meta.dirname, '..', '..', 'bin', 'kubectl-openstack');
-/** The plugin runs kubectl to read logs, so this directory is added to its PATH. */
+/**
+ * The directory that contains kubectl. It is added to the PATH of the `kubectl openstack` plugin, which runs kubectl to
+ * read logs.
+ */
 const kubectlDir = join(toolCacheDir, 'bin');
 
 /**

@@ -57,7 +57,8 @@ export function startRealCluster(
   runKubectl('apply', '-f', 'config/namespace.yaml');
   runKubectl('apply', '-k', join(sourceTree, 'crds'));
   runKubectl('apply', '-k', join(sourceTree, 'config'));
-  // The tests run the operator outside the cluster, with the ServiceAccount from the manifests.
+  // Deletes the operator's Deployment, because the tests run the operator outside the cluster. They use only the
+  // ServiceAccount from the manifests.
   runKubectl('-n', 'openstack-operator', 'delete', 'deployment', 'openstack-operator', '--wait=true');
   runKubectl('wait', '--for=condition=Established', 'crd', '--all', '--timeout=60s');
   return { ...cluster, operatorKubeconfig: createOperatorKubeconfig(name, 'openstack-operator') };

@@ -22,7 +22,7 @@ interface RenderContextOverrides<Spec> {
   readonly spec: Spec;
   readonly objects: readonly KubeObject[];
   readonly checkpoint: Partial<Checkpoint>;
-  /** The copy of the checkpoint that is stored in the status. */
+  /** The copy of the checkpoint (the operator's persisted record of completed Jobs) in the resource's status. */
   readonly stored: Partial<Checkpoint>;
   readonly attempts: FailedJobAttempts;
   readonly annotations: Record<string, string>;
@@ -31,7 +31,7 @@ interface RenderContextOverrides<Spec> {
   readonly now: number;
   readonly namespaceTerminating: boolean;
   readonly digest: KeyedDigestFn;
-  /** The digest for ownership signatures. Defaults to `digest`. */
+  /** The keyed hash function that signs ownership annotations. Defaults to the test function `digest`. */
   readonly sign: KeyedDigestFn;
   /** The reasons why Pods could not be created, by the UID of their workload. */
   readonly podDiagnoses: Readonly<Record<string, string>>;
@@ -40,8 +40,8 @@ interface RenderContextOverrides<Spec> {
 }
 
 /**
- * Creates a render context for unit tests. By default it belongs to the Keystone `a` in the namespace `ns`, and only
- * `objects` exist in the cluster.
+ * Creates a `RenderContext`, the input from which the operator builds a resource's objects, for unit tests. By default
+ * it is for a Keystone named `a` in the namespace `ns`. The cluster contains only the `objects` in `overrides`.
  */
 export function createRenderContext<Spec = object>(
   overrides: Partial<RenderContextOverrides<Spec>> = {},
@@ -111,8 +111,8 @@ function withDefaultOwnership(object: KubeObject, owner: string): KubeObject {
 }
 
 /**
- * Returns the annotations of an object in the namespace `ns` that the operator created for `owner`. The ownership
- * signature covers `objectName`.
+ * Returns the ownership annotations that the operator would put on an object that it creates for `owner` in the
+ * namespace `ns`. Their signature is valid only for `objectName`.
  */
 export function ownershipAnnotationsFor(
   type: ResourceType,
@@ -139,7 +139,7 @@ export function buildLiveObject<T extends KubeObject>(
   } as T;
 }
 
-/** Builds a Pod of one component of the Keystone `a`. */
+/** Builds a Pod with the labels of the given component (such as `api`) of the Keystone named `a`. */
 export function buildComponentPod(component: string, status: object, metadata: object = {}): KubeObject {
   const labels = {
     'app.kubernetes.io/name': 'keystone',

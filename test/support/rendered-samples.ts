@@ -34,8 +34,8 @@ export async function renderSamples(): Promise<RenderedSamples> {
   const standaloneKinds = kinds.map(({ type }) => type.kind).filter((kind) => kind !== 'OpenStackControlPlane');
   const missing = standaloneKinds.filter((kind) => !resources.some((resource) => resource.kind === kind));
   if (missing.length > 0) throw new Error(`samples/ has no sample for ${missing.join(', ')}`);
-  // Bring up RabbitMQ first. A Job that completed before the broker enabled TLS would be checked against files that it
-  // never read.
+  // Deploys RabbitMQ before the other resources. If a Job completed before the broker enabled TLS, the tests would
+  // check it against config files that it never read.
   const broker = resources.filter(({ kind }) => kind === 'RabbitMQ');
   for (const { kind, metadata, spec } of broker) await cluster.apply(kind, metadata.name, spec);
   await cluster.clock.advanceUntil(() =>

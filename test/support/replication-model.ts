@@ -2,21 +2,24 @@ import { Builtin, type KubeObject, ofType } from '../../src/kube/object.ts';
 import { namespace, type TestCluster } from './test-cluster.ts';
 
 interface Volume {
-  /** The sequence number of the last write on the volume. */
+  /** The sequence number of the last simulated write that this volume contains. */
   lastWrite: number;
-  /** The newest version that has started on the volume, as major * 100 + minor. */
+  /** The newest server version that has run on this volume, encoded as major * 100 + minor. */
   version: number;
 }
 
 /**
- * A model of the data on the volumes of a cluster in the sandbox, whose Pods run no servers.
+ * Models data replication between the members (Pods) of a database cluster, because simulated Pods run no real servers.
  *
- * A Pod is ready only while it is synced. A running member syncs from any synced member. If there is none, the cluster
- * bootstraps from the newest volume once all members in the members Secret run. Synced members write once per second.
- * An image whose tag ends in `-missing` cannot be pulled.
+ * A Pod is ready only while it is synced. A running member syncs from any synced member. If no member is synced, the
+ * cluster bootstraps from the newest volume, once all members listed in the cluster's members Secret are running.
+ * Synced members write once per second. An image whose tag ends in `-missing` cannot be pulled.
  */
 export class ReplicationModel {
-  /** Bootstraps that ignored a newer volume, and servers that started on the data of a newer version. */
+  /**
+   * The data safety violations found so far: the cluster bootstrapped from an outdated volume, or a server started on
+   * data from a newer server version.
+   */
   readonly violations: string[] = [];
   readonly #cluster: TestCluster;
   readonly #statefulSet: string;
@@ -106,7 +109,10 @@ export class ReplicationModel {
     return this.#volumes.get(uid)!;
   }
 
-  /** The sandbox evaluates behavior rules only when one is added or removed. */
+  /**
+   * Updates the readiness of the simulated Pods to match the model. It replaces the Pod behavior overrides, because the
+   * simulated cluster evaluates them only when one is added or removed.
+   */
   #updateReadiness(): void {
     const { world } = this.#cluster;
     const cannotStart = (pod: KubeObject): boolean =>

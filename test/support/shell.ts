@@ -31,7 +31,10 @@ export class ShellScriptRunner {
     return this.runCommand(['sh', '-ec', script], pathMap, env);
   }
 
-  /** Like `run`, for the whole command of a container or a probe: `[SHELL, OPTIONS, SCRIPT, ...ARGUMENTS]`. */
+  /**
+   * Runs the whole command of a container or a probe, given as `[SHELL, OPTIONS, SCRIPT, ...ARGUMENTS]`. Returns its
+   * exit status and standard output.
+   */
   runCommand(
     command: readonly string[] = [],
     pathMap: Readonly<Record<string, string>> = {},

@@ -74,13 +74,16 @@ export const keystoneStack: readonly ResourceManifest[] = [
   ['Keystone', 'keystone'],
 ];
 
-/** Must be JSON, because the options are part of the cache key. */
+/**
+ * Options for `createReadyCluster`. They must be JSON-serializable, because they are part of the key under which the
+ * cluster snapshot is cached.
+ */
 interface ReadyClusterOptions extends Pick<SimulatedClusterOptions, 'nodes' | 'delays' | 'historyLength'> {
   /** The configuration of the operator that brings the resources up. */
   readonly settings?: OperatorConfig;
   /** The namespace of the resources. `TestCluster.apply`, `get` and `cr` always use `default`. */
   readonly namespace?: string;
-  /** Labels of that namespace. */
+  /** The labels of the namespace that contains the resources. */
   readonly namespaceLabels?: Readonly<Record<string, string>>;
 }
 
@@ -89,9 +92,9 @@ const snapshots = new Map<string, ReturnType<typeof bringUp>>();
 /**
  * Returns a new cluster in which the resources have just become Ready. No operator is running in it: call `start`.
  *
- * The resources are brought up once per process and arguments. Every call, including the first, restores a snapshot of
- * that cluster, so the result does not depend on the order of the tests. The snapshot has no watch history. Rejects if
- * the resources are not Ready after one hour of virtual time.
+ * Each test process deploys the resources only once for each set of arguments. Every call, including the first,
+ * restores a snapshot of that cluster, so the result does not depend on the order of the tests. The snapshot has no
+ * watch history. Rejects if the resources are not Ready after one hour of virtual time.
  */
 export async function createReadyCluster(
   resources: readonly ResourceManifest[],
@@ -102,7 +105,8 @@ export async function createReadyCluster(
   snapshots.set(key, pending);
   const { snapshot, now } = await pending;
   const clock = new VirtualClock(now);
-  // With the seed of the bring-up, a password that is wrongly generated again could equal the original.
+  // Uses a different seed than the run that created the snapshot. With the same seed, a wrongly regenerated password
+  // could equal the original, which would hide the bug.
   const random = seededRandom(2);
   const world = startSimulatedCluster({ clock, random, ...options });
   world.restore(snapshot);

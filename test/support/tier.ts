@@ -1,8 +1,8 @@
 /**
- * Selects the size of the suites that have a gate sample and a full nightly run.
+ * Selects the test tier. Some suites run a small sample in the `gate` tier and run in full in the `nightly` tier.
  *
  * - `TEST_TIER`: `gate` (default) or `nightly`.
- * - `TEST_SEED`: first seed of the random campaigns, a positive integer. Defaults to 1.
+ * - `TEST_SEED`: first seed of the randomized tests, a positive integer. Defaults to 1.
  *
  * `npm run test:nightly` sets both variables. Importing this module throws if either value is invalid.
  */
@@ -15,7 +15,7 @@ export const isNightly = tier === 'nightly';
 
 export const firstSeed = Number(seed);
 
-/** Returns the value for the current tier. */
+/** Returns the value for the test tier that `TEST_TIER` selects. */
 export function byTier<T>(values: { readonly gate: T; readonly nightly: T }): T {
   return isNightly ? values.nightly : values.gate;
 }

@@ -7,9 +7,9 @@ import {
 } from '../../src/machines/engine/machine/machine-input.ts';
 
 /**
- * One hand-written expectation for a state machine. The machine starts in `storedState` and must settle in
- * `expectedState`. All steps up to and including `doneUpTo` are done, and an empty string means none. `override` sets
- * the progress of one step.
+ * One hand-written test case for a state machine. The machine starts in `storedState` and must settle in
+ * `expectedState`. All provisioning steps up to and including `doneUpTo` are done. If `doneUpTo` is empty, no step is
+ * done. `override` sets the progress of one step.
  */
 export interface TransitionTableRow {
   readonly storedState: string;
@@ -53,8 +53,8 @@ export function machineInputForRow(
 }
 
 /**
- * Returns the rows for pausing and deletion, which are the same for every kind. `last` is the name of the kind's last
- * step.
+ * Returns the state machine test cases for pausing and deletion, which are the same for every kind. `last` is the name
+ * of the kind's last provisioning step.
  */
 export function pauseAndDeletionRows(states: readonly string[], last: string): TransitionTableRow[] {
   const lastDoneStep = (storedState: string) => (storedState === 'Ready' ? last : storedState);
@@ -134,7 +134,8 @@ export function pauseAndDeletionRows(states: readonly string[], last: string): T
       deletionDoneUpTo: 'Removed',
       expectedState: 'Deleting.Removed',
     },
-    // If a new reference appears or an object is restored, the deletion returns to the state before the affected step.
+    // The deletion moves back to an earlier state if one of its completed steps no longer holds. This happens if
+    // another resource starts to refer to this one, or if a deleted object reappears.
     {
       storedState: 'Deleting.Unreferenced',
       doneUpTo: '',
@@ -211,7 +212,8 @@ export function pauseAndDeletionRows(states: readonly string[], last: string): T
       deletionDoneUpTo: 'CleanedUp',
       expectedState: 'Deleting.CleanedUp',
     },
-    // A stale status with a deletion state, on a resource that is not being deleted.
+    // The status has a stale `Deleting` state, but the resource is not being deleted. The machine must leave that state
+    // and resume provisioning.
     { storedState: 'Deleting.Requested', doneUpTo: '', expectedState: 'Pending' },
     { storedState: 'Deleting.Removed', doneUpTo: last, expectedState: 'Ready' },
   ];

@@ -1,8 +1,8 @@
 import { pauseAndDeletionRows, type TransitionTableRow } from './transition-row.ts';
 
 /**
- * Returns one row for each lost step, with a single backward transition. `expectedStates` maps the step to the
- * resulting state.
+ * Returns one test case for each provisioning step in `expectedStates`. In each case the step was done but its result
+ * is now lost, and the machine must move back to the mapped state in one transition.
  */
 function lostStepRows(
   storedState: string,
@@ -19,8 +19,9 @@ function lostStepRows(
 }
 
 /**
- * Returns the rows for strictly sequential steps. The machine waits before the first incomplete step, even if later
- * steps are done. If a step is lost, the machine returns to the state before it.
+ * Returns the test cases for a state machine whose provisioning steps are strictly sequential. The machine waits before
+ * the first incomplete step, even if later steps are done. If the result of a completed step is lost, the machine
+ * returns to the state before that step.
  */
 function sequentialStepRows(...steps: readonly [string, ...string[]]): TransitionTableRow[] {
   const states = ['Pending', ...steps];
@@ -58,7 +59,7 @@ function sequentialStepRows(...steps: readonly [string, ...string[]]): Transitio
   ];
 }
 
-/** Rows for a kind that has only a workload. */
+/** The expected transitions for a kind whose only step deploys a workload, such as a Deployment. */
 const workloadOnlyRows: readonly TransitionTableRow[] = [
   { storedState: 'Pending', doneUpTo: '', expectedState: 'Pending' },
   { storedState: 'Pending', doneUpTo: '', override: ['Deployed', 'working'], expectedState: 'Pending' },
@@ -71,7 +72,7 @@ const workloadOnlyRows: readonly TransitionTableRow[] = [
   ...pauseAndDeletionRows(['Pending', 'Deployed', 'Ready'], 'Deployed'),
 ];
 
-/** Rows for a kind that has Secrets and a workload. */
+/** The expected transitions for a kind that creates Secrets and then deploys a workload, such as a StatefulSet. */
 const serverRows: readonly TransitionTableRow[] = [
   { storedState: 'Pending', doneUpTo: '', expectedState: 'Pending' },
   { storedState: 'Pending', doneUpTo: '', override: ['SecretsReady', 'failed'], expectedState: 'Pending' },
@@ -113,7 +114,7 @@ const serverRows: readonly TransitionTableRow[] = [
   ...pauseAndDeletionRows(['Pending', 'SecretsReady', 'Deployed', 'Ready'], 'Deployed'),
 ];
 
-/** Rows for a service with a database and a catalog entry. */
+/** The expected transitions for an OpenStack service that has a database and a Keystone catalog entry. */
 const serviceRows: readonly TransitionTableRow[] = [
   { storedState: 'Pending', doneUpTo: '', expectedState: 'Pending' },
   { storedState: 'Pending', doneUpTo: '', override: ['SecretsReady', 'blocked'], expectedState: 'Pending' },
@@ -242,7 +243,10 @@ const serviceRows: readonly TransitionTableRow[] = [
   ),
 ];
 
-/** Rows for the three phases of a control plane and its public endpoints. */
+/**
+ * The expected transitions for a control plane, which deploys infrastructure, identity, core services and public
+ * endpoints in that order.
+ */
 const controlPlaneRows = sequentialStepRows(
   'InfrastructureReady',
   'IdentityReady',
@@ -250,7 +254,10 @@ const controlPlaneRows = sequentialStepRows(
   'PublicEndpointsReady',
 );
 
-/** Rows for Nova, which has a cell step and a final step for the compute nodes. */
+/**
+ * The expected transitions for Nova, which has two extra steps: one sets up its cell, and the last waits for the
+ * compute nodes.
+ */
 const novaRows: readonly TransitionTableRow[] = [
   { storedState: 'Pending', doneUpTo: '', expectedState: 'Pending' },
   { storedState: 'Pending', doneUpTo: '', override: ['SecretsReady', 'blocked'], expectedState: 'Pending' },
@@ -276,7 +283,8 @@ const novaRows: readonly TransitionTableRow[] = [
     DBSynced: 'DBCreated',
   }),
   { storedState: 'CellReady', doneUpTo: 'CellReady', override: ['Deployed', 'working'], expectedState: 'CellReady' },
-  // The catalog entry exists early, but the machine still waits for the workloads.
+  // Even if the later `Bootstrapped` step (the Keystone catalog entry) is done, the machine stays in `CellReady` until
+  // the `Deployed` step is done.
   { storedState: 'CellReady', doneUpTo: 'CellReady', override: ['Bootstrapped', 'done'], expectedState: 'CellReady' },
   { storedState: 'CellReady', doneUpTo: 'Deployed', expectedState: 'Deployed' },
   ...lostStepRows('CellReady', 'CellReady', {
@@ -346,8 +354,8 @@ const novaRows: readonly TransitionTableRow[] = [
 ];
 
 /**
- * Adds the rows for `Degraded`. That state has the same outgoing transitions as `Ready`, and returns to `Ready` when
- * all steps are healthy.
+ * Adds test cases for the `Degraded` state to `rows`. `Degraded` has the same outgoing transitions as `Ready`, and
+ * returns to `Ready` when all steps are healthy.
  */
 function withDegraded(rows: readonly TransitionTableRow[], last: string): readonly TransitionTableRow[] {
   const regressions = rows.filter(
@@ -390,7 +398,10 @@ const baseTables: Readonly<Record<string, readonly TransitionTableRow[]>> = {
   'InfrastructureReady IdentityReady CoreServicesReady PublicEndpointsReady': controlPlaneRows,
 };
 
-/** The expected transitions of each machine, including those of `Degraded`, keyed by `splitFieldPath`. */
+/**
+ * The expected transitions of each state machine, including those of `Degraded`. The key is the machine's step names,
+ * joined by spaces.
+ */
 export const transitionTables: Readonly<Record<string, readonly TransitionTableRow[]>> = Object.fromEntries(
   Object.entries(baseTables).map(([steps, rows]) => [steps, withDegraded(rows, steps.split(' ').at(-1) ?? '')]),
 );

@@ -11,7 +11,7 @@ armWatchdog(file);
 beforeEach(({ task }) => armWatchdog(task.fullName, task.timeout));
 afterEach(() => armWatchdog(file));
 
-// The next file runs in the same worker and shares every module with this one.
+// Restores all mocks after each test file, because the next file runs in the same worker and shares its modules.
 afterAll(() => {
   vi.restoreAllMocks();
 });

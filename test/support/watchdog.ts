@@ -17,8 +17,9 @@ let thread: Worker | undefined;
 let heartbeat: Heartbeat;
 
 /**
- * Records what the process runs now. If the event loop is then blocked for `limitMs` milliseconds, the watchdog
- * prints `name` to standard error and kills the process, which fails the test run. The first call starts the thread.
+ * Starts to monitor the test or activity called `name`. If the event loop is then blocked for `limitMs` milliseconds,
+ * the watchdog prints `name` to standard error and kills the process, which fails the test run. The first call starts
+ * the watchdog thread.
  */
 export function armWatchdog(name: string, limitMs = DEFAULT_LIMIT_MS): void {
   heartbeat = { name, limitMs };
@@ -35,7 +36,8 @@ function sendHeartbeat(): void {
 }
 
 function kill({ name, limitMs }: Heartbeat): void {
-  // `console` would send the text to the blocked main thread.
+  // Writes directly to standard error, because `console` in a worker sends its output through the main thread, which is
+  // blocked.
   writeSync(2, `\nFAIL ${name}: the event loop was blocked for ${limitMs / 1000} s. Killing the test process.\n`);
   process.kill(process.pid, 'SIGKILL');
 }

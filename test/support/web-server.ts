@@ -82,7 +82,10 @@ export function conditionalGetStatus(url: string, etag: string): Promise<number 
   });
 }
 
-/** Returns the text of the paragraph in which a page reports an error (`failed`) or a prediction (`active`). */
+/**
+ * Returns the text of the message paragraph in an HTML page. `type` selects the error message (`failed`) or the result
+ * of a what-if preview (`active`).
+ */
 export function pageMessageText(page: string, type: 'failed' | 'active'): string {
   return visibleText(new RegExp(`<p class="message ${type}">(.*?)</p>`, 's').exec(page)?.[1] ?? '');
 }

@@ -78,5 +78,8 @@ export const readyWorkloadStatus = {
   readyReplicas: 1,
   availableReplicas: 1,
 };
-/** Render context overrides in which the checkpoint records that the workload has been rolled out once. */
+/**
+ * Overrides for `createRenderContext` that make the operator's persisted state show one completed rollout of the `api`
+ * workload.
+ */
 export const previouslyCompletedOverrides = { checkpoint: { completed: { api: 'image:1' } } };

@@ -40,9 +40,12 @@ const expiredCA = await createTestCa(Date.parse('2020-02-03'));
 
 interface ExpectedCause {
   readonly reason: string;
-  /** `Kind/name` of the involved object, or a prefix of it. The message must include it too. */
+  /**
+   * The `Kind/name` of the object that blocks the resource, or a prefix of it. The status message must include this
+   * text.
+   */
   readonly object: string;
-  /** Data that the message must include. */
+  /** The facts, such as names and values, that the status message must include. */
   readonly data: readonly string[];
 }
 
@@ -192,8 +195,8 @@ it.each(causes)(
           printed.split('\n')[1] ?? '',
         ];
       };
-      // The message changes during a back-off. Poll until all sources agree and report the expected cause at the same
-      // time.
+      // Polls until every place that shows the status message has the same text and the expected cause. A single read
+      // could fail, because the message changes during a back-off.
       let last: string[] = [];
       await waitUntil(
         'all sources report the same message',

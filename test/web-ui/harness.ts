@@ -28,7 +28,7 @@ import { silentLogger } from '../support/test-cluster.ts';
 const chromiumPath = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
 const folder = join(import.meta.dirname, '..', '..', 'visualizations');
 
-/** Stops a wait whose condition never becomes true. */
+/** The time after which `waitUntil` fails if its condition has not become true. */
 const waitLimitMs = 120_000;
 
 export async function openBrowser(): Promise<Browser> {
@@ -76,7 +76,7 @@ export function extractIntegers(text: string | null): number[] {
 
 /** Runs axe-core on the page and returns one string per violation. */
 export async function findAccessibilityViolations(page: Page): Promise<string[]> {
-  // The page's CSP blocks script tags, but not evaluated code.
+  // Loads axe-core with `evaluate`, because the page's Content Security Policy blocks injected script tags.
   await page.evaluate(axeCore.source);
   return page.evaluate(async () => {
     const { axe } = globalThis as unknown as {
@@ -208,7 +208,10 @@ export class WebUiHarness {
 /** A dry-run function that always fails, for tests without an API server. */
 export const unavailableDryRun: DryRunPatch = () => Promise.reject(new Error('there is no API server'));
 
-/** Serves the web UI for an operator view on `port`. Port 0 selects a free port. */
+/**
+ * Serves the web UI on `port`. `view` is the read-only operator state that the pages display. Port 0 selects a free
+ * port.
+ */
 export async function serveWebUi(
   view: OperatorView,
   port: number,
@@ -238,7 +241,7 @@ export async function serveWebUi(
   return { http, pages };
 }
 
-/** Returns an operator view with `count` Memcached resources in different namespaces and states. */
+/** Returns fake operator state for the web UI, with `count` Memcached resources in different namespaces and states. */
 export function fakeViewWithMemcacheds(count: number): OperatorView {
   const [memcachedKind] = kinds.filter(({ declaration }) => declaration.kind === 'Memcached') as [KindDefinition];
   const states = ['Ready', 'Deployed', 'Pending'];

@@ -40,7 +40,7 @@ it('follows a deployment live through each state without a reload, and keeps foc
     window.scrollTo(0, 150);
     document.querySelector<HTMLElement>('a[href$="/whatif"]')!.focus({ preventScroll: true });
   });
-  // Hold the bring-up in one intermediate state until the page shows it.
+  // Blocks the db-sync Job, so that the Keystone stays in the state `DBCreated` until the page shows it.
   harness.world.faults.inject('job-hang:db-sync');
   for (const kind of ['MariaDB', 'Memcached']) await harness.apply(kind);
   await page.locator('.diagram .here[data-state="DBCreated"]').waitFor();
@@ -54,7 +54,8 @@ it('follows a deployment live through each state without a reload, and keeps foc
     focus: document.activeElement?.getAttribute('href'),
   }));
   expect(after.isSame).toBe(true);
-  // Scroll anchoring adjusts the offset when lines above the viewport are added or removed.
+  // Checks that the live updates did not scroll the page back to the top. The exact offset can change, because the
+  // browser adjusts it when lines above the viewport are added or removed.
   expect(after.scroll).toBeGreaterThan(100);
   expect(after.focus).toBe(`${keystone}/whatif`);
   const { items } = await harness.json<{ items: { to: string }[] }>(`${keystone}/history`);

@@ -47,7 +47,7 @@ describe.each(['light', 'dark'] as const)('%s', (colorScheme) => {
     const { page, context, pageErrors } = await openMonitoredPage(browser, { colorScheme });
     await page.goto(harness.url + path);
     await page.locator('h1').waitFor();
-    // The not-found page returns 404, which the browser logs as an error.
+    // Expects no browser errors, except the 404 that the browser logs for the not-found page.
     expect(pageErrors.filter((error) => !(path === '/nowhere' && error.includes('404')))).toEqual([]);
     expect(await findAccessibilityViolations(page)).toEqual([]);
     await context.close();
@@ -154,7 +154,7 @@ it('replays each historical state and ends at the current state', async () => {
 
 it('writes nothing for a what-if preview', async () => {
   const { page, context } = await openMonitoredPage(browser);
-  // Nothing else writes to a frozen cluster.
+  // Uses a separate cluster and stops its operator and controllers, so that any write must come from the preview.
   const frozen = await WebUiHarness.open();
   onTestFinished(() => frozen.close());
   await frozen.deployKeystone();

@@ -9,7 +9,10 @@ const browser = await openBrowser();
 const controlPlaneSpec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
 const statusOf = (cr: KubeObject | undefined) => (cr?.['status'] ?? {}) as { waitingFor?: string; progress?: string };
 
-/** If `topSelector` is set, the screenshot starts at that element instead of the top of the page. */
+/**
+ * Saves a screenshot of the page at `path`. If `topSelector` is set, the screenshot starts at that element instead of
+ * the top of the page.
+ */
 async function takeScreenshot(
   name: string,
   path: string,

@@ -69,8 +69,9 @@ async function adopt(entry: ResourceEntry, { cli, client }: CommandContext, isCo
 }
 
 /**
- * Returns the conflicting object that the status reports. Also returns the objects whose owner annotation names this
- * resource and that are unsigned or were signed with the same unknown key.
+ * Returns the objects that a custom resource needs to adopt. These are the object that its status reports as a name
+ * conflict, and other objects whose owner annotation names the resource. The other objects are included only if they
+ * have no ownership signature or were signed with the same key as the reported object.
  */
 async function findConflictingObjects(
   entry: ResourceEntry,
@@ -79,7 +80,8 @@ async function findConflictingObjects(
 ): Promise<KubeObject[]> {
   const { namespace, kind, name } = entry.summary;
   const { conditions = [], cause } = readStoredStatus(entry.cr) ?? {};
-  // Without a NameConflict there is nothing to adopt, because the operator adds missing signatures automatically.
+  // Only a resource that reports a NameConflict needs manual adoption. In all other cases, the operator adds missing
+  // ownership signatures itself.
   if (!conditions.some(({ reason }) => reason === 'NameConflict')) return [];
   const reportedRefs = new Set(cause?.reason === 'NameConflict' ? [`${cause.kind}/${cause.name}`] : []);
   const live = await Promise.all(

@@ -16,8 +16,9 @@ import { loadResources } from '../resources.ts';
 const dumpScript = asset(import.meta.url, 'scripts/dump_databases.sh');
 
 /**
- * The last line of a complete dump. The exit code is not sufficient, because `kubectl exec` can truncate its output and still
- * exit with code 0 (kubernetes/kubernetes#124571). Line breaks in data are escaped, so a row cannot imitate this line.
+ * Matches the last line of a complete database dump. The backup checks for it because `kubectl exec` can truncate its
+ * output and still exit with code 0 (kubernetes/kubernetes#124571). Line breaks in data are escaped, so a row cannot
+ * imitate this line.
  */
 const dumpTrailer = /\n-- Dump completed on [^\n]+\n$/;
 
@@ -79,7 +80,10 @@ async function backup(context: CommandContext, { file }: { file?: string }): Pro
   return ExitCode.success;
 }
 
-/** Replaces `file` only if the dump is complete. Returns the problem otherwise. */
+/**
+ * Saves a database dump to `file`, which is replaced only if the dump is complete. Returns a description of the
+ * problem, or undefined on success.
+ */
 async function saveToFile(cli: CliEnvironment, args: readonly string[], file: string): Promise<string | undefined> {
   const partialPath = `${file}.${process.pid}.partial`;
   const output = createWriteStream(partialPath, { mode: 0o600 });

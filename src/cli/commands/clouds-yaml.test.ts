@@ -87,7 +87,8 @@ describe('kubectl openstack clouds-yaml', () => {
           },
         },
       });
-      // The warning about the missing operator Lease goes to standard error, so it is not part of the file.
+      // The warning about the missing operator Lease must go to standard error, because users save standard output as
+      // clouds.yaml.
       expect(err).toContain('kubectl apply -k config/');
       expect(err).toContain(auth_url);
       expect(err).not.toContain(password);

@@ -88,8 +88,8 @@ async function printCloudsYaml(context: CommandContext, isInternal: boolean): Pr
 }
 
 /**
- * These conditions mean that Keystone serves requests and that the admin password matches the Secret. Keystone does not
- * have to be Ready.
+ * The conditions that Keystone must have before clouds.yaml is printed. They mean that it serves requests and that the
+ * admin password matches the Secret. The Ready condition is not required.
  */
 const requiredConditions = ['Available', 'Bootstrapped'];
 

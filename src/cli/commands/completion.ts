@@ -11,7 +11,10 @@ import { listCustomResources } from '../resource-entries.ts';
 
 const completionScript = '#!/bin/sh\nexec kubectl openstack __complete -- "$@"\n';
 
-/** Cobra's directives: the default behavior, which completes file names, and no file name completion. */
+/**
+ * The Cobra completion directives that kubectl reads from the output. `:0` lets the shell complete file names, and `:4`
+ * turns that off.
+ */
 const directive = { files: ':0', noFiles: ':4' };
 
 const installationHelp = `
@@ -38,7 +41,10 @@ export function addCompletionCommands(program: Command, cli: CliEnvironment): vo
   });
 }
 
-/** Returns the possible values of the current word. A tab separates a value from its description. */
+/**
+ * Returns the completion candidates for the word that the user is typing. In each candidate, a tab separates the value
+ * from its description.
+ */
 async function findCandidates(
   program: Command,
   cli: CliEnvironment,
@@ -67,7 +73,10 @@ function findOption(options: readonly Option[], word: string | undefined): Optio
   return word === undefined ? undefined : options.find(({ long, short }) => word === long || word === short);
 }
 
-/** Returns an empty list if the request fails, because an error message would corrupt the command line. */
+/**
+ * Fetches completion candidates from the cluster. Returns an empty list if the request fails, because an error message
+ * would corrupt the user's command line.
+ */
 async function listFromCluster(
   cli: CliEnvironment,
   words: readonly string[],

@@ -61,11 +61,14 @@ async function printBundle({ cli, client, namespace = '', kubectlFlags, capture 
 const bundledResourceTypes =
   'pods,jobs,deployments,statefulsets,daemonsets,persistentvolumeclaims,services,poddisruptionbudgets';
 
-/** Secret keys whose values are not redacted. These names are not confidential and occur throughout the output. */
+/**
+ * Matches the Secret keys whose values are not redacted. User, host and database names are not confidential, and they
+ * occur throughout the support bundle.
+ */
 const nonSecretKeys = /^(username|user|host|database)$/;
 
 function valuesToRedact({ type, data = {} }: KubeObject & Pick<Secret, 'type' | 'data'>): string[] {
-  // Helm release Secrets contain compressed manifests, which never appear in logs.
+  // Skip Helm release Secrets. They contain compressed manifests, which never appear in logs and so need no redaction.
   if (type?.startsWith('helm.sh/') === true) return [];
   return Object.entries(data).flatMap(([key, value]) =>
     nonSecretKeys.test(key) ? [] : [Buffer.from(value, 'base64').toString('utf8')],

@@ -3,7 +3,10 @@ import { sleep } from '../../kube/clock.ts';
 import { CommandError, ExitCode, type CommandDefinition } from '../command.ts';
 import { defaultOperatorNamespace, operatorName, diagnoseOperatorDeployment } from '../operator-health.ts';
 
-/** The web UI listens on the loopback interface of the operator's Pods, so only a port forward reaches it. */
+/**
+ * The port of the web UI in the operator's Pods. The UI listens only on the loopback interface, so it is reachable only
+ * through a port forward.
+ */
 const uiPort = 8081;
 
 export const uiCommand: CommandDefinition<{ port: number }> = {

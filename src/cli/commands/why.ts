@@ -44,7 +44,8 @@ export const whyCommand: CommandDefinition<{ output: 'text' | 'json' }> = {
       all.filter(({ summary }) => isUnreadyOrOutdated(summary)).map((entry) => findRootCauseEntry(entry, all)),
     );
     const causes = await Promise.all([...roots].map((root) => diagnose(root, all, client)));
-    // The first sort selects the most urgent cause of each group. Merging changes the urgency, so sort again.
+    // Sort before merging, so that each merged group is represented by its most urgent diagnosis. Sort again
+    // afterwards, because merging changes the urgency.
     const items = mergeDiagnosesByCause(causes.sort(mostUrgentFirst)).sort(mostUrgentFirst);
     cli.print(
       output === 'json'

@@ -1,17 +1,23 @@
 import type { Action, ManagedResource, Observation } from './managed-resource.ts';
 
-/** A managed resource, or one of its instances, with its observation. */
+/** A managed resource (an object that the operator maintains for a custom resource), paired with its observed state. */
 export interface ObservedResource {
-  /** The ID under which the state machine knows the resource. All instances of a declaration share it. */
+  /**
+   * The ID of the resource's declaration, which the state machine uses to refer to it. If one declaration expands to
+   * several objects, they all share this ID.
+   */
   readonly declarationId: string;
   readonly managed: ManagedResource<unknown>;
   readonly observation: Observation;
 }
 
-/** Withholds some actions of a custom resource while any of its managed resources is in a certain state. */
+/**
+ * A safety rule that holds back some of the operator's actions for a custom resource. It applies while any of that
+ * resource's managed objects satisfies `isTriggeredBy`.
+ */
 interface ActionGate {
   readonly isTriggeredBy: (resource: ObservedResource) => boolean;
-  /** `kind` is the kind of the object that the action changes. */
+  /** Returns true if the gate holds back `action`. `kind` is the kind of the object that the action changes. */
   readonly withholds: (kind: string, action: Action) => boolean;
 }
 
@@ -23,19 +29,22 @@ const startsPods = (kind: string, action: Action): boolean =>
 const rewritesConfig = (kind: string, { verb }: Action): boolean => kind === 'Secret' && verb === 'apply';
 
 const actionGates: Readonly<Record<string, ActionGate>> = {
-  // A Pod that started with an old password would count as having the new one.
+  // Start no Pods while a Secret has a pending change. A Pod could otherwise start with the old password but be
+  // recorded as having the new one.
   pendingSecret: {
     isTriggeredBy: ({ managed, observation: { action } }) =>
       managed.type.kind === 'Secret' && action !== undefined && action.verb !== 'relabel',
     withholds: startsPods,
   },
-  // Workloads stay unchanged while their desired configuration is unknown.
+  // Do not create or update workloads while a configuration Secret cannot be rendered, because their desired
+  // configuration is unknown.
   unknownConfig: {
     isTriggeredBy: ({ managed, observation }) =>
       managed.type.kind === 'Secret' && managed.verb === 'apply' && observation.health === 'blocked',
     withholds: isRollout,
   },
-  // The configuration Secret holds the only remaining copy of the previous value, so it must not be overwritten.
+  // While a Secret holds an invalid value, do not rewrite the configuration or start Pods. The rendered configuration
+  // Secret holds the only remaining copy of the previous value.
   invalidValue: {
     isTriggeredBy: ({ observation }) => observation.dataRisk === 'invalidValue',
     withholds: (kind, action) => rewritesConfig(kind, action) || startsPods(kind, action),
@@ -44,14 +53,18 @@ const actionGates: Readonly<Record<string, ActionGate>> = {
     isTriggeredBy: ({ observation }) => observation.dataRisk === 'replacedKey',
     withholds: (kind, action) => rewritesConfig(kind, action) || isRollout(kind, action),
   },
-  // A terminating PVC is deleted as soon as its Pod stops, and the user needs that Pod to rescue the data.
+  // Do not change existing workloads while a PVC is terminating. Kubernetes deletes the PVC as soon as its Pod stops,
+  // and the user needs that Pod to rescue the data.
   terminatingVolume: {
     isTriggeredBy: ({ observation }) => observation.dataRisk === 'terminatingVolume',
     withholds: (kind, { verb }) => isWorkload(kind) && verb !== 'create',
   },
 };
 
-/** Returns the actions that no gate withholds, keyed by resource ID. */
+/**
+ * Returns the pending actions of the managed resources by resource ID, except those that a safety rule in `actionGates`
+ * holds back.
+ */
 export function collectActions(
   resources: readonly ObservedResource[],
   hasMissingDependency: boolean,
@@ -61,7 +74,8 @@ export function collectActions(
   for (const { declarationId, managed, observation } of resources) {
     const { action } = observation;
     if (action === undefined || gates.some((gate) => gate.withholds(managed.type.kind, action))) continue;
-    // The desired state is not reliable if it was rendered without one of its dependencies.
+    // While a dependency is missing, skip updates to the desired state. That state was rendered without the dependency
+    // and may be wrong.
     if (hasMissingDependency && action.verb === 'apply' && action.cause === 'desiredState') continue;
     actions.set(declarationId, [...(actions.get(declarationId) ?? []), action]);
   }

@@ -2,19 +2,25 @@ import { API_GROUP } from './custom-resource.ts';
 
 /** The keys of all annotations that the operator reads or sets. */
 export const Annotation = {
-  /** The user sets this annotation and the next four on a custom resource. */
+  /**
+   * Users set the annotations `paused`, `reconcileAt`, `retry`, `rotate` and `acceptData` on a custom resource to
+   * control the operator.
+   */
   paused: `${API_GROUP}/paused`,
   reconcileAt: `${API_GROUP}/reconcile-at`,
   retry: `${API_GROUP}/retry`,
   rotate: `${API_GROUP}/rotate`,
   acceptData: `${API_GROUP}/accept-data`,
-  /** On a MariaDB: a Galera cluster UUID. A member whose data has this UUID may discard it to join the running cluster. */
+  /**
+   * Set on a MariaDB to a Galera cluster UUID. It allows a MariaDB Pod whose data has this UUID to discard that data
+   * and join the running cluster.
+   */
   discardClusterData: `${API_GROUP}/discard-cluster-data`,
   /** On a MariaDB: the time of the last backup of all databases (RFC 3339). The backup tool sets it. */
   backedUpAt: `${API_GROUP}/backed-up-at`,
   /**
-   * On a custom resource: the objects to adopt although they have no valid signature, as in
-   * `Secret/a=<uid>,PersistentVolumeClaim/b=<uid>`.
+   * Set on a custom resource to list objects that it should adopt even though they lack a valid ownership signature.
+   * Example: `Secret/a=<uid>,PersistentVolumeClaim/b=<uid>`.
    */
   adopt: `${API_GROUP}/adopt`,
   /**
@@ -29,15 +35,24 @@ export const Annotation = {
   /** On a managed resource: the ownership signature. It cannot be forged without the operator's digest key. */
   signature: `${API_GROUP}/signature`,
   /**
-   * On an applied resource: the digest of the last applied desired state. A different digest triggers an apply, which
-   * removes obsolete fields.
+   * Set on objects that the operator manages by server-side apply. It holds the digest of the last applied desired
+   * state. When the digest changes, the operator applies the object again, which removes obsolete fields.
    */
   applied: `${API_GROUP}/applied`,
-  /** On an HTTPRoute, Ingress or public Service: the settings for which it was created. Other settings get a new object. */
+  /**
+   * Set on an HTTPRoute, Ingress or public Service to record the exposure settings for which it was created. When those
+   * settings change, the operator creates a new object instead of updating this one.
+   */
   exposure: `${API_GROUP}/exposure`,
-  /** On a managed resource: the recent drift corrections, from which the operator computes its back-off. */
+  /**
+   * Set on an operator-managed object to record when the operator recently reverted outside changes to it. The back-off
+   * before the next revert is computed from this record.
+   */
   restored: `${API_GROUP}/drift-reverted`,
-  /** On a workload or Job whose Pods are denied admission: when the operator last prompted its controller to retry. */
+  /**
+   * Set on a workload or Job whose Pods are denied admission. The operator periodically writes the current time here,
+   * which makes the object's controller retry creating the Pods.
+   */
   askedAgain: `${API_GROUP}/last-retry-time`,
   /** On a rendered Secret: the digest of the data that the operator wrote. */
   content: `${API_GROUP}/content`,
@@ -45,21 +60,25 @@ export const Annotation = {
   key: `${API_GROUP}/key`,
   attempt: `${API_GROUP}/attempt`,
   /**
-   * On a Job: the `retry` value that triggered it. The request therefore stays pending if the Job could not be created.
+   * Set on a Job to the value of the user's `retry` annotation that triggered it. A retry request counts as handled
+   * only once such a Job exists, so it stays pending if creating the Job fails.
    */
   retriedFor: `${API_GROUP}/retried-for`,
   /** On a generated Secret: when its keys were last rotated (RFC 3339). */
   rotatedAt: `${API_GROUP}/rotated-at`,
   /**
-   * On a generated Secret: the nonce of the last `rotate` request. It is written together with the new data, so a
-   * failed rotation stays pending.
+   * Set on a generated Secret to the nonce of the last `rotate` request that was carried out. It is written in the same
+   * patch as the new data, so the request stays pending if the rotation fails.
    */
   rotatedFor: `${API_GROUP}/rotated-for`,
-  /** On the checkpoint Secret: the copy of the checkpoint that survives the loss of the status. */
+  /**
+   * Set on one Secret of a custom resource. It holds a copy of the checkpoint (the operator's record of completed work)
+   * that survives the loss of the status.
+   */
   record: `${API_GROUP}/checkpoint`,
   /**
-   * On a Pod template: the digest of the configuration that the Pods read. On a workload: the current digest, if the
-   * template's digest was computed with a digest key that has been lost.
+   * Set on a Pod template to the digest of the configuration that the Pods read. If the key that produced that digest
+   * has been lost, the workload itself also gets this annotation, with the digest under the current key.
    */
   config: `${API_GROUP}/config`,
   /** On a Pod template: the IDs of the certificates that it mounts. */
@@ -77,7 +96,7 @@ export const Label = {
   instance: 'app.kubernetes.io/instance',
   component: 'app.kubernetes.io/component',
   managedBy: 'app.kubernetes.io/managed-by',
-  /** On the Pod of a migration Job. */
+  /** Marks the Pods of database migration Jobs. */
   migration: `${API_GROUP}/migration`,
   /**
    * Excludes an object from Velero backups. A restored copy would conflict with the object that the operator recreates.
@@ -87,7 +106,10 @@ export const Label = {
 
 /** Standard Kubernetes labels that the operator reads. */
 export const KubernetesLabel = {
-  /** On a Pod: the revision of its StatefulSet or DaemonSet. `job` holds the UID of the Pod's Job. */
+  /**
+   * `revision` is the Pod label that holds the StatefulSet or DaemonSet revision. `job` is the Pod label that holds the
+   * UID of the Pod's Job.
+   */
   revision: 'controller-revision-hash',
   job: 'batch.kubernetes.io/controller-uid',
   /** On a namespace: the enforced Pod Security level. */
@@ -99,8 +121,8 @@ export const KubernetesLabel = {
 /**
  * Annotations that stop Argo CD and Flux from pruning objects that hold data.
  *
- * These objects have no owner reference. If one has an application's name or copied labels, a GitOps tool assumes that
- * it was removed from Git and deletes it.
+ * Such objects have no owner reference. If one carries a GitOps application's name or labels, the GitOps tool would
+ * assume that it was removed from Git and delete it.
  */
 export const pruneProtectionAnnotations = {
   'argocd.argoproj.io/compare-options': 'IgnoreExtraneous',

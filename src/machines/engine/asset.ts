@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs';
 
 /**
- * Returns a `.py` or `.sh` file without comments, docstrings and blank lines. Programs are part of Pod templates and
- * Job fingerprints, so a comment that reached the cluster would restart Pods whenever it is edited.
+ * Returns the text of a `.py` or `.sh` file without comments, docstrings and blank lines. The text is embedded in Pod
+ * templates and Job inputs, so stripping it prevents a comment edit from restarting Pods.
  *
  * Call it at module level, exactly as `asset(import.meta.url, 'scripts/name.py')`. The build replaces each such call
  * with its result (see `scripts/inline-assets.ts`).
@@ -24,7 +24,10 @@ export function shellCommand(script: string, ...args: readonly (string | number)
 /** Matches a line end with its comment (group 1), a string literal, an escaped line end or any other character. */
 const pythonToken = /([ \t]*(?:#[^\n]*)?\n)|("""|'''|"|')(?:\\.|[^\\])*?\2|\\\n|./gs;
 
-/** Removes comments, docstrings and blank lines. F-strings must not reuse their own quotes, as before Python 3.12. */
+/**
+ * Removes comments, docstrings and blank lines from Python source. It does not support f-strings that nest their own
+ * quote character, which Python allows since 3.12.
+ */
 export function stripPython(source: string): string {
   const statements: string[] = [];
   let statement = '';
@@ -54,7 +57,10 @@ const shellCodeToken =
 const shellQuotedToken = /\\.|\$[({]|./sy;
 const shellClosers: Readonly<Record<string, string>> = { '"': '"', '(': ')', '$(': ')', '${': '}' };
 
-/** Removes comments and blank lines, except in quotes and here-documents. Delimiters must be in upper case. */
+/**
+ * Removes comments and blank lines from a shell script, except inside quotes and here-documents. Here-document
+ * delimiters must be in upper case.
+ */
 export function stripShell(source: string): string {
   const text = `${source}\n`;
   const closers: string[] = [];

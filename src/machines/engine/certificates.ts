@@ -1,4 +1,4 @@
-/** The certificates of a Secret as the cache stores them. It contains only public data. */
+/** The parsed certificates of a Secret, in the form that the operator's cache stores. Private keys are not included. */
 export interface SecretCertificates {
   /**
    * The first certificate in `tls.crt`, followed by its issuers from `tls.crt` and `ca.crt`. Every signature is
@@ -22,17 +22,21 @@ export interface ParsedCertificate {
   readonly authorityKeyID: string | undefined;
   /** The DNS subject alternative names. */
   readonly dnsNames: readonly string[];
-  /** Milliseconds since the epoch. */
+  /** The start of the validity period, in milliseconds since the epoch. */
   readonly notBefore: number;
-  /** Undefined if the certificate never expires. */
+  /** The end of the validity period, in milliseconds since the epoch. Undefined if the certificate never expires. */
   readonly notAfter?: number;
   /**
-   * True if the certificate has both CA:TRUE and a key usage for certificate signing. Python requires both since 3.13.
+   * True if the certificate has both CA:TRUE and the key usage for certificate signing. Python 3.13 and later accept a
+   * CA only if it has both.
    */
   readonly isCA: boolean;
 }
 
-/** IDs of the generated Secrets whose certificates the cache parses. It parses those of all user-provided Secrets. */
+/**
+ * The IDs of the operator-generated Secrets whose certificates are parsed and cached. Certificates in user-provided
+ * Secrets are always parsed.
+ */
 export const CertificateSecretID = {
   authority: 'authority',
   api: 'internal-tls',
@@ -66,7 +70,10 @@ export interface CertificateRequest {
   readonly notAfter: number;
 }
 
-/** A short public identifier: `ca:<key ID>` or `leaf:<key ID>:<issuer's key ID>:<expiry in seconds since the epoch>`. */
+/**
+ * Returns a short, non-secret ID for a certificate: `ca:<key ID>` or `leaf:<key ID>:<issuer's key ID>:<expiry in
+ * seconds since the epoch>`.
+ */
 export function certificateID({ isCA, subjectKeyID, authorityKeyID, notAfter }: ParsedCertificate): string {
   if (isCA) return `ca:${shortKeyID(subjectKeyID)}`;
   return `leaf:${shortKeyID(subjectKeyID)}:${shortKeyID(authorityKeyID)}:${(notAfter ?? Infinity) / 1000}`;
@@ -77,11 +84,14 @@ export function shortKeyID(keyID = ''): string {
   return keyID.slice(0, 12);
 }
 
-/** The CAs and leaf certificates in a list of `certificateID` values. */
+/** The result of parsing a list of certificate IDs, split into CAs and leaf certificates. */
 export interface CertificateIDs {
   /** Short key IDs of CAs. */
   readonly caKeyIDs: readonly string[];
-  /** `notAfter` is in milliseconds since the epoch. */
+  /**
+   * The issuer's short key ID and the expiry time of each leaf certificate. `notAfter` is in milliseconds since the
+   * epoch.
+   */
   readonly leaves: readonly { readonly issuerID: string; readonly notAfter: number }[];
 }
 

@@ -244,7 +244,8 @@ describe('a checkpoint', () => {
     expect(isJobRunInvalidated(key)).toBe(true);
     expect(isJobRunInvalidated({ image: 'a' })).toBe(false);
     expect(stripInvalidationMarker(key)).toEqual({ image: 'a' });
-    // An operator version that does not know the marker sees a changed input, so it also reruns the Job.
+    // The invalidation marker must show up as a changed Job input. An operator version that does not recognize the
+    // marker then reruns the Job too.
     expect(changedJobInputs(key, { image: 'a' })).toEqual(['invalidatedBy']);
     expect(containsPatch({ ...checkpoint, jobs: { sync: key } }, { jobs: { sync: key } })).toBe(true);
     expect(containsPatch(checkpoint, { jobs: { sync: key } })).toBe(false);

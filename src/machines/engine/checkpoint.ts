@@ -7,7 +7,8 @@
  */
 export interface Checkpoint {
   /**
-   * The UID of the custom resource that last wrote the checkpoint. A different UID means that the data was re-adopted.
+   * The UID of the custom resource that last wrote the checkpoint. If the current resource has another UID, it was
+   * recreated and has adopted the existing data.
    */
   readonly owner?: string;
   /** Maps a resource ID to the inputs with which its Job last succeeded. */
@@ -16,17 +17,23 @@ export interface Checkpoint {
   readonly completed: Readonly<Record<string, string>>;
   /** Maps `<secret>/<key>` to the digest of the generated value. */
   readonly digests: Readonly<Record<string, string>>;
-  /** Identifies the stored data. It is the UID of the MariaDB PVC. */
+  /**
+   * Identifies the database contents, so that the operator can detect when they are replaced. It is the UID of the
+   * MariaDB PVC.
+   */
   readonly dataID?: string;
   readonly release?: string;
   /** Maps a resource ID to the UID of its PVC. */
   readonly volumes: Readonly<Record<string, string>>;
   /**
-   * Maps a resource ID to the output of its successful Job. It also records which server version has written to each
-   * volume.
+   * Maps a resource ID to the output of its successful Job. Additional entries record the server version that has
+   * written to each volume.
    */
   readonly jobOutputs: Readonly<Record<string, string>>;
-  /** Maps a request annotation to the last value that was handled. */
+  /**
+   * Maps each annotation with which users request an action, such as `retry`, to the last value that the operator
+   * handled.
+   */
   readonly handledRequests: Readonly<Record<string, string>>;
 }
 
@@ -86,10 +93,11 @@ function mergeEntries<V>(
 }
 
 /**
- * Returns the part of an unsigned checkpoint that is trusted after a user adopts its Secret.
+ * Reduces an unsigned checkpoint to the fields that can be trusted. It is used when a user adopts the Secret that
+ * stores the checkpoint.
  *
- * Job runs, the release and the volumes are kept, so that no Job runs twice. Completed images are dropped, because they
- * would bypass the image allow list.
+ * Job runs, the release and the volumes are kept, so that no Job runs twice. The images of completed rollouts are
+ * dropped, because a recorded image bypasses the image allow list.
  */
 export function sanitizeUnsignedCheckpoint(annotation: string | undefined): string | undefined {
   return annotation === undefined
@@ -98,10 +106,11 @@ export function sanitizeUnsignedCheckpoint(annotation: string | undefined): stri
 }
 
 /**
- * Merges the annotation copy and the status copy of a checkpoint. A copy that cannot be parsed counts as empty.
+ * Merges the two stored copies of a checkpoint: the Secret annotation and the status. A copy that cannot be parsed
+ * counts as empty.
  *
- * The annotation is written first, so it takes precedence. The exceptions are `owner`, `completed` and `digests`. They
- * do not trigger a write of the annotation, so the status can be newer.
+ * The annotation takes precedence, because it is written first. The exceptions are `owner`, `completed` and `digests`.
+ * Changes to these fields do not trigger a write of the annotation, so the status can be newer.
  */
 export function readCheckpoint(annotation: string | undefined, statusCopy: unknown): Checkpoint {
   const fromStatus = parseCheckpoint(statusCopy);
@@ -129,8 +138,8 @@ export function hasValidCheckpointSignature(annotation: string | undefined, sign
 }
 
 /**
- * A pseudo-input that marks a recorded run as stale. Another run started after the successful one, so the current state
- * is unknown.
+ * The name of an extra Job input that marks a successful run in the checkpoint as stale. For example, it is added when
+ * another run of the Job starts, because the earlier result may no longer hold.
  */
 const invalidationMarker = 'invalidatedBy';
 
@@ -140,14 +149,17 @@ export function invalidateJobRun(inputs: JobInputs): JobInputs {
 }
 
 /**
- * Marks a recorded Job run as stale because the data that it worked on no longer exists. `jobUid` identifies a Job that
- * still exists and whose success must be ignored.
+ * Marks a Job run in the checkpoint as stale because the data that it worked on no longer exists. If the old Job object
+ * still exists, pass its UID as `jobUid` so that its success is ignored.
  */
 export function invalidateForNewData(inputs: JobInputs, jobUid = 'data'): JobInputs {
   return { ...inputs, [invalidationMarker]: jobUid };
 }
 
-/** Returns true if `invalidateForNewData` marked the run. If `jobUid` is given, the marker must name that Job. */
+/**
+ * Returns true if the Job run was marked as stale because its data no longer exists. If `jobUid` is given, the mark
+ * must refer to the Job with that UID.
+ */
 export function isInvalidatedForNewData(inputs: JobInputs, jobUid?: string): boolean {
   const marker = inputs[invalidationMarker];
   return marker !== undefined && marker !== 'yes' && (jobUid === undefined || marker === jobUid);
@@ -169,8 +181,9 @@ export function containsPatch(checkpoint: Checkpoint, patch: CheckpointPatch): b
 }
 
 /**
- * Returns true if the checkpoint annotation must be updated. Changes to fields that are safe to lose do not justify an
- * API request.
+ * Returns true if the checkpoint differs from its copy in the Secret annotation, so that the annotation must be
+ * rewritten. `owner`, `completed` and `digests` are ignored, because they are safe to lose and not worth an API
+ * request.
  */
 export function needsPersisting(checkpoint: Checkpoint, annotation: string | undefined): boolean {
   const persisted = parseCheckpoint(parseJson(annotation));
@@ -184,8 +197,9 @@ function durableFields({ owner: _, ...checkpoint }: Checkpoint): Checkpoint {
 /**
  * Returns the names of the inputs that differ between two Job runs.
  *
- * Digests from different digest keys cannot be compared and count as equal. For those inputs, `recorded` is compared
- * instead. It is the checkpoint's copy of `before`, which may have newer digests.
+ * Two digests cannot be compared if they were computed with different digest keys. Such an input is compared with
+ * `recorded` instead, which is the checkpoint's copy of `before` and may have newer digests. If that comparison is
+ * impossible too, the input counts as unchanged.
  */
 export function changedJobInputs(before: JobInputs, after: JobInputs, recorded: JobInputs = before): readonly string[] {
   const names = [...new Set([...Object.keys(before), ...Object.keys(after)])].sort();

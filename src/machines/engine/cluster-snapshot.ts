@@ -11,10 +11,10 @@ export interface ClusterSnapshot {
   readonly lookup: CacheReader;
   readonly settings: OperatorConfig;
   readonly now: number;
-  /** The keyed digest function. It is the same in every namespace. */
+  /** Computes a digest with the operator's secret key. This function is operator-wide and not scoped to a namespace. */
   readonly digest: KeyedDigestFn;
   readonly checkpoint: Checkpoint;
-  /** The copy of the checkpoint in the status. */
+  /** The checkpoint (the operator's record of completed work) as stored in the custom resource's status. */
   readonly statusCheckpoint: Checkpoint | undefined;
   /** Returns the images with which the given custom resource has completed a rollout. */
   readonly deployedImages: (cr: KubeObject) => readonly string[];
@@ -22,15 +22,21 @@ export interface ClusterSnapshot {
   readonly kinds: readonly KindDefinition[];
   /** Returns the custom resources whose spec refers to this one. */
   readonly dependents: () => readonly KubeObject[];
-  /** Another resource that refers to this one. Set only while this one is being deleted. */
+  /**
+   * A custom resource whose spec refers to the observed resource. Set only while the observed resource is being
+   * deleted.
+   */
   readonly referrer: ReferringResource | undefined;
-  /** The resource that controls this one, read from the API server. Set only while this one is being deleted. */
+  /**
+   * The controlling owner of the observed resource, read from the API server. Set only while the observed resource is
+   * being deleted.
+   */
   readonly parent?: KubeObject | undefined;
   readonly namespaceTerminating: boolean;
   /** True if the CRD of this kind is being deleted, which deletes all resources of the kind. */
   readonly crdTerminating: boolean;
   readonly getCustomResource: (kind: string, name: string) => KubeObject | undefined;
-  /** Events that report a checkpoint annotation without a valid signature. */
+  /** The Events to emit if the checkpoint (the record of completed work) stored in a Secret has no valid signature. */
   readonly unsignedCheckpointEvents?: readonly EventSpec[];
 }
 
@@ -41,6 +47,9 @@ export type RenderInputs = Omit<ClusterSnapshot, 'checkpoint' | 'dependents' | '
 export interface ReferringResource {
   readonly kind: string;
   readonly name: string;
-  /** True if the referrer or its parent is being deleted, so the reference ends without manual action. */
+  /**
+   * True if the referring resource or its parent is being deleted too. The reference then disappears without user
+   * action.
+   */
   readonly isTerminating: boolean;
 }

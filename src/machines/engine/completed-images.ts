@@ -13,7 +13,10 @@ import { readStatusCheckpoint, readStoredStatus } from './status/stored-status.t
 
 type CompletedImages = Checkpoint['completed'];
 
-/** Returns the signature that proves that the operator wrote the completed images in a resource's status. */
+/**
+ * Signs the status field that lists the images of completed rollouts. The signature proves that the operator wrote the
+ * list.
+ */
 export function signCompletedImages(sign: KeyedDigestFn, cr: KubeObject, completed: CompletedImages): string {
   const { namespace = '', name } = cr.metadata;
   const entries = Object.entries(completed).sort(([a], [b]) => (a < b ? -1 : 1));
@@ -21,11 +24,12 @@ export function signCompletedImages(sign: KeyedDigestFn, cr: KubeObject, complet
 }
 
 /**
- * Returns the trusted entries of `completed` in the status, which maps resource IDs to images.
+ * Returns the trustworthy entries of the status field `completed`, which maps each workload's resource ID to the image
+ * of its last completed rollout.
  *
- * A completed image bypasses the allow list, so a user who can write the status must not be able to add one. With a
- * valid signature, all entries are trusted. Without one, as after the loss of the digest key, only images that are
- * allowed or currently running are trusted.
+ * A recorded image bypasses the image allow list, so a user who can write the status must not be able to add one. If
+ * the field has a valid signature, all entries are trusted. If not, for example after the signing key was lost, only
+ * images that are allowed or currently running are trusted.
  */
 export function trustedCompletedImages(kind: KindDefinition, cr: KubeObject, inputs: RenderInputs): CompletedImages {
   const { digest: sign, lookup, settings } = inputs;
@@ -35,13 +39,15 @@ export function trustedCompletedImages(kind: KindDefinition, cr: KubeObject, inp
   const entries = Object.entries(completed);
   if (entries.length === 0 || readStoredStatus(cr)?.machine.signature === signCompletedImages(sign, cr, completed))
     return completed;
-  // The instances of a resource, such as cluster members, can depend on the spec, the live objects and the checkpoint.
+  // Build a full render context to list the managed objects. Which objects exist, such as one per database replica, can
+  // depend on the spec, the live objects and the checkpoint.
   const scope = createRenderContext(kind, { spec: {}, ...cr }, { ...inputs, statusCheckpoint }, statusCheckpoint);
   const resources = expandInstances(kind.managedResources, scope);
   const isTrusted = ([id, image]: readonly [string, string]): boolean => {
     const managed = resources.find((candidate) => candidate.id === id);
     if (managed === undefined) return false;
-    // The entry of a nested custom resource records only that it was Ready. It contains no image.
+    // Trust an allowed image. Also trust the entry of a child custom resource, which holds no image and only records
+    // that the child was Ready.
     if (managed.type.group === API_GROUP || isImageAllowed(image, settings)) return true;
     const live = lookup.get(managed.type, { namespace: scope.namespace, name: managed.name(scope) });
     const isControlled = live !== undefined && getControllerRef(live)?.uid === cr.metadata.uid;

@@ -36,10 +36,10 @@ export interface DeletionPlan {
 const podOwnerKinds: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSet', 'Job'];
 
 /**
- * Computes the remaining steps for a custom resource that is being deleted.
+ * Computes the remaining deletion steps for a custom resource.
  *
- * The `Retain` policy keeps the data and all external state. Nothing is removed if the resource will be recreated, is
- * deleted with `--cascade=orphan`, or is deleted because its CRD is.
+ * The `Retain` policy keeps the data and all external state. Nothing is removed in three cases: the resource's parent
+ * will recreate it, it is deleted with `--cascade=orphan`, or its CRD is being deleted.
  */
 export function planDeletion(
   kind: KindDefinition,
@@ -103,7 +103,10 @@ export function planDeletion(
   };
 }
 
-/** The finalizer stays while a migration runs, so that the MariaDB stays referenced and cannot be deleted (ADR 29). */
+/**
+ * Returns a status that delays the resource's deletion while one of its database migrations runs, or undefined if none
+ * runs. The resource then keeps its reference to the MariaDB, which prevents the MariaDB's deletion (ADR 29).
+ */
 function migrationStatus(kind: KindDefinition, scope: RenderContext<unknown>): StepStatus | undefined {
   const [pod] = kind.managedResources.flatMap((managed) => managed.runningMigration?.(scope) ?? []);
   if (pod === undefined) return undefined;
@@ -129,12 +132,16 @@ function unreferencedStatus(scope: RenderContext<unknown>, referrer: ReferringRe
   return { ...blocked, message, stalled: true };
 }
 
-/** Releases a resource that its parent recreates. Referrers and the deletion policy do not apply, because nothing is removed. */
+/**
+ * Plans the deletion of a child custom resource that its parent will recreate. Its objects are handed over to the
+ * parent instead of removed, so references to it and its deletion policy are ignored.
+ */
 function planRecreation(kind: KindDefinition, scope: RenderContext<unknown>): DeletionPlan {
   const { cr } = scope;
   const parent = getControllerRef(cr);
   const explanation = `${parent?.kind}/${parent?.name} recreates ${scope.kind}/${scope.name}`;
-  // In a foreground deletion, the garbage collector is already deleting the objects.
+  // In a foreground deletion, hand no objects over to the parent, because the garbage collector is already deleting
+  // them.
   const isForeground = cr.metadata.finalizers?.includes('foregroundDeletion') === true;
   const owned = isForeground
     ? []
@@ -158,9 +165,9 @@ function skipRemovalSteps(stopped: StepStatus, explanation: string): MachineInpu
 }
 
 /**
- * Returns true if the resource was deleted with `--cascade=orphan`. The garbage collector first removes the owner
- * references from the dependents, and then removes its `orphan` finalizer. After that, only the missing references show
- * it.
+ * Returns true if the resource was deleted with `--cascade=orphan`. The `orphan` finalizer shows this only until the
+ * garbage collector has removed the owner references from the resource's objects. After that, the missing owner
+ * references are the only evidence.
  */
 function isOrphaned(kind: KindDefinition, scope: RenderContext<unknown>): boolean {
   if (scope.cr.metadata.finalizers?.includes('orphan') === true) return true;
@@ -181,9 +188,9 @@ function planOrphanDeletion(scope: RenderContext<unknown>): DeletionPlan {
 }
 
 /**
- * Plans the deletion of a resource whose CRD is being deleted, as during an uninstall. That is not a request to delete
- * the control plane. The objects lose their owner references so that they are not garbage collected. They are
- * re-adopted when the CRD and the resource are created again.
+ * Plans the deletion of a custom resource whose CRD is being deleted, as during an uninstall. The control plane must
+ * survive this, so the plan removes the owner references from the resource's objects to prevent their garbage
+ * collection. The objects are re-adopted when the CRD and the resource are created again.
  */
 function planCrdDeletion(
   kind: KindDefinition,
@@ -238,8 +245,9 @@ export function listRecreatableObjects(kind: KindDefinition, scope: RenderContex
 }
 
 /**
- * Returns the Jobs that have a cleanup Job, still exist, and are not in the checkpoint. Such a Job may already have
- * done its work. The caller records it before deleting it, because a deleted Job leaves no other trace.
+ * Returns the existing Jobs whose work a cleanup Job must undo but that are missing from the checkpoint (the record of
+ * completed work). Such a Job may already have done its work. The caller records it before deleting it, because a
+ * deleted Job leaves no other trace.
  */
 function findUnrecordedJobs(
   kind: KindDefinition,
@@ -258,8 +266,8 @@ function findUnrecordedJobs(
 }
 
 /**
- * Makes the creation of a cleanup Job invalidate the recorded runs that it undoes. A deletion can be interrupted, and a
- * resource with the same name can be created before all of the data is gone.
+ * Extends the action that creates a cleanup Job so that it first marks the Job runs that the cleanup undoes as stale.
+ * If the deletion is interrupted and a resource with the same name is created, those Jobs then run again.
  */
 function withJobInvalidation(
   kind: KindDefinition,
@@ -289,8 +297,8 @@ export interface OwnedObject {
 }
 
 /**
- * Returns the nested custom resources of the last step that still has any. They are deleted in reverse order of
- * creation.
+ * Returns the child custom resources to delete next: those of the last reconcile step that still has any. Children are
+ * thus deleted in reverse order of creation.
  */
 function lastNestedResources(
   kind: KindDefinition,
@@ -350,7 +358,8 @@ function removalStatus(remaining: readonly OwnedObject[], stoppedOrRemoved: stri
 }
 
 function removalActions({ type, object, policy }: OwnedObject): Action[] {
-  // The parent's policy may have changed while it was not propagated, or after the deletion started.
+  // Copy the parent's deletion policy to the child custom resource before deleting the child. The child's value can be
+  // outdated, for example if the policy changed after the deletion started.
   if (policy !== undefined && object.spec?.deletionPolicy !== policy) {
     const patch = { metadata: { uid: object.metadata.uid }, spec: { deletionPolicy: policy } };
     const why = `copying spec.deletionPolicy (${policy}) to ${object.kind}/${object.metadata.name} from the custom resource that owns it, because that owner is being deleted`;
@@ -364,7 +373,8 @@ function removalActions({ type, object, policy }: OwnedObject): Action[] {
       type,
       ref: refOf(object),
       uid: object.metadata.uid ?? '',
-      // A foreground deletion would garbage collect the cleanup Jobs of a nested custom resource.
+      // Delete a child custom resource in the background, because a foreground deletion would garbage collect its
+      // cleanup Jobs.
       propagation: isCustomResource ? 'Background' : 'Foreground',
       why: isCustomResource
         ? 'deleting this custom resource because its parent custom resource is being deleted'

@@ -11,7 +11,8 @@ export type KeyedDigestFn = (text: string) => string;
  * test whether another namespace has the same value.
  */
 export function namespacedDigest(digest: KeyedDigestFn, namespace: string): KeyedDigestFn {
-  // Changing this hash input changes the key ID in every stored digest.
+  // Derive the namespace's key ID, which is the prefix of its digests. Do not change the `key-id:` string, because the
+  // key IDs in all stored digests depend on it.
   const id = memoizedDigest(digest, `key-id:${namespace}`).slice(9, 17);
   return (text) => `${id}:${digest(`in ${namespace}: ${text}`).slice(9)}`;
 }

@@ -6,10 +6,10 @@ import type { KindDefinition } from './kind.ts';
 import type { RenderContext, OperatorConfig } from './render-context.ts';
 
 /**
- * Observes a managed resource, and blocks a create or apply that uses an image outside the allow list.
+ * Observes a managed object, and blocks its creation or update if it uses an image outside the allow list.
  *
- * An image that the checkpoint records as deployed stays allowed, also for Jobs. Privileged workloads get no such
- * exception: their existing Pods keep running, but the workload is not updated.
+ * An image that has already been deployed successfully stays allowed, for Jobs too. This exception does not cover
+ * privileged workloads: their existing Pods keep running, but the workload is not updated.
  */
 export function observeWithImagePolicy(
   kind: KindDefinition,
@@ -36,7 +36,10 @@ export function observeWithImagePolicy(
   return { ...rest, health: 'blocked', reason: 'ImageNotAllowed', message, involvedObject, stalled: true };
 }
 
-/** Returns a status message if a workload runs an image that is tolerated only because it was deployed earlier. */
+/**
+ * Returns a status message if a workload runs an image that is outside the allow list and is accepted only because it
+ * was deployed earlier.
+ */
 export function describeToleratedImage(kind: KindDefinition, scope: RenderContext<unknown>): string | undefined {
   for (const managed of expandInstances(kind.managedResources, scope)) {
     if (!workloadKinds.includes(managed.type.kind)) continue;
@@ -60,15 +63,16 @@ function listAllowedImages({ imagePrefix, allowedImages }: OperatorConfig): stri
 }
 
 /**
- * Returns true if this resource or a dependency has completed a rollout with the image. Jobs can use a dependency's
- * image.
+ * Returns true if the custom resource or one of its dependencies has completed a rollout with the image. Dependencies
+ * count because a Job can use a dependency's image.
  */
 function wasImageDeployed(kind: KindDefinition, scope: RenderContext<unknown>, image: string): boolean {
   return [scope.cr, ...dependencyObjects(kind, scope)].some((object) => scope.deployedImages(object).includes(image));
 }
 
 /**
- * Names the field in which the user must change the image. For a nested resource, that field is in the control plane.
+ * Describes, for an error message, where the user must change the image. If a control plane owns the resource that sets
+ * the image, the text refers to the control plane.
  */
 function describeImageField(kind: KindDefinition, scope: RenderContext<unknown>, image: string): string {
   const other = dependencyObjects(kind, scope).find((object) => object.spec?.image === image);
@@ -87,8 +91,8 @@ function dependencyObjects(kind: KindDefinition, scope: RenderContext<unknown>):
 }
 
 /**
- * Returns advice on configuring an image so that a policy that rewrites images to a mirror has nothing to change.
- * Returns an empty string if the desired and live images are the same.
+ * Returns advice for when an admission policy has rewritten an image to point to a mirror. The advice explains how to
+ * configure the mirror's image directly. Returns an empty string if the desired and live images are the same.
  */
 export function imageRewriteHint(
   { settings }: Pick<RenderContext<unknown>, 'settings'>,
@@ -114,7 +118,10 @@ export function podTemplateImages(object: WithPodTemplate | undefined): readonly
   return [...initContainers, ...containers].flatMap(({ image }) => image ?? []);
 }
 
-/** An upper bound for a registry host with port, path, tag and digest. No registry accepts a longer name. */
+/**
+ * The maximum length of an image name, including registry host, port, path, tag and digest. No registry accepts a
+ * longer name.
+ */
 const maxImageLength = 512;
 
 /** Returns true if the image is under the operator's image prefix or under an entry of `--allowed-images`. */
@@ -123,8 +130,8 @@ export function isImageAllowed(image: string, { imagePrefix, allowedImages }: Op
   const name = normalizeImageName(image);
   const defaultPrefix = normalizeImageName(`${imagePrefix}/x`).slice(0, -'/x'.length);
   return [defaultPrefix, ...allowedImages].some((prefix) => {
-    // The prefix must end at a path, digest or tag boundary. A colon that is followed by a path is the port of a
-    // different registry.
+    // Match the prefix only if the name ends there or continues with `/`, `@` or a tag. A colon followed by a path
+    // starts a port number, which would be a different registry.
     return name.startsWith(prefix) && /^($|\/|@|:[^/]*$)/.test(name.slice(prefix.length));
   });
 }

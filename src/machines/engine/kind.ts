@@ -18,7 +18,7 @@ export interface CrdDefinition<S extends z.ZodObject, Status extends z.ZodObject
   readonly spec: S;
   /** Kind-specific fields of the status. */
   readonly status?: Status;
-  /** The status fields that only summarize other resources for display. No decision depends on them. */
+  /** The status fields that only summarize other resources for display. The operator never bases a decision on them. */
   readonly aggregatedStatusFields?: readonly string[];
   readonly rules?: readonly CelValidationRule[];
   readonly columns?: readonly PrinterColumn[];
@@ -47,25 +47,33 @@ export interface Dependency<Spec> {
   readonly kind: string;
   /** Returns the name of the dependency, or undefined if the spec does not use it. */
   readonly ref: (spec: Spec) => string | undefined;
-  /** Set if every request needs the dependency. This resource is then unavailable whenever the dependency is. */
+  /**
+   * Set if the service needs the dependency for every request. The service is then reported as unavailable whenever the
+   * dependency is unavailable.
+   */
   readonly critical?: true;
 }
 
 /**
- * Describes how a kind is reconciled, as an ordered list of steps. The name of a step is also the name of its state and
- * its condition. It describes what is true once all resources of the step are complete.
+ * Describes how a kind is reconciled, as an ordered list of steps. Each step has a state in the state machine and a
+ * status condition, both named after the step. The name, such as `DBSynced`, states what is true once the step is
+ * complete.
  */
 export interface ReconcilePlan<Spec, DependencyName extends string = string> {
   /**
-   * Increment it when the meaning of a state changes. A persisted state of another version is migrated or discarded.
+   * The version of the kind's state machine. Increment it when the meaning of a state changes. A state that was stored
+   * by another version is migrated or discarded.
    */
   readonly version: number;
-  /** Maps old state names to current ones. */
+  /** Maps the state names of earlier state machine versions to their current names. */
   readonly migrate?: Readonly<Record<string, string>>;
   readonly dependencies?: Readonly<Record<DependencyName, Dependency<Spec>>> &
     Readonly<Record<string, Dependency<Spec>>>;
   readonly steps: Readonly<Record<string, ReconcileStep<Spec, DependencyName>>>;
-  /** The day-2 processes of the kind. Each is a region of the state machine, in parallel with the steps. */
+  /**
+   * The kind's multi-stage operations after installation, such as an upgrade. Each is a parallel region of the state
+   * machine, next to the region of the provisioning steps.
+   */
   readonly workflows?: readonly Workflow<Spec>[];
   /** The Jobs that run before the data is removed when `deletionPolicy` is `Delete`. */
   readonly cleanUp?: readonly ManagedResource<Spec>[];
@@ -74,20 +82,27 @@ export interface ReconcilePlan<Spec, DependencyName extends string = string> {
    * HorizontalPodAutoscalers.
    */
   readonly scaleTarget?: string;
-  /** The API that users call. The `scaleTarget` workload serves it, behind a Service with the same name suffix. */
+  /**
+   * The HTTP API that the kind serves to users. The workload named in `scaleTarget` serves it, and the API's Service
+   * has the same name suffix as that workload.
+   */
   readonly api?: ApiEndpoint;
   /** The allowed ingress traffic. By default, any client may connect to the `api` ports. */
   readonly allowFrom?: IngressRules;
   /** Returns the settings that all Pods of the custom resource get. By default there are none. */
   readonly podDefaults?: (scope: RenderContext<Spec>) => PodDefaults;
-  /** The ID of the generated Secret that stores the durable copy of the checkpoint in an annotation. */
+  /**
+   * The ID of the generated Secret that keeps a durable copy of the checkpoint (the record of completed work) in an
+   * annotation.
+   */
   readonly checkpointSecret?: string;
   readonly status?: (scope: RenderContext<Spec>) => Record<string, unknown>;
   /** Returns the kind-specific conditions, which are added to the common ones. */
   readonly conditions?: (scope: RenderContext<Spec>) => readonly ConditionInput[];
   /**
-   * Hooks that run in order before observation. Each returns a patch for checkpoint entries that refer to data that has
-   * been replaced.
+   * Hooks that detect when stored data, such as a database volume, has been replaced. They run in order before the
+   * cluster is observed. Each returns a patch that corrects the affected entries of the checkpoint (the record of
+   * completed work).
    */
   readonly onDataReplaced?: readonly ((scope: RenderContext<Spec>) => CheckpointPatch | undefined)[];
 }
@@ -120,13 +135,19 @@ export interface ConditionInput {
   readonly requeueAt?: number;
 }
 
-/** A group of managed resources that must complete together. Each step is one state of the machine. */
+/**
+ * One step of a kind's reconciliation: a group of operator-managed objects that must all be complete for the step to be
+ * done. Each step is one state of the state machine.
+ */
 export interface ReconcileStep<Spec, DependencyName extends string = string> {
-  /** Completes the sentence "In this state …". It is shown in the state diagram. */
+  /** The step's description in the state diagram. Write it to complete the sentence "In this state …". */
   readonly description: string;
   /** The name of the guard that completes the step, such as `db-sync Job succeeded`. Defaults to `<step> complete`. */
   readonly completeWhen?: string;
-  /** While one of these dependencies is not Ready, the step creates nothing. Existing objects are still reconciled. */
+  /**
+   * The dependencies that must be Ready before the step creates any objects. Objects that already exist are reconciled
+   * regardless.
+   */
   readonly dependsOn?: readonly DependencyName[];
   /**
    * Controls when the step is reconciled.
@@ -152,7 +173,10 @@ export interface KindDefinition<Spec = unknown> {
   readonly managedResources: readonly ManagedResource<Spec>[];
 }
 
-/** A kind whose `type` makes reads return the spec and status that its schemas describe. */
+/**
+ * A kind definition with a typed `type`. Objects that are read with it have the spec and status types of the kind's
+ * schemas.
+ */
 export interface TypedKind<Spec, Status> extends Omit<KindDefinition, 'type'> {
   readonly type: ResourceType<StoredResource<Spec, Status>>;
 }
@@ -220,8 +244,8 @@ export function defineKind<
 }
 
 /**
- * Keyed by the raw spec object. The cache keeps that object across status updates, and shares it between resources of a
- * kind that have equal specs.
+ * Caches the result of `parseSpec` by the identity of the raw spec object. Hits are frequent, because the watch cache
+ * reuses a spec object across status updates and between resources of a kind that have equal specs.
  */
 const parsedSpecs = new WeakMap<object, { readonly kind: KindDefinition; readonly spec: object | string }>();
 

@@ -42,8 +42,8 @@ function pendingJob(id: string): Observation {
 }
 
 /**
- * Returns the outcome for each Job: it starts, it deletes another Job, or it reports a reason and the Job that it waits
- * for.
+ * Applies the Job locks and returns the outcome for each Job. A Job either starts, deletes another Job, or waits. For a
+ * waiting Job, the outcome has the reason and the Job that it waits for.
  */
 function outcomes(states: Readonly<Record<string, HolderState>>): string[] {
   const resources = jobs(states);

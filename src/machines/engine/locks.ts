@@ -4,21 +4,28 @@ import type { RenderContext } from './render-context.ts';
 /**
  * Prevents Jobs that share a lock from running concurrently.
  *
- * A spec change can require an earlier Job to rerun while a later one is running. A running Job keeps the lock.
- * Otherwise the Job of the earlier step has priority, and a later Job that has not started is deleted.
+ * Jobs compete for a lock when a spec change reruns the Job of one reconcile step while the Job of a subsequent step
+ * exists. A running Job always keeps the lock. If neither is running, the Job of the earlier step gets the lock and the
+ * other Job is deleted.
  */
 export class JobLocks {
   readonly #resources: readonly ManagedResource<unknown>[];
   readonly #scope: RenderContext<unknown>;
   readonly #acquired = new Map<string, ManagedResource<unknown>>();
 
-  /** `resources` must be in step order. */
+  /**
+   * `resources` must be in the order of the kind's reconcile steps, because that order decides which Job gets a lock
+   * first.
+   */
   constructor(resources: readonly ManagedResource<unknown>[], scope: RenderContext<unknown>) {
     this.#resources = resources;
     this.#scope = scope;
   }
 
-  /** Returns the observation without its create action if another Job holds the lock. */
+  /**
+   * Applies the lock to a Job that is about to be created. If another Job holds the lock, the returned observation
+   * reports that the Job is waiting and has no create action.
+   */
   guard(managed: ManagedResource<unknown>, observation: Observation): Observation {
     const { action, ...rest } = observation;
     const { lock } = managed;

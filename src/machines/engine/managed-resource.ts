@@ -6,28 +6,37 @@ import type { SecretTemplate } from './secret-template.ts';
 
 /** Declares one Kubernetes object that the operator manages for a custom resource. */
 export interface ManagedResource<Spec> {
-  /** Unique within the kind. It is usually the suffix of the object's name. */
+  /**
+   * Identifies this managed resource among those of the same custom resource kind. It is usually the suffix of the
+   * object's name.
+   */
   readonly id: string;
   readonly type: ResourceType;
   /** The effect that the state machine invokes for this resource. */
   readonly verb: ManagedResourceVerb;
   /**
-   * A retained object holds data. It is kept when its owner is deleted, unless `deletionPolicy` is `Delete`. Other objects can be
-   * recreated.
+   * True if the object holds data and therefore cannot be recreated. Such an object is kept when its owner is deleted,
+   * unless `deletionPolicy` is `Delete`.
    */
   readonly retain: boolean;
   readonly name: (scope: RenderContext<Spec>) => string;
   /**
-   * Set if this declaration represents a variable number of objects. Returns the instances that the spec requires, and
-   * those left over from an earlier spec. Each instance's ID starts with this ID. The machine has one effect for all
-   * instances.
+   * Expands this declaration into one managed resource per object, for a declaration that covers a variable number of
+   * objects. The result includes objects left over from an earlier spec. Each instance's ID starts with this
+   * declaration's ID, and one effect of the state machine reconciles all instances.
    */
   readonly instances?: (scope: RenderContext<Spec>) => readonly ManagedResource<Spec>[];
-  /** The ID of a resource in the same step that must complete before this one starts. */
+  /**
+   * The ID of another managed resource that must complete before this one starts. Both must belong to the same
+   * provisioning step.
+   */
   readonly after?: string;
   /** For a Job: the lock that prevents it from running concurrently with certain other Jobs. */
   readonly lock?: JobLock<Spec>;
-  /** For a migration Job: returns its running Pod. The deletion of the resource waits for that Pod. */
+  /**
+   * For a database migration Job: returns the Job's running Pod, if any. Deletion of the custom resource waits until
+   * that Pod has finished.
+   */
   readonly runningMigration?: (scope: RenderContext<Spec>) => KubeObject | undefined;
   /** For a cleanup Job: the ID of the Job whose work it reverts. */
   readonly undoes?: string;
@@ -37,18 +46,24 @@ export interface ManagedResource<Spec> {
   readonly deletionPolicy?: (scope: RenderContext<Spec>) => string | undefined;
   /** For a nested custom resource: returns true if the parent's spec requires it. */
   readonly isDesired?: (scope: RenderContext<Spec>) => boolean;
-  /** For a PVC: returns true if a StatefulSet recreated the live PVC, which therefore has no signature. */
+  /**
+   * For a PVC: returns true if the StatefulSet controller recreated the live PVC. Such a PVC lacks the operator's
+   * ownership signature.
+   */
   readonly isRecreatedByStatefulSet?: (scope: RenderContext<Spec>, live: KubeObject) => boolean;
   /** True if the workload runs privileged containers. */
   readonly isPrivileged?: boolean;
-  /** The targets of the `rotate` annotation that regenerate this resource's data. */
+  /**
+   * The names that a user can put in the `rotate` annotation to regenerate this resource's data, such as `db-password`.
+   */
   readonly rotationTargets?: string | readonly string[];
   /**
-   * Set if a rotation invalidates the old value at once. The rotation then starts only while the Pods that use the value can
-   * be replaced: those of this resource (`self`), or also those of the resources that use it (`dependents`).
+   * Names the Pods that a credential rotation restarts: those of this custom resource (`self`), or also those of the
+   * resources that depend on it (`dependents`). Set it if the rotation invalidates the old credential immediately. The
+   * rotation then waits until those Pods can be replaced.
    */
   readonly rotationRestarts?: 'self' | 'dependents' | undefined;
-  /** Returns the objects of other owners that this resource reads. The operator watches each one by name. */
+  /** Returns the objects that this resource reads but does not own. The operator watches each one by name. */
   readonly watches?: (scope: RenderContext<Spec>) => readonly ExternalRef[];
 }
 
@@ -56,8 +71,8 @@ export interface ManagedResource<Spec> {
 export interface JobLock<Spec> {
   readonly name: string;
   /**
-   * Returns `running` if the Job is running, or the action that deletes the Job if it exists but has not started.
-   * Returns undefined if the Job does not hold the lock.
+   * Returns how this Job holds the lock. The result is `running` for a running Job, a delete action for a Job that
+   * exists but has not started, and undefined for a Job that does not hold the lock.
    */
   readonly holderState: (scope: RenderContext<Spec>) => 'running' | Action | undefined;
 }
@@ -113,11 +128,14 @@ export interface Observation {
    * does not reset it.
    */
   readonly completed: boolean;
-  /** CamelCase, for the condition. */
+  /** A CamelCase reason for the health, which is reported in the status condition. */
   readonly reason: string;
-  /** A sentence that names the object and the value that it is waiting for. It has no final period. */
+  /**
+   * A status message that names the object and the state that the operator is waiting for. It is one sentence without a
+   * final period.
+   */
   readonly message: string;
-  /** The object that determines the health. */
+  /** The Kubernetes object whose state determines the reported health. */
   readonly involvedObject: { readonly kind: string; readonly name: string };
   /**
    * Set if stored data is damaged or about to be lost. The engine then withholds the actions that would make it worse.
@@ -130,29 +148,38 @@ export interface Observation {
   /** True if retries cannot succeed without manual intervention. */
   readonly stalled?: boolean;
   /**
-   * True if an error occurred that may resolve itself. It is reported in preference to resources that are only
-   * incomplete.
+   * True if the resource has an error that may resolve itself. The status reports such an error in preference to
+   * resources that are merely incomplete.
    */
   readonly warning?: boolean;
-  /** When this state began according to the object's own timestamps, in milliseconds since the epoch. */
+  /**
+   * The time at which the observed health state began, in milliseconds since the epoch. It is taken from the object's
+   * own timestamps.
+   */
   readonly since?: number | undefined;
   /** For a workload that serves requests: true if it is serving, regardless of its Pod count or a rollout. */
   readonly available?: boolean;
-  /** When the last interruption before `since` began, if the object still records it. */
+  /**
+   * The start time of the workload's most recent interruption, the one that preceded `since`. Undefined if the object
+   * no longer records it.
+   */
   readonly interruptedAt?: number | undefined;
   /** True if a requested change is being rolled out. */
   readonly rollingOut?: boolean;
   /** True if Pods have disappeared unexpectedly. */
   readonly podsLost?: boolean;
   /**
-   * True if the observation is informational, as for a cleanup. It does not affect the completion or health of its
-   * step.
+   * True if the observation is only informational, such as that of a cleanup. It then affects neither the completion
+   * nor the health of the provisioning step that contains the resource.
    */
   readonly nonBlocking?: boolean;
-  /** True if the resource has nothing to do for the current spec. The condition of a completed step omits its message. */
+  /**
+   * True if the current spec requires no work from this resource. The observation's message is then left out of the
+   * condition of the completed provisioning step.
+   */
   readonly isUnneeded?: boolean;
   readonly action?: Action;
-  /** The time of the next reconcile even if nothing changes, in milliseconds since the epoch. */
+  /** The time at which to reconcile again even if no object changes, in milliseconds since the epoch. */
   readonly requeueAt?: number;
   readonly checkpointPatch?: CheckpointPatch;
   readonly events?: readonly EventSpec[];
@@ -163,7 +190,10 @@ export interface Observation {
     readonly reason: string;
     readonly message: string;
   };
-  /** Set if Pods are missing or not ready and the cached objects show no cause. Events may show one. */
+  /**
+   * Identifies a workload or Pod whose Kubernetes Events the operator should fetch. Set if Pods are missing or not
+   * ready and the cached objects do not show why.
+   */
   readonly pendingDiagnosis?: PendingDiagnosis;
   /** For a Job: its serialized inputs. `failures` counts the failed runs with those inputs. */
   readonly jobInputs?: string;
@@ -190,7 +220,10 @@ export interface EventSpec {
 
 /** Describes one API operation for the runtime to execute. Every action is idempotent. */
 export type Action =
-  /** Creates the object unless its name is taken. An owned object that has lost its labels is re-adopted. */
+  /**
+   * Creates the object if no object with its name exists. If one exists and is owned by the custom resource but has
+   * lost its labels, it is adopted again.
+   */
   | {
       readonly verb: 'create';
       readonly type: ResourceType;
@@ -200,8 +233,8 @@ export type Action =
       /** True if the object existed in its desired state and another client deleted it. */
       readonly isRecreation?: boolean;
       /**
-       * A checkpoint update that is saved before the object is created. Without it, a Job that starts and is then
-       * deleted would leave no trace.
+       * An update to the checkpoint (the operator's persisted record of Job runs) that is saved before the object is
+       * created. It ensures that a Job is on record even if the Job starts and is then deleted.
        */
       readonly writeAhead?: CheckpointPatch;
     }
@@ -217,7 +250,10 @@ export type Action =
       /** The paths of the fields that another client changed. */
       readonly fields?: readonly string[];
       readonly why: string;
-      /** A checkpoint update that is saved before the object is applied. */
+      /**
+       * An update to the checkpoint (the operator's persisted record of completed work) that is saved before the object
+       * is applied.
+       */
       readonly writeAhead?: CheckpointPatch;
     }
   /** Creates a Secret with new random data. It never overwrites an existing Secret. */
@@ -238,7 +274,10 @@ export type Action =
       readonly uid: string;
       readonly keys: SecretGenerators;
       readonly at: string;
-      /** The observed `rotated-at` annotation. If it has changed, the rotation has already happened. */
+      /**
+       * The value of the Secret's `rotated-at` annotation when this action was planned. A different live value means
+       * that the rotation has already happened.
+       */
       readonly previous: string | undefined;
       /** The nonce of the request that triggered the rotation. */
       readonly nonce?: string;
@@ -249,7 +288,10 @@ export type Action =
       readonly type: ResourceType;
       readonly ref: ObjectRef;
       readonly uid: string;
-      /** A precondition. If the object has changed since it was observed, the resource is reconciled again instead. */
+      /**
+       * A precondition for the deletion. If the object no longer has this version, it is not deleted and the custom
+       * resource is reconciled again.
+       */
       readonly resourceVersion?: string | undefined;
       readonly propagation: 'Foreground' | 'Background' | 'Orphan';
       readonly why: string;
@@ -279,8 +321,8 @@ export type UpdateCause = 'desiredState' | 'ownershipMetadata';
 export type FileTemplates = Readonly<Record<string, SecretTemplate>>;
 
 /**
- * Maps `<secret>/<key>` to the digest of the value that the action was planned with. A changed value requires a new
- * plan.
+ * Maps `<secret>/<key>` to the digest that the Secret value had when an action was planned. If a value has changed
+ * since, the action must be planned again.
  */
 export type SecretValueDigests = Readonly<Record<string, string>>;
 
@@ -295,7 +337,10 @@ export type SecretGenerator =
   | { readonly generate: 'key'; readonly bytes: number }
   /** A private key in PEM. */
   | { readonly generate: 'privateKey'; readonly type: PrivateKeyType }
-  /** A certificate in PEM for the Secret key that `privateKey` names. That key must be listed earlier. */
+  /**
+   * Generates a PEM certificate. `privateKey` names the entry of the same Secret that holds the private key, and that
+   * entry must be listed before this one.
+   */
   | {
       readonly generate: 'certificate';
       readonly privateKey: string;
@@ -314,8 +359,8 @@ export type SecretGenerator =
   | { readonly generate: 'fernet'; readonly keep: number };
 
 /**
- * A reference to the observed version of another Secret. If the Secret has changed since, the resource is reconciled
- * again.
+ * A reference to a Secret at the `resourceVersion` that the operator observed. If the Secret has changed when an action
+ * reads it, the custom resource is reconciled again.
  */
 export interface SecretVersionRef {
   readonly name: string;

@@ -46,7 +46,10 @@ import { collectActions, type ObservedResource } from './action-gates.ts';
 /** The state of a custom resource and its managed resources at one instant, with the pending actions. */
 export interface ObservedState {
   readonly machineInput: MachineInput;
-  /** Keyed by resource ID. During a deletion it also has an entry for each deletion step. */
+  /**
+   * The pending actions, keyed by the ID of their managed resource. While the custom resource is being deleted, the map
+   * also has an entry for each deletion step.
+   */
   readonly actions: ReadonlyMap<string, readonly Action[]>;
   readonly checkpoint: Checkpoint;
   readonly attempts: FailedJobAttempts;
@@ -57,9 +60,15 @@ export interface ObservedState {
   readonly kindStatus: Readonly<Record<string, unknown>>;
   readonly availability: ServiceAvailability;
   readonly conditions?: readonly ConditionInput[];
-  /** Set if a workload runs an image that is tolerated only because it was deployed earlier. */
+  /**
+   * A message that is set if a workload runs an image that is not allowed, but is tolerated because it was already
+   * deployed.
+   */
   readonly toleratedImageMessage?: string | undefined;
-  /** True if `checkpoint` has new entries that change the state of a workflow. Observe again with that checkpoint. */
+  /**
+   * True if `checkpoint` (the record of completed work) has new entries that change the state of a workflow. The caller
+   * must then repeat the observation with the new checkpoint.
+   */
   readonly hasWorkflowProgress?: boolean;
 }
 
@@ -127,7 +136,10 @@ export function observeCustomResource(
   };
 }
 
-/** Evaluates the guards of all workflows, and checks whether the next checkpoint would change their states. */
+/**
+ * Evaluates the guards of all workflows, such as an upgrade. Also reports whether the updated checkpoint (the record of
+ * completed work) would move a workflow to another state.
+ */
 function observeWorkflows(
   kind: KindDefinition,
   scope: RenderContext<unknown>,
@@ -145,7 +157,10 @@ function observeWorkflows(
   };
 }
 
-/** Builds the render context after the checkpoint entries that refer to replaced or restored data are invalidated. */
+/**
+ * Builds the render context with an updated checkpoint (the record of completed work). Entries that refer to data that
+ * has since been replaced or restored are invalidated first.
+ */
 function createPatchedRenderContext(
   kind: KindDefinition,
   cr: CustomResource<unknown>,
@@ -187,13 +202,16 @@ function observeSteps(kind: KindDefinition, scope: RenderContext<unknown>, termi
   return { observedResources, steps };
 }
 
-/** A rotation that has not started must not make its resource unready, because it waits for that resource to be Ready. */
+/**
+ * Removes a credential rotation from an observation if the rotation has to wait for the resource to be Ready. Counting
+ * it as pending work would make the resource unready, so the rotation could never start.
+ */
 function withoutGatedRotation(observed: ObservedResource): ObservedResource {
   const { action: _, ...observation } = observed.observation;
   return isGatedRotation(observed.managed, observed.observation) ? { ...observed, observation } : observed;
 }
 
-/** Returns the status fields of the scale subresource. */
+/** Returns `status.replicas` and `status.selector`, which the scale subresource exposes. */
 function scaleStatus(kind: KindDefinition, scope: RenderContext<unknown>): { replicas?: number; selector?: string } {
   const workload = kind.managedResources.find(({ id }) => id === kind.plan.scaleTarget);
   if (workload === undefined) return {};
@@ -275,7 +293,10 @@ export function createRenderContext(
   return scope;
 }
 
-/** Removes a create or generate action while the step is blocked. Actions on existing objects are kept. */
+/**
+ * Removes a `create` or `generate` action from the observation if `isCreationBlocked` is true. Actions on existing
+ * objects are kept.
+ */
 function suppressCreation(observation: Observation, isCreationBlocked: boolean): Observation {
   const { action, ...rest } = observation;
   const isCreation = action !== undefined && ['create', 'generate'].includes(action.verb);
@@ -289,7 +310,10 @@ function namespaceTerminatingStatus({ namespace }: RenderContext<unknown>): Step
   return { progress: 'blocked', healthy: false, reason, message, involvedObject, namespaceTerminating: true };
 }
 
-/** In a terminating namespace, a completed step stays done even though its objects are being deleted. */
+/**
+ * Replaces the status of a provisioning step with `terminationStatus` while the namespace is being deleted. A completed
+ * step stays `done`, and any other step becomes `blocked`.
+ */
 function withTermination(step: StepStatus, terminationStatus: StepStatus | undefined): StepStatus {
   return terminationStatus === undefined
     ? step
@@ -321,13 +345,14 @@ function updateAttempts(
 }
 
 /**
- * Returns the checkpoint patch that is needed after another client overwrote generated Secrets, as a restore from
- * backup does.
+ * Returns the update to the checkpoint (the record of completed Jobs) that is needed after another client overwrote
+ * generated Secrets, as a restore from backup does.
  *
- * The checkpoint annotation is restored together with the passwords and is equally old. A custom resource that adopts
- * it reruns every Job after each restore. A resource that has existed throughout has a newer status, so it takes
- * handled requests and Job outputs from there. It reruns only the Jobs that set passwords, and only if the two
- * checkpoints disagree about them.
+ * A restore also brings back an old copy of the checkpoint, which is stored in an annotation. There are two cases:
+ *
+ * - A new custom resource that adopts the old copy reruns every Job after each restore.
+ * - A custom resource that existed before the restore takes handled requests and Job outputs from its status, which is
+ * newer. It reruns only the Jobs that set passwords, and only if the two copies differ for those Jobs.
  */
 function patchForRestoredSecrets(kind: KindDefinition, scope: RenderContext<unknown>): CheckpointPatch | undefined {
   const { cr, namespace, lookup, checkpoint, statusCheckpoint } = scope;

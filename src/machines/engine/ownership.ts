@@ -9,11 +9,11 @@ import { readStatusCheckpoint } from './status/stored-status.ts';
 type ResourceIdentity<Spec> = Pick<ManagedResource<Spec>, 'id' | 'type' | 'retain' | 'name'>;
 
 /**
- * Returns the name, labels, signature and owner reference of a managed resource.
+ * Returns the name, labels, ownership signature and owner reference for an object that a custom resource manages.
  *
- * An object that can be recreated gets a controller reference. An object that holds data gets none, so it outlives its
- * owner. Both are signed. The signature covers names instead of UIDs, so it still identifies an object that was
- * orphaned, retained or restored.
+ * Every object is signed. The signature covers names instead of UIDs, so it stays valid after the object is orphaned,
+ * retained or restored. An object that holds data gets no owner reference, so that it outlives its owner. Any other
+ * object gets a controller reference.
  */
 export function buildManagedMetadata<Spec>(
   scope: RenderContext<Spec>,
@@ -74,7 +74,10 @@ export function getControllerRef(live: KubeObject) {
   return live.metadata.ownerReferences?.find((reference) => reference.controller === true);
 }
 
-/** Returns true if the object is owned or can be adopted. Drift correction later adds a missing signature. */
+/**
+ * Returns true if the custom resource owns the object or may adopt it. If the object lacks the ownership signature,
+ * drift correction adds it later.
+ */
 export function isOwnedOrAdoptable<Spec>(
   scope: RenderContext<Spec>,
   managed: Pick<ManagedResource<Spec>, 'id' | 'retain'>,
@@ -120,8 +123,8 @@ export function isTrustedSecret<Spec>(
 }
 
 /**
- * Returns `Kind/name` of another existing custom resource for which the object is signed. Such an object can never be
- * adopted.
+ * Returns the object's owner as `Kind/name` if its ownership signature belongs to a different custom resource that
+ * still exists. Such an object can never be adopted.
  */
 function findOtherLiveOwner<Spec>(
   scope: RenderContext<Spec>,
@@ -178,7 +181,10 @@ export function findOwnershipConflict<Spec>(
   return { health: 'failed', completed: false, stalled: true, reason: 'NameConflict', message, involvedObject };
 }
 
-/** An oversized object is left unchanged, because the operator cannot compare it with the desired state. */
+/**
+ * Returns the observation for an object that exceeds the operator's size limit for reading. The object is left
+ * unchanged, because it cannot be compared with the desired state.
+ */
 function observeOversized(
   { unreadBytes }: Partial<OversizedObject>,
   involvedObject: { kind: string; name: string },
@@ -192,9 +198,9 @@ function observeOversized(
 }
 
 /**
- * Returns true if both sides request the adoption. The custom resource must list the object's kind, name and UID, and
- * the object must name the custom resource. A user who can edit only custom resources therefore cannot use the
- * operator's permissions to take control of other objects.
+ * Returns true if both the custom resource and the object are annotated to allow the adoption. The custom resource must
+ * list the object's kind, name and UID, and the object must name the custom resource. Requiring both prevents a user
+ * who can edit only custom resources from taking over other objects through the operator.
  */
 export function isAdoptionAuthorized(cr: KubeObject, live: KubeObject): boolean {
   const requested = cr.metadata.annotations?.[Annotation.adopt] ?? '';

@@ -7,9 +7,9 @@ import { readStoredStatus } from './status/stored-status.ts';
 import type { ClusterSnapshot } from './cluster-snapshot.ts';
 
 /**
- * A resource that is deleted while its control plane still needs it is recreated. The control plane owns the resource's
- * objects in between, so they keep running, and they are garbage collected if the control plane is deleted next.
- * See docs/adr/0034-replace-before-removing.md.
+ * Handles a nested custom resource that is deleted while its control plane still needs it. The control plane recreates
+ * the resource, and temporarily owns its objects so that they keep running. If the control plane is deleted in the
+ * meantime, those objects are garbage collected. See docs/adr/0034-replace-before-removing.md.
  */
 
 /** Returns true if the parent of this terminating resource will create it again. */
@@ -24,7 +24,7 @@ export function willBeRecreated(
   const parentKind = kinds.find(({ declaration }) => declaration.kind === parent.kind);
   if (parentKind === undefined) return false;
   const spec = parseSpec(parentKind, parent['spec'] ?? {});
-  // An invalid spec does not show that the resource is unwanted, so its data must stay.
+  // If the parent's spec is invalid, assume that the parent still needs this resource, so that its data is kept.
   if (typeof spec === 'string') return true;
   const parentScope = { ...scope, kind: parent.kind, name: parent.metadata.name, cr: { ...parent, spec } };
   return parentKind.managedResources.some(
@@ -35,7 +35,10 @@ export function willBeRecreated(
   );
 }
 
-/** Replaces the controller reference of an object with a plain reference to the parent of `cr`. */
+/**
+ * Returns the action that makes the parent of `cr` the temporary owner of `object` while `cr` is recreated. The
+ * parent's owner reference is not a controller reference.
+ */
 export function transferOwnershipToParent(cr: KubeObject, type: ResourceType, object: KubeObject): Action {
   const { apiVersion = '', kind = '', name = '', uid = '' } = getControllerRef(cr) ?? {};
   const others = ownersExcept(object, [cr.metadata.uid, uid]);
@@ -67,8 +70,9 @@ export function completeOwnershipTransfer(
 }
 
 /**
- * Wraps a snapshot to detect when a nested custom resource reads another one that is absent or has no status yet. That
- * resource is being recreated. Until then the desired state is incomplete, and applying it would restart Pods twice.
+ * Wraps a cluster snapshot to detect whether a nested custom resource reads a dependency that is absent or has no
+ * status yet. Such a dependency is being recreated. A desired state rendered without it is incomplete, and applying
+ * that state would restart Pods twice.
  */
 export function trackMissingDependencies(
   cr: KubeObject,

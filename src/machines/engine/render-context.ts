@@ -34,15 +34,21 @@ export interface CachedSecret extends KubeObject, Pick<Secret, 'type' | 'immutab
   digests: Readonly<Record<string, string>>;
   /** The time at which a client other than the operator last wrote the data. */
   externallyModifiedAt?: string;
-  /** Set if the checkpoint annotation comes from a restore, so it can be older than the status. */
+  /**
+   * Set if the Secret's checkpoint annotation (the record of completed work) was restored from a backup. It can then be
+   * older than the copy in the custom resource's status.
+   */
   hasRestoredCheckpoint?: true;
   /**
-   * The keys with an invalid user-written value. A value must be one line of text, or a Fernet key if its key is a
-   * number.
+   * The keys of the Secret to which a user wrote an invalid value. A valid value is one line of text. Under a numeric
+   * key name, it must be a Fernet key.
    */
   invalidKeys?: readonly string[];
   certificates?: SecretCertificates;
-  /** For each key of an operator-managed Secret that holds certificates: their `certificateID` values. */
+  /**
+   * Identifies the certificates in an operator-managed Secret. Maps each key that holds certificates to the
+   * `certificateID` of each one.
+   */
   certificateIDs?: Readonly<Record<string, readonly string[]>>;
 }
 
@@ -50,7 +56,10 @@ export interface CachedSecret extends KubeObject, Pick<Secret, 'type' | 'immutab
 export interface CachedPod extends KubeObject {
   /** The value of `spec.nodeName`. */
   nodeName?: string;
-  /** The `image` of a container status is the one from the spec, not the one that the container runtime reports. */
+  /**
+   * The cached fields of the Pod's status. In each container status, `image` holds the image from the Pod spec instead
+   * of the one that the container runtime reports.
+   */
   status?: Pick<
     Wire<V1PodStatus>,
     'phase' | 'reason' | 'message' | 'conditions' | 'containerStatuses' | 'initContainerStatuses'
@@ -73,8 +82,8 @@ export type Cached<T extends KubeObject> = T extends { kind: 'Secret' }
       : T;
 
 /**
- * The keys that the operator reads from user-provided Secrets. The cache always keeps them, even if a Secret has many
- * other keys.
+ * The keys that the operator reads from user-provided Secrets. The cache limits how many keys it tracks for a Secret,
+ * but always includes these.
  */
 export const userSecretKeys = ['password', 'transport_url'] as const;
 
@@ -95,22 +104,28 @@ export interface ResolvedDependency<Spec = unknown, Status = unknown> {
 export interface CacheReader {
   get<T extends KubeObject>(type: ResourceType<T>, ref: ObjectRef): Cached<T> | undefined;
   /**
-   * For an external object that `get` does not return: true if the operator has not read it yet or lacks permission to
-   * read it.
+   * Returns true if the operator cannot tell whether an external object exists, because it has not read the object yet
+   * or lacks permission to. Use it when `get` returns undefined.
    */
   isExistenceUnknown(type: ResourceType, ref: ObjectRef): boolean;
   /** Returns true if the API server serves this optional resource type. */
   isServed(type: ResourceType): boolean;
   /**
-   * Returns the cause that Events report for a pending diagnosis: why the Pods of a workload or Job are denied
-   * admission, or why a Pod's probe fails. Returns undefined if no cause has been fetched.
+   * Returns the cause that Kubernetes Events give for a problem of the object with this UID: why the Pods of a workload
+   * or Job are denied admission, or why a Pod's probe fails. Returns undefined if no cause has been fetched.
    */
   diagnosis(uid: string): string | undefined;
   /** Returns the objects of this type that have the labels of this custom resource, regardless of their creator. */
   listLabeled<T extends KubeObject>(type: ResourceType<T>): readonly Cached<T>[];
-  /** Returns the names of the nodes that have a Pod of a component of another resource in the namespace. */
+  /**
+   * Returns the names of the nodes that run a Pod of `component`. `resource` is the custom resource in this namespace
+   * that those Pods belong to.
+   */
   nodesRunning(resource: Pick<ResolvedDependency, 'kind' | 'name'>, component: string): readonly string[];
-  /** Pods of the resources that depend on this one. Their changes trigger no reconcile, and their messages are not redacted. */
+  /**
+   * Returns the Pods of the custom resources that depend on this one. A change to those Pods does not trigger a
+   * reconcile of this resource. Their status messages are not redacted.
+   */
   podsOfDependents(): readonly CachedPod[];
   /** Returns the Pods that have all of these labels. */
   pods(namespace: string, labels: Readonly<Record<string, string>>): readonly CachedPod[];
@@ -139,17 +154,24 @@ export interface RenderContext<Spec> {
   /** Milliseconds since the epoch. */
   readonly now: number;
   readonly lookup: CacheReader;
-  /** The record of completed work. It survives the loss of the status. */
+  /**
+   * The operator's persisted record of completed work, such as Job runs. It is preserved even if the custom resource's
+   * status is lost.
+   */
   readonly checkpoint: Checkpoint;
   /**
-   * The copy of the checkpoint in the status, which only an operator normally writes. Undefined if there is no status.
+   * The copy of the checkpoint (the record of completed work) that is stored in the status. Normally only the operator
+   * can write this copy. Undefined if there is no status.
    */
   readonly statusCheckpoint: Checkpoint | undefined;
   /** Returns the images with which the given custom resource has completed a rollout. */
   readonly deployedImages: (cr: KubeObject) => readonly string[];
   /** The failed Job runs so far, by resource ID. */
   readonly attempts: FailedJobAttempts;
-  /** Returns the value of a request annotation on the custom resource, or undefined if that value has been handled. */
+  /**
+   * Returns the value of an annotation with which a user requests an action, such as `rotate`. Returns undefined if the
+   * operator has already handled that value.
+   */
   readonly pendingRequest: (annotation: keyof typeof Annotation) => string | undefined;
   readonly ingressRules: ResolvedIngressRules;
   readonly podDefaults: () => PodDefaults;
@@ -165,13 +187,16 @@ export interface RenderContext<Spec> {
     readonly states: Readonly<Record<State, unknown>>;
   }) => State;
   readonly namespaceTerminating: boolean;
-  /** The digest function for content. Its results differ between namespaces. */
+  /** Computes a keyed digest of content. The same content has a different digest in each namespace. */
   readonly digest: KeyedDigestFn;
-  /** The digest function for signatures. It is the same in all namespaces, so its input must include the namespace. */
+  /**
+   * Computes the keyed digest that is used for signatures. The function is the same in all namespaces, so callers must
+   * include the namespace in its input.
+   */
   readonly sign: KeyedDigestFn;
 }
 
-/** Returns true if the recorded digest matches the current value of the Secret's key. */
+/** Returns true if a previously stored digest matches the value that the Secret currently has under `key`. */
 export function matchesSecretDigest(
   { digests = {} }: Partial<CachedSecret>,
   key: string,

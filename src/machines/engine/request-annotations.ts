@@ -59,7 +59,8 @@ function validateRotationRequest(
   kind: Pick<KindDefinition, 'managedResources' | 'type'>,
   request: string | undefined,
 ): string | undefined {
-  // This runs in every reconcile, and few resources have the annotation, so return before listing the targets.
+  // Return early without the annotation, which is the common case. This avoids listing the rotation targets in every
+  // reconcile.
   if (request === undefined) return undefined;
   const targets = listRotationTargets(kind);
   if (targets.includes(request.split('=')[0] ?? '') && !hasMultipleRotationTargets(request)) return undefined;

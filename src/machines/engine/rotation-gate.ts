@@ -9,13 +9,22 @@ import type { ClusterSnapshot } from './cluster-snapshot.ts';
 /** The condition type that reports a requested rotation that has not started. */
 export const ROTATION_PENDING = 'RotationPending';
 
-/** A `rotate` annotation that ends with this suffix does not wait. The rotation may be what repairs the resource. */
+/**
+ * The suffix of a `rotate` annotation value that starts the rotation without waiting for the resource to be Ready. It
+ * is needed when the rotation itself is what repairs the resource.
+ */
 export const FORCE_ROTATION_SUFFIX = ':force';
 
-/** Dependents are polled because their changes do not trigger a reconcile of this resource. */
+/**
+ * How often a waiting rotation rechecks the resources that depend on this one. Polling is needed because their changes
+ * do not trigger a reconcile of this resource.
+ */
 const DEPENDENT_POLL_MS = 10_000;
 
-/** Returns true if the action is a rotation that invalidates the old credential immediately and is not forced. */
+/**
+ * Returns true if the observed action is a credential rotation that must wait until Pods can be replaced. That applies
+ * if it invalidates the old credential immediately and the user did not force it.
+ */
 export function isGatedRotation({ rotationRestarts }: ManagedResource<unknown>, { action }: Observation): boolean {
   return (
     rotationRestarts !== undefined &&
@@ -25,11 +34,10 @@ export function isGatedRotation({ rotationRestarts }: ManagedResource<unknown>, 
 }
 
 /**
- * Returns the `RotationPending` condition if the rotation of a managed resource must wait, or undefined if it can
- * start.
+ * Returns the `RotationPending` condition if a credential rotation must wait, or undefined if it can start.
  *
- * The old credential stops working immediately, so every Pod that uses it must be replaceable (ADR 32). `steps` are the
- * step statuses without the rotation.
+ * The old credential stops working immediately, so every Pod that uses it must be replaceable (ADR 32). `steps` holds
+ * the status of each provisioning step, computed as if no rotation were requested.
  */
 export function rotationPendingCondition(
   cr: KubeObject,

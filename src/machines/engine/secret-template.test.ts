@@ -18,7 +18,7 @@ const hostile = fc.string({
   ),
   maxLength: 24,
 });
-/** Valid database passwords. */
+/** Generates valid database passwords: non-empty ASCII strings that can contain special characters. */
 const ascii = hostile.map((text) => text.replaceAll(/[^\0-\x7f]/g, '~')).filter((text) => text !== '');
 const lineBreaks = fc.constantFrom('a\nb', '\r', 'x\r\ny', 'a\0b', '\n', '[x]\nkey = y');
 

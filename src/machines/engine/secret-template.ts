@@ -11,7 +11,8 @@ export interface SecretValueRef {
   readonly secret: string;
   readonly key: string;
   /**
-   * Set for a user-provided Secret that a spec names. Any other Secret must be trusted, or it is treated as missing.
+   * Set if the Secret is one that a user provides and names in the spec. Without this flag, the Secret must belong to
+   * the expected custom resource (`owner`), or it is treated as missing.
    */
   readonly providedBy?: 'user';
   /** The custom resource that owns the Secret, such as `RabbitMQ/cloud`. Defaults to the resource that reads it. */
@@ -64,16 +65,20 @@ function encode(value: string, { secret, key, encoding }: SecretValueRef): strin
   }
 }
 
-/** MariaDB reads at most 4,094 bytes per line of an option file and parses the remainder as the next option. */
+/**
+ * The maximum length of a password in a MariaDB option file. MariaDB reads at most 4,094 bytes per line and would parse
+ * the remainder as another option.
+ */
 const maxOptionLength = 1024;
 
 const brokerHost = String.raw`[^\s/?#@,:[\]]+:[^\s/?#@,[\]]*@[\w.-]+:\d+`;
 
 /**
- * `rabbit://user:password@host:5672,…/vhost?query`. oslo.messaging would quote an unescaped password in its error.
+ * Matches a valid broker URL: `rabbit://user:password@host:5672,…/vhost?query`.
  *
- * Nova rebuilds the URL from its parts for the cell mapping (`CellMapping._format_url`). That turns a missing part into
- * `None`, and drops the brackets of an IPv6 address and the leading slashes of the virtual host.
+ * The pattern is strict for two reasons. oslo.messaging would include an unescaped password in its error message. Nova
+ * rebuilds the URL for the cell mapping (`CellMapping._format_url`), which turns a missing part into `None` and drops
+ * IPv6 brackets and the leading slashes of the virtual host.
  */
 const brokerUrlPattern = new RegExp(
   String.raw`^rabbit://${brokerHost}(?:,${brokerHost})*(?://|/(?:[^\s?#/][^\s?#]*)?)?(?:\?[^\s#]*)?$`,
@@ -105,8 +110,8 @@ function validateValue(value: string, encoding: SecretValueRef['encoding']): str
     );
   }
   if (value === '') return 'the password is empty. Set a password for the database user';
-  // PyMySQL sends a password as Latin-1, the MariaDB client sends its raw bytes, and SQL is decoded in the connection's
-  // charset.
+  // Reject non-ASCII passwords, because database clients encode them differently. PyMySQL sends Latin-1, the MariaDB
+  // client sends raw bytes, and SQL is decoded in the connection's charset.
   if (/[^\0-\x7f]/.test(value))
     return 'the password contains non-ASCII characters, which database clients encode inconsistently. Use only ASCII characters';
   if (encoding === 'option' && value.length > maxOptionLength)

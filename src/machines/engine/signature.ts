@@ -29,16 +29,22 @@ export function checkpointSignature({ sign, namespace, kind, name }: SigningCont
   return sign(`checkpoint of ${namespace}/${kind}/${name}: ${text}`);
 }
 
-/** Returns true if `live` is signed with the current key, but for a different object or custom resource. */
+/**
+ * Returns true if the ownership signature of `live` was made with the operator's current key, but for a different
+ * object or custom resource than `desired`.
+ */
 export function isSignedForOtherObject(live: KubeObject, desired: KubeObject): boolean {
   const [actual, expected] = [live, desired].map(({ metadata }) => metadata.annotations?.[Annotation.signature]);
   return actual !== undefined && !isSameInputValue(actual, expected);
 }
 
 /**
- * Returns true if the status records this data object. The operator can then sign the object again after its key was lost.
- * The status may come from an adopted checkpoint or from anyone who can write statuses, so the object must also have the
- * operator's label, which requires write access to the object.
+ * Returns true if the custom resource's status lists this Secret or volume as its own. This lets the operator sign the
+ * object again after the signing key was lost.
+ *
+ * The object must also have the operator's label, which only someone with write access to the object can set. The
+ * status alone is not proof, because it may have been copied from an adopted checkpoint annotation or written by
+ * another client.
  */
 export function isRecordedInStatus(statusCheckpoint: Checkpoint | undefined, id: string, live: KubeObject): boolean {
   const { uid = '', labels } = live.metadata;
@@ -50,8 +56,9 @@ export function isRecordedInStatus(statusCheckpoint: Checkpoint | undefined, id:
 }
 
 /**
- * Returns true if at least one key of the Secret matches its recorded digest. One is enough because keys can be
- * rotated. Digests from an earlier digest key cannot be compared and count as a match.
+ * Returns true if at least one value of the Secret matches its digest in the custom resource's status. One match is
+ * enough, because other values may have been rotated. A digest made with an earlier operator key cannot be compared and
+ * counts as a match.
  */
 function matchesRecordedDigest(statusCheckpoint: Checkpoint | undefined, id: string, live: KubeObject): boolean {
   const recorded = Object.entries(statusCheckpoint?.digests ?? {}).filter(

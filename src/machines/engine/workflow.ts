@@ -2,19 +2,22 @@ import type { WorkflowGuardResults } from './machine/machine-input.ts';
 import type { RenderContext } from './render-context.ts';
 
 /**
- * A day-2 process, such as an upgrade. It is a parallel region of the kind's state machine, and managed resources read
- * its state with `scope.workflowState(workflow)`. See docs/contributing/workflows.md.
+ * A multi-stage operation on a running resource, such as an upgrade. It is a parallel region of the kind's state
+ * machine. Managed resources read its state with `scope.workflowState(workflow)`. See docs/contributing/workflows.md.
  *
- * The current state is the one that the transitions lead to from the first state, given the guard results. It
- * therefore depends only on the cluster, and never on the stored status.
+ * Each reconcile finds the current state by starting at the first state and following the transitions whose guards are
+ * satisfied. The state therefore depends only on the cluster, and never on the stored status.
  */
 export interface Workflow<Spec, State extends string = string, GuardName extends string = string> {
-  /** The name of the region, in CamelCase. */
+  /** The CamelCase name of the workflow, which is also the name of its parallel region in the state machine. */
   readonly name: string;
   readonly description: string;
-  /** Keyed by the label in the diagram, such as `migration Job succeeded`. Labels must be unique within the kind. */
+  /**
+   * The workflow's guards, keyed by their label in the state diagram, such as `migration Job succeeded`. Labels must be
+   * unique within the kind.
+   */
   readonly guards: Readonly<Record<GuardName, WorkflowGuard<Spec>>>;
-  /** The first state is the initial state. */
+  /** The workflow's states, by name. The first one is the initial state. */
   readonly states: Readonly<Record<State, WorkflowState<NoInfer<State>, NoInfer<GuardName>>>>;
 }
 

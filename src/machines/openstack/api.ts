@@ -70,7 +70,9 @@ export function dependencyApiRef<Spec>(scope: RenderContext<Spec>, dependencyNam
   return { name, namespace: scope.namespace, ...(tls === undefined ? {} : { tls }) };
 }
 
-/** Declares the Service of an API workload. Its ports follow the TLS mode. */
+/**
+ * Declares the Service of an API workload. It exposes the HTTP port, the HTTPS port or both, depending on the TLS mode.
+ */
 export function apiService<Spec extends TlsSpec>(workloadId: string, port: number): ManagedResource<Spec> {
   return serviceResource<Spec>({
     id: `${workloadId}-service`,

@@ -28,7 +28,8 @@ export function usesClusteredDependency<Spec>(
 }
 
 /**
- * Returns true if the service is tuned to tolerate node loss, either explicitly or because its database is a cluster.
+ * Returns true if the service must be configured to tolerate the loss of a node. That is the case if it sets
+ * `availability: HA` or uses a clustered database.
  */
 export function isHighlyAvailable<Spec>(scope: RenderContext<Spec>): boolean {
   return specFields(scope.cr)['availability'] === 'HA' || usesClusteredDependency(scope, 'database');

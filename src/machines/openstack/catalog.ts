@@ -21,8 +21,8 @@ export interface CatalogEntry<Spec> {
   /** Name of the service and of its user. */
   readonly name: string;
   /**
-   * The user's roles on the `service` project. Validating tokens requires `service`. The `admin` role can change every
-   * user and password in Keystone.
+   * The roles of the service user on the `service` project. The `service` role is required to validate tokens. The
+   * `admin` role lets the user change every user and password in Keystone.
    */
   readonly roles: readonly string[];
   readonly url: (scope: RenderContext<Spec>) => string;
@@ -41,7 +41,8 @@ export function catalogJobFiles<Spec extends ApiEndpointSpec>(
     roles: entry.roles,
     url: entry.url(scope),
     public: resolvePublicUrl(scope.cr.spec, entry.url(scope)),
-    // The entry records its owner, because two resources that manage the same entry would overwrite each other forever.
+    // Record which custom resource owns the catalog entry. Without an owner, two resources that manage the same entry
+    // would overwrite each other's changes forever.
     owner: `${scope.kind} ${scope.namespace}/${scope.name}`,
   };
   return { 'catalog.py': [catalogScript], 'catalog.json': [JSON.stringify(desiredEntry)] };
@@ -56,7 +57,8 @@ export function catalogRegistrationJob<Spec extends ApiEndpointSpec>(entry: Cata
     id: 'endpoint-create',
     inputs: (scope) => {
       const password = secretDigest(scope, { secret: managedResourceName(scope, 'service-password'), key: 'password' });
-      // This Job does not wait for earlier steps, so it must wait here for the Secrets that its Pod mounts.
+      // Wait for the Secrets that the Job's Pod mounts. The Job can start before the provisioning step that creates
+      // them has completed.
       if (password === undefined) return blockedOnSecret(scope, 'service-password');
       if (!hasOwnedSecret(scope, 'config')) return blockedOnSecret(scope, 'config');
       const [keystone, region] = [scope.dependency('identity').name, getKeystoneRegion(scope)];
@@ -87,8 +89,8 @@ function getKeystoneDataID<Spec>(scope: RenderContext<Spec>): string | undefined
 }
 
 /**
- * Returns a checkpoint patch that reruns the registration Job if Keystone's database was replaced after the catalog
- * entry was created.
+ * Detects that Keystone's database was replaced after this service registered in the catalog. Returns the update to the
+ * checkpoint (the record of completed Jobs) that makes the registration Job run again.
  */
 export function onKeystoneDataReplaced<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
   const currentDataID = getKeystoneDataID(scope);
@@ -96,7 +98,8 @@ export function onKeystoneDataReplaced<Spec>(scope: RenderContext<Spec>): Checkp
   const recordedDataID = scope.checkpoint.jobOutputs['endpoint-create'];
   if (currentDataID === undefined || inputs === undefined || recordedDataID === currentDataID) return undefined;
   const jobOutputs = { 'endpoint-create': currentDataID };
-  // Keystone reported no data ID when the Job completed, so there is nothing to compare with.
+  // If no identifier of Keystone's database was stored when the Job completed, a replacement cannot be detected. Store
+  // the current identifier without rerunning the Job.
   if (recordedDataID === undefined) return { jobOutputs };
   return {
     jobOutputs,
@@ -138,8 +141,8 @@ export function catalogRemovalJob<Spec>(): ManagedResource<Spec> {
 }
 
 /**
- * Returns the container of a catalog Job. It mounts the admin password, so it runs Keystone's image and not the image
- * of the service.
+ * Returns the container of a Job that creates or removes a catalog entry. It runs Keystone's image, so that the
+ * service's own image never has access to the admin password.
  */
 function catalogContainer<Spec>(scope: RenderContext<Spec>, verb: 'create' | 'remove'): ContainerOptions {
   const admin = dependencyAdminPasswordRef(scope);

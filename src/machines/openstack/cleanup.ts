@@ -9,8 +9,9 @@ export function hasOwnedSecret<Spec>(scope: RenderContext<Spec>, id: string): bo
 }
 
 /**
- * Returns a `Skipped` observation if a cleanup Job cannot or need not run, or undefined if it should run. The Job needs
- * its dependency and its configuration Secret. Skipping emits a warning Event, unless the setup Job never completed.
+ * Returns a `Skipped` observation if a cleanup Job cannot or need not run, or undefined if it should run. The Job
+ * cannot run without its configuration Secret or the dependency that it cleans up. A skip emits a warning Event, unless
+ * the Job whose work it reverts never completed.
  */
 export function observeSkippedCleanup<Spec>(
   scope: RenderContext<Spec>,
@@ -18,7 +19,10 @@ export function observeSkippedCleanup<Spec>(
     readonly dependency: string;
     /** The ID of the Job whose effect the cleanup reverts. */
     readonly setupJobId: string;
-    /** The start of the message, such as `The operator did not drop this service's database`. */
+    /**
+     * The start of the message that reports a skipped cleanup, such as `The operator did not drop this service's
+     * database`.
+     */
     readonly messagePrefix: string;
   },
 ): Observation | undefined {
@@ -43,8 +47,8 @@ export function observeSkippedCleanup<Spec>(
     );
   if (scope.namespaceTerminating) return skip('the namespace is being deleted');
   if (object === undefined) return skip(`${kind}/${name} no longer exists`);
-  // During a foreground deletion, the garbage collector deletes each new Job immediately, and the operator would
-  // recreate it in an endless loop.
+  // Skip the cleanup during a foreground deletion. The garbage collector would delete each new Job immediately, and the
+  // operator would recreate it in an endless loop.
   if (scope.cr.metadata.finalizers?.includes('foregroundDeletion') === true)
     return skip(
       `${scope.kind}/${scope.name} was deleted with --cascade=foreground, so Kubernetes would immediately delete the cleanup Job`,

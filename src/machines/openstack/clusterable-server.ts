@@ -11,7 +11,7 @@ import { transportSecretName } from '../tls/transport-certificate.ts';
 import { imageField, releaseField, releaseMatchesImageRules, replicasField } from './spec-fields.ts';
 import { schedulingFields, storageField, storageRules } from './spec-fields.ts';
 
-/** The spec fields of a kind that consists of one clusterable server. */
+/** The spec fields of a kind that runs one server, either standalone or as a cluster. */
 export const clusterableServerFields = {
   replicas: replicasField(5),
   image: imageField,
@@ -50,14 +50,17 @@ export function clusterableServerRules(flagField: string, cluster: string): read
   ];
 }
 
-/** The container of a server, without the options that `clusterableServer` derives. */
+/** The container options of a server, except the image and the scheduling options, which `clusterableServer` adds. */
 export type ServerContainer = Omit<ContainerOptions, 'image' | 'scheduling'>;
 
 interface ClusterableServerOptions<Spec, Flag> {
   readonly statefulSet: QuorumClusterOptions<Spec>;
   /** The name of the boolean spec field that enables clustering. */
   readonly flagField: Flag;
-  /** The ID of the PVCs, under which the checkpoint records them. */
+  /**
+   * The ID of the server's PVCs. The operator uses it as their key in the checkpoint, its persisted record of the
+   * volumes in use.
+   */
   readonly volumeId: string;
   readonly storage: (spec: Spec) => StorageSpec;
   /** The name of the headless Service that gives the Pods their DNS names. */
@@ -73,7 +76,8 @@ interface ClusterableServerOptions<Spec, Flag> {
 
 /**
  * Declares the StatefulSet of a server that can be converted to a cluster, and returns it with the options for its
- * PVCs. Cluster members are spread across nodes. A standalone server never starts on the volumes of a cluster.
+ * PVCs. Cluster members are spread across nodes. A standalone server is prevented from starting on volumes that a
+ * cluster has used.
  */
 export function clusterableServer<
   Spec extends PodScheduling & Record<Flag, boolean> & { readonly spread?: 'Required' | 'Preferred' | undefined },
@@ -98,7 +102,10 @@ export function clusterableServer<
   return { workload, volumes };
 }
 
-/** Mounts the member count at `<pathPrefix>-members` and the cluster certificate at `<pathPrefix>-transport`. */
+/**
+ * Returns the Secret mounts of a cluster member: the configured number of members at `<pathPrefix>-members`, and the
+ * cluster's TLS certificate at `<pathPrefix>-transport`.
+ */
 export function clusterMemberMounts<Spec>(scope: RenderContext<Spec>, pathPrefix: string): readonly ContainerMount[] {
   return [
     { path: `${pathPrefix}-members`, secret: managedResourceName(scope, 'members') },

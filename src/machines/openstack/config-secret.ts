@@ -70,8 +70,8 @@ export function configSecret<Spec>(options: {
 }
 
 /**
- * Returns true if a referenced certificate or key is damaged. The configuration keeps its current copy until the owner
- * of the certificate reissues it.
+ * Returns true if a certificate or key that the configuration refers to is damaged. The configuration Secret then keeps
+ * its existing copy until the certificate is reissued.
  */
 function isDamagedPem<Spec>(
   { lookup, namespace }: RenderContext<Spec>,
@@ -101,8 +101,8 @@ export function configSourceDigest<Spec>(
         ? segment
         : [segment.secret, segment.key, segment.encoding, secretDigest(scope, segment)];
     const { tls } = scope.cr.spec as TlsSpec;
-    // Clients cache the Keystone catalog, and uWSGI loads its certificate only at startup. Include the TLS mode and the
-    // certificate, so that a change of either triggers a rolling restart.
+    // Include the TLS mode and the certificate in the digest, so that a change of either restarts the Pods. A restart
+    // is needed because clients cache the Keystone catalog and uWSGI loads its certificate only at startup.
     const servesApi = includedFiles.some(([name]) => name.endsWith('uwsgi.ini'));
     const certificate = { secret: apiCertificateSecretName(scope), key: 'tls.crt' };
     const tlsInputs = tls?.mode === undefined ? [] : [tls.mode, servesApi && secretDigest(scope, certificate)];
@@ -116,7 +116,10 @@ export function configSourceDigest<Spec>(
 
 interface CachedConfig {
   readonly files: FileTemplates;
-  /** Source digests, keyed by the joined names of the files that they cover. */
+  /**
+   * Cached digests of the configuration templates and the Secret values that they reference, keyed by the joined names
+   * of the files that each digest covers.
+   */
   readonly sourceDigests: Map<string, string>;
 }
 

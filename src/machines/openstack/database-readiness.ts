@@ -5,15 +5,16 @@ import type { ContainerOptions } from '../resources/pod-spec.ts';
 import { usesClusteredDependency } from './availability.ts';
 import { databaseFailoverTimeoutSeconds } from './timeouts.ts';
 
-/** The settings of the readiness application. */
+/** The settings of the small WSGI application that serves the readiness probe by checking the database connection. */
 export interface ReadinessOptions {
   /** The configuration file that contains the database URL. */
   readonly conf: string;
   /** The section with the `connection` option. Defaults to `database`. */
   readonly section?: string;
   /**
-   * Python source that runs before the process accepts requests. Use it if the service loads its policy during the
-   * first request without a lock, because a concurrent request can then see an incomplete policy and be denied.
+   * Python code that runs before the API process accepts requests. Use it to load the service's policy early if the
+   * service would load it during the first request without a lock. A concurrent request could then be denied by the
+   * incomplete policy.
    */
   readonly preload?: string | undefined;
 }
@@ -21,9 +22,8 @@ export interface ReadinessOptions {
 export const readinessPath = '/readyz';
 
 /**
- * Returns a readiness probe that checks the database connection, which every request needs. A Pod without a connection
- * is removed from its Service after about 30 s. A shorter database outage therefore does not leave the Service without
- * endpoints.
+ * Returns a readiness probe that checks the database connection, which every request needs. A Pod becomes unready only
+ * after about 30 s of failures, so that a brief database outage does not remove all endpoints of the Service.
  */
 export function databaseReadinessProbe({
   readiness,

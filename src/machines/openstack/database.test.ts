@@ -40,7 +40,10 @@ const resourceNames = fc
   .map(([first, rest]) => first + rest.join(''))
   .filter((name) => new RegExp(pattern).test(name));
 
-/** The base database names of each kind. An empty list means the lowercase name of the kind. */
+/**
+ * Maps each kind to the names of its databases, without a resource prefix. An empty list means one database, named
+ * after the kind in lowercase.
+ */
 const services: Readonly<Record<string, readonly string[]>> = {
   Keystone: [],
   Glance: [],

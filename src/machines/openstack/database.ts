@@ -30,9 +30,9 @@ export interface DatabaseSpec {
 }
 
 /**
- * Returns the database details of a custom resource. A resource that is named after its service uses the base names,
- * such as `nova` and `nova_api`. Any other resource uses `<resource_name>__<base name>`, so control planes that share a
- * MariaDB never collide.
+ * Returns the connection details of a custom resource's databases. `baseNames` are the standard database names, such as
+ * `nova` and `nova_api`. A resource that is named after its service uses them unchanged. Any other resource uses
+ * `<resource_name>__<base name>`, so that control planes can share a MariaDB.
  */
 export function getServiceDatabase<Spec extends DatabaseSpec>(
   scope: RenderContext<Spec>,
@@ -62,8 +62,8 @@ export function databaseConnectionUrl(database: ServiceDatabase, name = database
 }
 
 /**
- * Returns the data ID of the database, which is the UID of MariaDB's PVC. If MariaDB does not report one, the recorded
- * ID is returned, so a missing status does not count as a change.
+ * Returns the database's data ID: the UID of the PVC that holds MariaDB's data. If MariaDB's status has no ID, returns
+ * the one that this resource last saved, so that a missing status is not mistaken for a replaced volume.
  */
 export function getDatabaseDataID<Spec>(scope: RenderContext<Spec>): string | undefined {
   return getDatabaseServerStatus(scope).dataID ?? scope.checkpoint.dataID;
@@ -79,8 +79,8 @@ function getDatabaseServerStatus<Spec>(scope: RenderContext<Spec>): DatabaseServ
 }
 
 /**
- * Returns the data ID of the database, or the reason why no Job may run: the ID is unknown or differs from the recorded
- * one.
+ * Returns the data ID, which identifies the volume that holds the database. Returns a result that blocks Jobs if the ID
+ * is unknown or differs from the one that this resource saved earlier.
  */
 export function verifyDatabaseDataID<Spec>(scope: RenderContext<Spec>): string | BlockedResult {
   const server = scope.dependency('database');
@@ -128,7 +128,8 @@ export function describeExistingDatabase<Spec>(scope: RenderContext<Spec>): stri
   ] as const;
   for (const [type, suffix] of consumers) {
     const name = managedResourceName(scope, suffix);
-    // An object that this resource does not own has not used the key.
+    // Count only objects that this custom resource owns. An unrelated object with the same name has not used the
+    // encryption keys.
     if (ownedObjectExists(scope, { id: suffix, type, retain: false, name })) {
       return `${type.kind}/${name} may already have used the keys from the lost Secret to encrypt data`;
     }
@@ -137,16 +138,18 @@ export function describeExistingDatabase<Spec>(scope: RenderContext<Spec>): stri
 }
 
 /**
- * Returns the checkpoint change after a user confirms MariaDB's data with the `accept-data` annotation, or undefined if
- * nothing changes. A restored backup can be of any age, so all recorded Job runs are invalidated and the idempotent
- * Jobs run again. With `=empty`, the recorded runs are dropped.
+ * Returns the update to the checkpoint (the persisted record of completed Jobs) after a user confirms restored or empty
+ * MariaDB data with the `accept-data` annotation. Returns undefined if nothing changes.
+ *
+ * A restored backup can be of any age, so all recorded Job runs are invalidated and the idempotent Jobs run again. If
+ * the annotation declares the data `=empty`, the recorded runs are dropped.
  */
 export function checkpointPatchForAcceptedData<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
   const { dataID, acceptedData: accepted = 'nothing' } = getDatabaseServerStatus(scope);
   const { dataID: recordedID, handledRequests, jobs } = scope.checkpoint;
   if (dataID !== undefined && recordedID !== dataID && isOnOtherServer(scope)) {
-    // An `accept-data` value that was set before this resource referenced the MariaDB was meant for other services.
-    // Record it, and wait for a new value.
+    // This resource now refers to a different MariaDB. An `accept-data` annotation that already exists there was meant
+    // for other services, so save its value and wait until the user changes it.
     const reference = `${scope.cr.metadata.uid}/${scope.dependency('database').name} `;
     const earlier = handledRequests['earlierAcceptance'];
     if (earlier?.startsWith(reference) !== true)
@@ -158,7 +161,8 @@ export function checkpointPatchForAcceptedData<Spec>(scope: RenderContext<Spec>)
   const lastHandled = recordedID === dataID ? handledRequests['acceptedData'] : 'replaced';
   if (lastHandled === accepted) return undefined;
   const handledPatch = { handledRequests: { acceptedData: accepted } };
-  // The first observed value is only recorded: no Job has run on other data.
+  // Save the `accept-data` value without rerunning any Job if it is the first value observed, or if it does not name
+  // the current volume.
   if (lastHandled === undefined || !isAccepted) return handledPatch;
   const isEmpty = /=empty(:|$)/.test(accepted);
   const invalidatedJobs = Object.entries(jobs).map(([id, inputs]) => {
@@ -166,7 +170,8 @@ export function checkpointPatchForAcceptedData<Spec>(scope: RenderContext<Spec>)
     const updatedInputs = 'database' in inputs ? { ...inputs, database: dataID } : inputs;
     return [id, isEmpty && jobUid === undefined ? undefined : invalidateForNewData(updatedInputs, jobUid)] as const;
   });
-  // A suffix such as `=restored:2025.1` specifies the release of the backup. Otherwise, that release is unknown.
+  // Read the OpenStack release of the backup from an `accept-data` suffix such as `=restored:2025.1`. An empty string
+  // means that the release is unknown.
   const release = /=restored:(\d{4}\.\d)(:|$)/.exec(accepted)?.[1] ?? '';
   const previous = isEmpty ? '' : (schemaRelease(scope.checkpoint) ?? releaseBeforeRestore(scope.checkpoint));
   return {
@@ -266,8 +271,8 @@ export function databaseCreateJob<Spec extends DatabaseSpec>(
 }
 
 /**
- * Returns an ID that changes when the database is recreated or restored. It is the UID of the first `db-create` Job
- * that ran on the current data.
+ * Returns an ID that changes when the database is recreated or restored. The ID is the UID of the first `db-create` Job
+ * that ran since then.
  */
 export function getDatabaseInstanceID<Spec>({ checkpoint }: RenderContext<Spec>): string | undefined {
   return checkpoint.jobOutputs['db-create'] ?? checkpoint.dataID;
@@ -335,8 +340,8 @@ function sqlJobContainer<Spec extends DatabaseSpec>(
 }
 
 /**
- * Declares the Secrets for the database password: the optional user-provided one, and the generated `-db-password`
- * Secret, which also stores the checkpoint.
+ * Declares the Secrets for the database password: an optional user-provided Secret, and the generated `-db-password`
+ * Secret. The generated Secret also stores the checkpoint, the operator's record of completed Jobs.
  */
 export function databasePasswordSecrets<Spec extends DatabaseSpec>(): ManagedResource<Spec>[] {
   return [

@@ -61,13 +61,14 @@ export interface SchemaMigrationOptions<Spec> {
   /** Returns the reason why the service cannot start an upgrade yet, or undefined if it can. */
   readonly upgradeBlocker?: (scope: RenderContext<Spec>) => BlockedResult | undefined;
   /**
-   * Maps Deployment IDs to their desired images, for processes that refuse to start after any of them has run a newer
-   * release. A rollback is possible only until the first of these Deployments is updated.
+   * Set this for a service whose older processes refuse to start once a newer release has run. Returns the desired
+   * image of each affected Deployment, keyed by its ID. A rollback is possible only until the first of these
+   * Deployments is updated.
    */
   readonly rollbackGuardImages?: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
   /**
-   * Returns true if the checkpoint shows that one of those Deployments has run a newer release. This works even if the
-   * Deployment was deleted.
+   * Returns true if the operator has recorded that a Deployment in `rollbackGuardImages` ran a newer release. The
+   * record survives the deletion of the Deployment.
    */
   readonly hasRunLaterRelease?: (scope: RenderContext<Spec>) => boolean;
 }
@@ -117,7 +118,8 @@ export function dbSyncJob<Spec extends ImageSpec & DatabaseSpec>(
       const observation =
         observeSchemaRollback(scope, baseJob, options) ?? clearPendingUpgrade(scope, baseJob.observe(scope));
       if (observation.action?.verb !== 'create' || !isUpgrade(scope)) return observation;
-      // Record the target release before the Job is created. From then on, the schema may be at either release.
+      // Save the target release before creating the migration Job, because the schema may be at the old or the new
+      // release as soon as the Job exists.
       const writeAhead = { ...observation.action.writeAhead, jobOutputs: { [id]: desiredRelease(scope) } };
       return { ...observation, action: { ...observation.action, writeAhead } };
     },
@@ -125,8 +127,8 @@ export function dbSyncJob<Spec extends ImageSpec & DatabaseSpec>(
 }
 
 /**
- * Clears the marker of a pending upgrade after the migration has completed. An outdated status can restore the marker,
- * which would then be mistaken for another upgrade.
+ * Removes the saved target release of an upgrade once the migration has completed. A stale copy of the resource's
+ * status can bring that entry back, and it would then be mistaken for another upgrade.
  */
 function clearPendingUpgrade<Spec>({ checkpoint }: RenderContext<Spec>, observation: Observation): Observation {
   if (observation.health !== 'ready' || checkpoint.jobOutputs[id] === undefined) return observation;
@@ -139,7 +141,9 @@ function clearPendingUpgrade<Spec>({ checkpoint }: RenderContext<Spec>, observat
   };
 }
 
-/** Returns true from the restore of a database that had a schema until the next successful migration. */
+/**
+ * Returns true if a database with an existing schema was restored from a backup, and no migration has succeeded since.
+ */
 function isRestored<Spec>({ checkpoint }: RenderContext<Spec>): boolean {
   return (checkpoint.jobOutputs[releaseBeforeRestoreKey] ?? '') !== '';
 }
@@ -194,7 +198,10 @@ export function dbContractJob<Spec extends ImageSpec & DatabaseSpec>(
   });
 }
 
-/** Records the contract migration before its Job is created, because a rollback is unsafe from that moment. */
+/**
+ * Saves the start of the contract migration, which drops obsolete tables and columns, before its Job is created. A
+ * rollback is unsafe as soon as that Job exists.
+ */
 function withStartRecorded(observation: Observation): Observation {
   if (observation.action?.verb !== 'create') return observation;
   const writeAhead = { jobs: { [contractJobId]: invalidateJobRun(parseJobInputs(observation.jobInputs) ?? {}) } };
@@ -202,8 +209,8 @@ function withStartRecorded(observation: Observation): Observation {
 }
 
 /**
- * Returns the inputs of a Job that migrates data for an image. After a rollback, it returns the inputs of the last run,
- * so the Job does not run again.
+ * Returns the inputs of a data migration Job, which reruns whenever its inputs change. After a rollback to an older
+ * release, returns the inputs of the last run, so that the Job does not rerun.
  */
 export function migrationJobInputs<Spec extends ImageSpec & DatabaseSpec>(
   scope: RenderContext<Spec>,
@@ -226,9 +233,9 @@ function runsDifferentImage<Spec>(scope: RenderContext<Spec>, deployment: string
 }
 
 /**
- * Observes the db-sync Job during a rollback, when the schema is or may become newer than the desired release. No
- * migration runs if the desired release is compatible with that schema, because older migration tools do not recognize
- * newer revisions. Returns undefined if the normal Job logic applies.
+ * Observes the db-sync Job during a rollback to an older release. Returns undefined if the normal Job logic applies. If
+ * the older release can run on the newer schema, the migration is skipped, because older migration tools do not
+ * recognize newer revisions.
  */
 function observeSchemaRollback<Spec extends ImageSpec & DatabaseSpec>(
   scope: RenderContext<Spec>,
@@ -260,7 +267,10 @@ function observeSchemaRollback<Spec extends ImageSpec & DatabaseSpec>(
   return { health: 'ready', completed: true, reason: 'Succeeded', message, involvedObject };
 }
 
-/** Observes the Job that an upgrade to release `newest` created before the rollback. It is canceled unless it has started. */
+/**
+ * During a rollback, observes the db-sync Job that is left over from the upgrade to release `newest`. The Job is
+ * canceled if it has not started.
+ */
 function observeUpgradeJob<Spec extends ImageSpec>(
   scope: RenderContext<Spec>,
   baseJob: ManagedResource<Spec>,

@@ -56,7 +56,10 @@ export interface ServiceSchemas<Fields, Status> {
   readonly crd?: { readonly status?: Status };
 }
 
-/** A service whose `type` makes reads return the standard fields and those of its `ServiceSchemas`. */
+/**
+ * An OpenStack service definition with static types for its spec and status. The types combine the standard fields with
+ * the service's own `Fields` and `Status`.
+ */
 export type TypedService<Fields extends z.ZodRawShape, Status extends z.ZodRawShape> = OpenStackService<
   ServiceSpec<Fields>,
   z.output<z.ZodObject<typeof apiStatusFields & Status>>
@@ -81,7 +84,10 @@ export interface CommonServiceOptions<Spec, Context> extends Pick<
   ReconcilePlan<Spec>,
   'dependencies' | 'allowFrom' | 'conditions' | 'status'
 > {
-  /** The kind, such as `Placement`. At most 11 characters, because it is the name suffix in a control plane. */
+  /**
+   * The kind, such as `Placement`. It can have at most 11 characters, because a control plane appends it to its own
+   * name to name the service's resource.
+   */
   readonly kind: string;
   /** The lowercase plural that names the CRD. Defaults to `defaultPlural(kind)`. Set it for an irregular plural. */
   readonly plural?: string;
@@ -93,7 +99,10 @@ export interface CommonServiceOptions<Spec, Context> extends Pick<
   readonly uid: number;
   /** The catalog entry. `roles` defaults to `['service']`. `path` is appended to the URL, such as `/v3`. */
   readonly catalog: { readonly type: string; readonly roles?: readonly string[]; readonly path?: string };
-  /** The options that `extraConfig` must not set, in addition to those of the shared libraries. */
+  /**
+   * The service-specific options that `spec.extraConfig` must not set. The options of the shared OpenStack libraries
+   * are always restricted.
+   */
   readonly restrictedOptions: readonly RestrictedOptions[];
   readonly controlPlane?: ControlPlaneIntegration;
   /** Set if the service uses RabbitMQ. It adds the spec fields, the dependency and the dedicated RabbitMQ users. */
@@ -109,7 +118,10 @@ export interface CommonServiceOptions<Spec, Context> extends Pick<
   readonly files?: (scope: RenderContext<Spec>) => FileTemplates;
   /** Returns the reason why the configuration cannot be rendered yet, or undefined if it can. */
   readonly configBlocker?: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
-  /** Replaces `checkpointPatchForAcceptedData`, which runs after a database restore is confirmed. */
+  /**
+   * Returns the update to the operator's record of completed Jobs after a user confirms a database restore. Defaults to
+   * `checkpointPatchForAcceptedData`.
+   */
   readonly onDataAccepted?: (scope: RenderContext<Spec>) => CheckpointPatch | undefined;
   readonly stepDescriptions?: Partial<Record<StandardStepName, string>>;
   /** Returns all steps in order. Use it to insert steps between the standard ones, or to change them. */
@@ -120,7 +132,10 @@ export interface CommonServiceOptions<Spec, Context> extends Pick<
 }
 
 interface ServiceKindOptions<Spec> extends CommonServiceOptions<Spec, ServiceKindContext<Spec>> {
-  /** `workload` defaults to `api`. The API certificate also covers the Services with the suffixes `otherServices`. */
+  /**
+   * The API's endpoint. `workload` is the name suffix of its Deployment and defaults to `api`. `otherServices` lists
+   * the name suffixes of further Services that its TLS certificate must cover.
+   */
   readonly api: ApiEndpoint & {
     readonly workload?: string;
     readonly otherServices?: readonly string[];
@@ -130,11 +145,14 @@ interface ServiceKindOptions<Spec> extends CommonServiceOptions<Spec, ServiceKin
   /** The files that `extraConfig` can change. */
   readonly configFileNames: readonly [string, ...string[]];
   readonly migration: SchemaMigrationOptions<Spec>;
-  /** Returns the resources of the `Deployed` step. */
+  /** Returns the service's workloads and related objects, which the `Deployed` reconcile step manages. */
   readonly workloads: (context: ServiceKindContext<Spec>) => readonly ManagedResource<Spec>[];
 }
 
-/** A component name has at most 32 characters: 20 for the control plane, a hyphen and the service name. */
+/**
+ * A control plane names each service resource `<control plane>-<service>`. That name is limited to 32 characters, and
+ * the control plane's name can take 20.
+ */
 const MAX_SERVICE_NAME_LENGTH = 11;
 
 /** Returns the regular English plural of a kind in lowercase, such as `novas`, `pantries` or `atlases`. */
@@ -145,9 +163,9 @@ export function defaultPlural(kind: string): string {
 }
 
 /**
- * Defines a service that builds its own configuration, migration and workloads. It adds the CRD, the passwords, the
- * database, the catalog entry, certificates, the network policy, least privilege, cleanup and status. Prefer
- * `defineOpenStackService`, which also builds the rest.
+ * Defines the kind for an OpenStack service with custom configuration, migration and workloads. This function adds the
+ * CRD, passwords, database, catalog entry, certificates, network policy, least-privilege credentials, cleanup and
+ * status. Prefer `defineOpenStackService`, which also generates the configuration, migration and workloads.
  *
  * @throws Error at import time if the name is too long or the steps are inconsistent.
  */

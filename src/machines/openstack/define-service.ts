@@ -56,7 +56,10 @@ interface ApiOptions<Spec> extends ApiEndpoint, Pick<ReadinessOptions, 'preload'
   readonly needsStartTime?: true;
   /** The CPU request of each Pod with `availability: HA`. Defaults to `150m`. */
   readonly haCpuRequest?: string;
-  /** A PVC that the API mounts at `path`. It limits the API to one Pod, which stops before its replacement starts. */
+  /**
+   * A PVC that the API mounts at `path`. With a volume, the API runs as a single Pod, which stops before its
+   * replacement starts.
+   */
   readonly volume?: Omit<VolumeOptions<Spec>, 'component'> & { readonly path: string };
   readonly container?: ContainerOverrides<Spec>;
 }
@@ -86,11 +89,14 @@ interface ServiceOptions<Spec> extends CommonServiceOptions<Spec, ServiceContext
   readonly api: ApiOptions<Spec>;
   readonly database: DatabaseOptions<Spec>;
   /**
-   * Maps the path of each oslo.config file to its sections. The first file also receives logging, the database,
-   * `[keystone_authtoken]`, messaging and `commonOsloSections`.
+   * Maps the path of each oslo.config file to a function that returns its sections. The operator adds the logging,
+   * database, `[keystone_authtoken]`, messaging and other shared settings to the first file.
    */
   readonly config: Readonly<Record<string, (scope: RenderContext<Spec>) => IniSections>>;
-  /** Returns further files that all containers mount. Maps a path to a key of `files`. */
+  /**
+   * Returns additional files to mount in every container, as a map from the mount path to a key of the `-config`
+   * Secret.
+   */
   readonly mountedFiles?: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
   /** The background processes, keyed by the name suffix of their Deployment. */
   readonly workers?: Readonly<Record<string, WorkerOptions<Spec>>>;
@@ -157,7 +163,10 @@ function renderConfigFiles(scope: Scope, options: Options): FileTemplates {
   };
 }
 
-/** Adds the generated sections to those of the service. A database section in `own` keeps its position. */
+/**
+ * Merges the standard sections, such as the database and `[keystone_authtoken]`, with the service's own configuration.
+ * If the service defines the database section itself, that section is not generated.
+ */
 function withStandardSections(scope: Scope, options: Options, { DEFAULT, ...own }: IniSections): IniSections {
   const { kind, catalog, messaging, database } = options;
   const { section = 'database' } = database;

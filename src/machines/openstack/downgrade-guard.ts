@@ -13,11 +13,12 @@ interface DowngradeGuardOptions<Spec> {
 }
 
 /**
- * Prevents a downgrade of a StatefulSet whose server cannot read the data of a newer version, such as MariaDB or RabbitMQ.
+ * Prevents a downgrade of a StatefulSet whose server cannot read the data of a newer version, such as MariaDB or
+ * RabbitMQ.
  *
- * A version is recorded before the StatefulSet receives it. From then on, an older image is rejected and the StatefulSet
- * stays unchanged, unless its Pods prove that the version never started, as with an image that cannot be pulled.
- * Versions come from image tags. An image without a version in its tag is accepted.
+ * The operator saves each version before it updates the StatefulSet, and afterward rejects older images. The exception
+ * is a newer version that provably never started, for example because its image cannot be pulled. Versions are read
+ * from image tags. An image without a version in its tag is always accepted.
  */
 export function preventDowngrade<Spec>(
   statefulSet: ManagedResource<Spec>,
@@ -38,8 +39,9 @@ function observeWithDowngradeGuard<Spec>(
   const live = scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name });
   const pods = listComponentPods(scope, statefulSet.id);
 
-  // `started` holds the versions that the operator has seen running in a Pod. `applied` holds the versions that a Pod
-  // may have run without the operator seeing it.
+  // The keys under which the version history is saved. `started` lists the versions observed in a running Pod.
+  // `applied` lists the versions that a Pod may have run unobserved. `claims` lists the UIDs of the PVCs that the
+  // history applies to.
   const keys = {
     started: `${statefulSet.id}-started`,
     applied: `${statefulSet.id}-applied`,
@@ -50,7 +52,8 @@ function observeWithDowngradeGuard<Spec>(
   const recorded = (key: string): string[] => (isSameData ? readCheckpointList(key) : []);
   const running = pods.filter((pod) => hasAnyPodStarted([pod])).flatMap((pod) => versionsIn(podImage(pod, live)));
   const started = newestVersions([...recorded(keys.started), ...running]);
-  // The template of a stopped StatefulSet has not run, but without a checkpoint it is the only evidence.
+  // Assume that the version in the Pod template may have run. Skip it only if the StatefulSet is scaled to zero and a
+  // version history is saved for these PVCs.
   const template =
     live !== undefined && (liveReplicas({ live }) > 0 || !isSameData) ? versionsIn(workloadImage(live)) : [];
   const applied = areAllStartsObserved(live, pods) ? [] : [...recorded(keys.applied), ...template];
@@ -85,7 +88,10 @@ function observeWithDowngradeGuard<Spec>(
   };
 }
 
-/** Returns true if every Pod exists and has either started or cannot start, and Kubernetes is not about to replace one. */
+/**
+ * Returns true if the current Pods show reliably which versions have started. Every Pod must exist and either have
+ * started or be unable to start, and no Pod may be about to be replaced.
+ */
 function areAllStartsObserved(live: StatefulSet | undefined, pods: readonly CachedPod[]): boolean {
   if (live === undefined || pods.length === 0 || pods.length < liveReplicas({ live })) return false;
   const isStable = (pod: CachedPod): boolean =>

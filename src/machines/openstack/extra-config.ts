@@ -32,8 +32,8 @@ export function extraConfigField<const F extends string>(
             ).describe('Section of the configuration file, without brackets, such as DEFAULT.'),
             key: patternStringField(
               64,
-              // oslo.config looks up option names with underscores. A name with a hyphen would be accepted but never
-              // read.
+              // Reject hyphens in option names. oslo.config reads only the spelling with underscores, so such an option
+              // would have no effect.
               /^[A-Za-z][\w.]*$/,
               'key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file',
             ).describe('Name of the configuration option, such as debug.'),
@@ -53,7 +53,7 @@ export function extraConfigField<const F extends string>(
           .meta({ 'x-kubernetes-validations': [...validationRulesFor(restricted), ...extraRules] }),
       )
       .max(64)
-      // Entries must be unique per option. Otherwise, one of two entries would be accepted and then ignored.
+      // Make the API server reject two entries for the same option, because one of them would be silently ignored.
       .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['file', 'section', 'key'] })
       .default([])
       .describe(
@@ -81,7 +81,10 @@ export function extraConfigRule(rule: string, message: string): ExtraConfigRule 
   };
 }
 
-/** Returns the CEL rules of a service. They apply to all of its files, because it reads the same options from each. */
+/**
+ * Returns the CEL rules that reject a service's restricted options in `extraConfig`. The rules apply to every
+ * configuration file, because the service reads the same options from each.
+ */
 function validationRulesFor(restricted: readonly RestrictedOptions[]): readonly ExtraConfigRule[] {
   const forbidOptions = (group: string, message: string, exception = '') => {
     const names = restrictedOptionNames(restricted, group);

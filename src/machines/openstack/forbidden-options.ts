@@ -1,6 +1,6 @@
 /**
- * Names the rejected option inside a single-quoted CEL string, as in "option auth_url in section [keystone_authtoken] of
- * nova.conf".
+ * A fragment for validation messages that names the rejected option, such as "option auth_url in section
+ * [keystone_authtoken] of nova.conf". Embed it in a single-quoted CEL string.
  */
 export const optionName = "option ' + self.key + ' in section [' + self.section + '] of ' + self.file + '";
 
@@ -16,13 +16,13 @@ export const forbiddenOptionMessages = {
 };
 
 /**
- * The options of a service or library that `extraConfig` restricts, by group. Unlisted options are allowed. Each value
- * lists current and deprecated names, separated by whitespace. A name that is ambiguous on its own is written as
- * `section/name`.
+ * The options of a service or library that `spec.extraConfig` restricts, grouped by reason. Unlisted options are
+ * allowed. Each value lists current and deprecated option names, separated by whitespace. An ambiguous name is written
+ * as `section/name`.
  *
- * Options are classified by their effect and not by their name. For example, `password_regex` is harmless,
- * `connection_parameters` can send the password to another host, and `pybasedir` is part of the default path of a
- * template. test/config-escaping/options.txt lists every option of every service with its group.
+ * Classify an option by its effect, not by its name. For example, `password_regex` is harmless, but
+ * `connection_parameters` can send the password to another host, and `pybasedir` changes the default path of a
+ * template. test/config-escaping/options.txt lists every option with its group.
  */
 export interface RestrictedOptions extends Partial<Readonly<Record<keyof typeof forbiddenOptionMessages, string>>> {
   /**
@@ -35,8 +35,8 @@ export interface RestrictedOptions extends Partial<Readonly<Record<keyof typeof 
 }
 
 /**
- * The options of the libraries that all services use. They apply even to a service that does not list them, because
- * libraries read some options that are not listed anywhere.
+ * The restricted options of the shared OpenStack libraries. They are restricted for every service, because a library
+ * can read options that the service does not declare.
  */
 const sharedLibraryOptions: RestrictedOptions = {
   credential: `

@@ -137,8 +137,8 @@ export function keystoneAuthtokenSection<Spec>(
 ): IniSections[string] {
   return {
     ...keystoneAuthOptions(scope, user),
-    // No OpenStack client uses this URL. It is the internal URL, so that a change of Keystone's public URL does not
-    // restart the APIs.
+    // Use Keystone's internal URL here, so that a change of its public URL does not restart the APIs. This is safe
+    // because no OpenStack client uses the option.
     www_authenticate_uri: keystoneDependencyUrl(scope),
     service_type: type,
     memcached_servers: memcachedAddress(scope),

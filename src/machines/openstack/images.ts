@@ -8,8 +8,8 @@ export function imageFor<Spec extends ImageSpec>(scope: RenderContext<Spec>, nam
 }
 
 /**
- * Returns the image of a dependency. A Pod that receives a password of the dependency must run this image. The user who
- * chose it already has access to that password, whereas the user who chooses this resource's image must not obtain it.
+ * Returns the image that a dependency, such as MariaDB, runs. Use it for any Pod that receives the dependency's
+ * password. This resource's own image could leak the password to the user who chose that image.
  */
 export function dependencyImage<Spec>(scope: RenderContext<Spec>, dependency: string, name: string): string {
   const { object } = scope.dependency(dependency);
@@ -21,8 +21,8 @@ function kollaImage<Spec>({ settings }: RenderContext<Spec>, name: string, relea
 }
 
 /**
- * Returns the image `name` of a service that has several images. It is derived from `spec.image` by replacing the
- * repository name `base`. If `spec.image` has another repository name, it is used for all containers.
+ * Returns the image `name` for a service that has several images, by replacing the repository name `base` in
+ * `spec.image` with `name`. If the repository in `spec.image` is not named `base`, returns `spec.image` unchanged.
  */
 export function relatedServiceImage<Spec extends ImageSpec>(
   scope: RenderContext<Spec>,
@@ -36,12 +36,13 @@ export function relatedServiceImage<Spec extends ImageSpec>(
 }
 
 /**
- * Like `relatedServiceImage`, for a container that cannot run from `spec.image`. Falls back to the Kolla image if no
- * name can be derived.
+ * Returns the image for a helper container that cannot run from `spec.image`. It replaces the repository name `base` in
+ * `spec.image` with `name`, and falls back to the Kolla image if that is not possible.
  */
 export function auxiliaryImage<Spec extends ImageSpec>(scope: RenderContext<Spec>, base: string, name: string): string {
   const related = relatedServiceImage(scope, base, name);
-  // A server version in the tag, such as 10.11, does not apply to another image.
+  // Use the Kolla image if the tag is a server version, such as 10.11, instead of an OpenStack release. Such a tag does
+  // not apply to the helper image.
   const isVersioned = Number(versionInImageTag(related)) < 2000;
   return isVersioned || related === scope.cr.spec.image ? kollaImage(scope, name, desiredRelease(scope)) : related;
 }

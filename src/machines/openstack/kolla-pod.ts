@@ -108,7 +108,10 @@ export function renderKollaConfigJsonFiles(containers: readonly KollaContainer[]
 
 const configDirectory = '/var/lib/kolla/config_files';
 
-/** Use only keys that Kolla's `set_configs` supports. It exits on any other key. */
+/**
+ * Builds a container's Kolla `config.json`. Add only keys that Kolla's `set_configs` script supports, because it exits
+ * on unknown keys.
+ */
 function buildKollaConfig({ command, files = [], directoryOwners = {} }: KollaContainer): object {
   const invalidArgument = command.find((argument) => !/^[-A-Za-z0-9_./:=,@%+]+$/.test(argument));
   if (invalidArgument !== undefined)
@@ -133,7 +136,8 @@ function buildContainer<Spec>(scope: RenderContext<Spec>, container: KollaContai
     image: container.image,
     env: Object.entries({ KOLLA_CONFIG_STRATEGY: 'COPY_ALWAYS', ...container.env }).map(toEnvVar),
     ...containerResourcesFor(container),
-    // The container cannot be restricted further: `kolla_start` uses sudo and writes to the root filesystem.
+    // Set no restrictive security context, because the `kolla_start` entry point uses sudo and writes to the root
+    // filesystem.
     ...(container.privileged === true ? { securityContext: { privileged: true } } : {}),
     ...(container.readiness === undefined ? {} : { readinessProbe: container.readiness }),
     ...(container.liveness === undefined ? {} : { livenessProbe: container.liveness }),
@@ -203,6 +207,7 @@ function volumeName({ path }: HostMount): string {
 function volumeFor(mount: HostMount): V1Volume {
   const name = volumeName(mount);
   if ('empty' in mount) return { name, emptyDir: {} };
-  // Read-only directories are also created if missing, because a kernel without modules has no /lib/modules.
+  // Create a missing host directory even for a read-only mount. For example, a host whose kernel has no modules lacks
+  // /lib/modules.
   return { name, hostPath: { path: mount.path, type: 'DirectoryOrCreate' } };
 }

@@ -6,17 +6,17 @@ import { memberCountToPublish } from '../resources/stateful-set.ts';
 import { configSecret } from './config-secret.ts';
 
 /**
- * Declares a Secret with the desired number of cluster members. The members read the mounted file while they run, so
- * scaling does not restart them.
+ * Declares a Secret that holds the desired number of Pods in a server cluster. The Pods reread the mounted file at run
+ * time, so scaling does not restart them.
  */
 export function memberCountSecret<Spec>(options: {
   readonly id: string;
-  /** The StatefulSet that runs the members. */
+  /** The StatefulSet that runs the cluster's Pods. */
   readonly statefulSet: Parameters<typeof memberCountToPublish<Spec>>[1];
   readonly isClustered: (spec: Spec) => boolean;
   /** The reason and message to report if clustering is disabled. */
   readonly whenStandalone: DisabledReason;
-  /** Other files that the members read while they run. */
+  /** Returns additional files for the Secret. The cluster's Pods read them at run time, without a restart. */
   readonly files?: (scope: RenderContext<Spec>) => FileTemplates;
 }): ManagedResource<Spec> {
   const { id, statefulSet, isClustered, whenStandalone, files } = options;

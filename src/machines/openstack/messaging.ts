@@ -54,13 +54,13 @@ export function externalMessageQueueSecret<Spec extends MessagingSpec>(): Manage
 /** The managed resource ID of the Secret that holds the passwords of a service's dedicated RabbitMQ users. */
 export const brokerUserSecretId = 'broker-user';
 
-/** Describes the dedicated RabbitMQ users that a service gets with `leastPrivilege`. */
+/** Describes the RabbitMQ users that the operator creates for one service when `spec.leastPrivilege` is enabled. */
 export interface BrokerAccess {
   /** The virtual host. Defaults to the name of the custom resource. */
   readonly vhost?: string;
   /**
-   * Further users, in addition to the user with the role `service`. Maps a role to its `permissions` and
-   * `topic-permissions`, in the format of the RabbitMQ management API.
+   * Additional RabbitMQ users with limited permissions, besides the service's main user. Maps each user's role name to
+   * its `permissions` and `topic-permissions`, in the format of the RabbitMQ management API.
    */
   readonly restrictedRoles?: Readonly<Record<string, object>>;
 }
@@ -132,8 +132,8 @@ export const amqpsPort = 5671;
 export const rabbitmqManagementTlsPort = 15671;
 
 /**
- * Returns the ports on which a readiness probe checks for a broker connection. The list is empty for an external
- * broker, whose port is only in the user's Secret.
+ * Returns the RabbitMQ ports that the readiness probe checks for an open connection. Returns an empty list for an
+ * external broker, because its port is known only from the user-provided Secret.
  */
 export function messagingProbePorts<Spec extends MessagingSpec>(scope: RenderContext<Spec>): readonly number[] {
   return scope.cr.spec.messageQueue.secretName === undefined ? [amqpsPort] : [];

@@ -7,8 +7,8 @@ import type { RenderContext } from '../engine/render-context.ts';
 import { optionalResource, type DisabledReason } from '../resources/optional-resource.ts';
 
 /**
- * A role for which a node can be labeled. Each role is one label with one value, so a node serves only one cloud per
- * role.
+ * A role that a node label assigns to a node. Each role has one label key, whose value names a custom resource, so a
+ * node can serve only one cloud in that role.
  */
 export type NodeRole = 'network' | 'compute';
 
@@ -24,11 +24,11 @@ interface NodeAgentOptions<Spec> {
 }
 
 /**
- * Wraps a managed resource that runs privileged Pods on nodes.
+ * Wraps a workload that runs privileged Pods on nodes, so that it exists only where such Pods are permitted.
  *
- * The resource is created only if the operator allows privileged Pods and the namespace enforces the Pod Security level
- * `privileged`. Otherwise, the resource is deleted, its step completes without it, and the condition explains how to
- * enable it. While the Namespace cannot be read, an existing object is left unchanged.
+ * The operator must allow privileged Pods, and the namespace must enforce the Pod Security level `privileged`. If
+ * either is not the case, the workload is deleted, reconciliation continues without it, and a condition explains how to
+ * enable it. While the Namespace cannot be read, an existing workload is left unchanged.
  */
 export function privilegedNodeAgent<Spec>(
   resource: ManagedResource<Spec>,
@@ -48,8 +48,8 @@ export function privilegedNodeAgent<Spec>(
 }
 
 /**
- * Returns the `NodesReady` step. Existing node agents are still reconciled or deleted while an earlier step is
- * incomplete.
+ * Returns the `NodesReady` reconcile step, which manages the per-node agents. Agents that already exist are updated or
+ * deleted even while an earlier step is incomplete.
  */
 export function nodeAgentsStep<Spec, DependencyName extends string = never>(
   agents: readonly ManagedResource<Spec>[],

@@ -8,8 +8,8 @@ import { getDaemonSetPods, nodeNamesOf } from '../resources/daemon-set.ts';
 import { isPodReady } from '../resources/pods.ts';
 
 /**
- * Options for a condition that counts ready nodes. A cloud needs at least one such node, but the custom resource can be
- * Ready without any, for example if no node is labeled yet.
+ * Options for a status condition that reports whether any node is ready. It is separate from `Ready`, because the
+ * custom resource can be Ready before any node is labeled.
  */
 interface NodeAvailabilityOptions<Spec> {
   /** The condition type, such as `ComputesAvailable`. */
@@ -54,8 +54,8 @@ export function toNodesStatus({ unreachable, ...counts }: NodesStatus): NodesSta
 }
 
 /**
- * Returns a condition that is True while at least one node is ready (ADR 15). Its reason is `Available` only if no node is
- * unreachable or unusable. Otherwise, the message names those nodes.
+ * Returns a status condition that is True while at least one node is ready (ADR 15). If some nodes are unreachable or
+ * unusable, the message names them. If none are, the reason is `Available`.
  */
 export function nodeAvailabilityCondition<Spec>(
   options: NodeAvailabilityOptions<Spec>,

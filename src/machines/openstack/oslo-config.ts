@@ -24,7 +24,7 @@ export function renderOsloConfig(
   const sections: Record<string, Section> = { ...rendered };
   for (const { file: entryFile, section, key, value = '', values } of extraConfig) {
     if (entryFile !== file) continue;
-    // A section can have the name of an inherited object property, such as `constructor`.
+    // Use `Object.hasOwn`, because a user-provided section name can match an inherited property such as `constructor`.
     const existing = Object.hasOwn(sections, section) ? sections[section] : undefined;
     sections[section] = { ...existing, [key]: values === undefined ? value : { each: values } };
   }

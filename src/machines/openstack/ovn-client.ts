@@ -20,7 +20,9 @@ export interface OvnConnectionInfo {
   readonly southboundDBAddresses?: string | undefined;
 }
 
-/** Maps the suffixes of Neutron's OVN TLS options to the keys of the Secret that all OVN database clients share. */
+/**
+ * Maps the suffix of each Neutron OVN TLS option to the key that holds its file in the OVN client certificate Secret.
+ */
 const tlsOptionKeys = { private_key: 'tls.key', certificate: 'tls.crt', ca_cert: 'ca.crt' } as const;
 
 const tlsDirectory = '/etc/openstack/ovn';
@@ -40,7 +42,10 @@ export function ovnConnectionInfoFromStatus(
   return { ...object?.status, name };
 }
 
-/** The client certificate exists only after the OVNNetwork has started, so the configuration omits it until then. */
+/**
+ * Returns true once the OVNNetwork has published its database addresses. Its client certificate may not exist before
+ * then, so the configuration omits the certificate.
+ */
 function hasAddresses({ southboundDBAddresses }: OvnConnectionInfo): boolean {
   return southboundDBAddresses !== undefined;
 }
@@ -60,8 +65,8 @@ export function ovnConfigSection(
 }
 
 /**
- * Returns the liveness probe that restarts a Neutron process after one of its databases was rebuilt, combined with
- * `httpProbe`. Returns nothing for standalone databases, which have one address and no log index.
+ * Returns a liveness probe that restarts a Neutron process that cannot reconnect to a rebuilt OVN database cluster. The
+ * probe also runs `httpProbe`. Returns no probe for standalone OVN databases, which do not have this problem.
  */
 export function ovnClientLivenessProbe(
   network: OvnConnectionInfo,

@@ -14,23 +14,31 @@ const ovsdbClientScript = asset(import.meta.url, 'scripts/ovsdb_client_liveness.
 /** The name, the global table and the port of each database. */
 const databases = { nb: ['OVN_Northbound', 'NB_Global', 6641], sb: ['OVN_Southbound', 'SB_Global', 6642] };
 
-/** Returns a liveness command for ovn-northd that resets the log index of each disconnected database. */
+/**
+ * Returns the liveness command for ovn-northd. For each disconnected database, it resets the remembered Raft log index,
+ * so that ovn-northd can reconnect to a rebuilt cluster.
+ */
 export function northdLivenessCommand(controlSocket: string): string[] {
   return shellCommand(northdScript, controlSocket);
 }
 
-/** Returns a liveness command for ovn-controller that resets its log index while it is disconnected. */
+/**
+ * Returns the liveness command for ovn-controller. While the database is disconnected, it resets the remembered Raft
+ * log index, so that ovn-controller can reconnect to a rebuilt cluster.
+ */
 export function ovnControllerLivenessCommand(openVSwitchDbAddress: string, tlsOptions: readonly string[]): string[] {
   return shellCommand(ovnControllerScript, openVSwitchDbAddress, ...tlsOptions);
 }
 
 /**
- * Returns a liveness probe for a client of the Python OVSDB library, which has no reset command. The probe fails if the
- * process has no connection to a database that accepts a new client. It passes while the database is down.
+ * Returns a liveness probe that restarts a Python OVSDB client that is stuck disconnected, because that library has no
+ * command to reset its state. The probe fails if a database accepts new connections but the process is not connected to
+ * it. The probe passes while the database itself is down.
  *
- * @param remotes The databases, each with its comma-separated member addresses, such as `ssl:10.96.0.7:6642`.
+ * @param remotes The databases, each with its comma-separated server addresses, such as `ssl:10.96.0.7:6642`.
  * @param tlsOptions The command-line options for the client certificate.
- * @param httpProbe An HTTP liveness probe of the same container. Its request and its timing are kept.
+ * @param httpProbe An HTTP liveness probe of the same container. The returned probe also sends its request, and keeps
+ * its timing.
  */
 export function staleOvsdbClientProbe(
   remotes: readonly { readonly database: 'nb' | 'sb'; readonly addresses: string }[],
@@ -41,7 +49,8 @@ export function staleOvsdbClientProbe(
   const url = httpGet && `${(httpGet.scheme ?? 'HTTP').toLowerCase()}://127.0.0.1:${httpGet.port}${httpGet.path}`;
   const checks = remotes.flatMap(({ database, addresses }) => [...databases[database], addresses]);
   const command = shellCommand(ovsdbClientScript, url ?? '', tlsOptions.join(' '), ...checks);
-  // One second between the samples, and three seconds for each database.
+  // Extend the timeout for the probe script, which pauses 1 s between its connection checks and needs up to 3 s for
+  // each database.
   const timeoutSeconds = (httpProbe?.timeoutSeconds ?? 5) + 1 + 3 * remotes.length;
   return { ...timing, timeoutSeconds, exec: { command } };
 }

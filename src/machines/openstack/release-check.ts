@@ -29,7 +29,8 @@ export function checkReleaseCompatibility<Spec extends ImageSpec>(
       `Release ${desired} (image ${image}) is not supported by this operator version. Supported releases: ${supported}`,
     );
   }
-  // A backup can be older than the data that it replaced, so only upgrades are restricted.
+  // After a restore, reject a release that is not a direct upgrade from the release before the restore. Older releases
+  // are allowed, because the backup may come from one of them.
   const previous = releaseBeforeRestore(scope.checkpoint);
   if (previous !== undefined && desired > previous && !allowedUpgradeTargets(previous).includes(desired)) {
     const intermediateRelease = allowedUpgradeTargets(previous).join(' or ');

@@ -26,8 +26,8 @@ export interface OpenStackRelease {
    */
   readonly compatibleWith?: readonly string[];
   /**
-   * Services whose upgrade to this release drops tables or columns that older releases use. No release in the table
-   * below has any.
+   * The services whose upgrade to this release drops tables or columns that older releases use. No supported release
+   * currently has such a migration.
    */
   readonly contractMigrations?: readonly string[];
 }
@@ -83,9 +83,9 @@ export function allowedUpgradeTargets(current: string): readonly string[] {
 }
 
 /**
- * Whether the previous release of a service can run on the upgraded schema. `npm run test:nightly --
- * e2e-schema-compatibility` tests this claim. With `until-first-pod`, the older processes refuse to start after any Pod
- * has run the newer release.
+ * Whether the previous release of a service can run on the upgraded database schema. `until-first-pod` means that it
+ * can only until a Pod has run the newer release. `npm run test:nightly -- e2e-schema-compatibility` verifies each
+ * service's value.
  */
 export type RollbackSupport = 'supported' | 'until-first-pod' | 'unsupported';
 
@@ -128,8 +128,9 @@ export function versionInImageTag(image: string): string | undefined {
 }
 
 /**
- * Returns the release that a custom resource should run. The order of precedence is the tag of `spec.image`,
- * `spec.release`, the recorded release, and the default. A newer default therefore never upgrades an existing resource.
+ * Returns the OpenStack release that a custom resource should run. It uses the first of these that is set: the tag of
+ * `spec.image`, `spec.release`, the release saved by earlier reconciles, and the operator's default. A newer default
+ * therefore never upgrades an existing resource.
  */
 export function desiredRelease<Spec extends ImageSpec>(scope: RenderContext<Spec>): string {
   const { cr, checkpoint } = scope;
@@ -141,7 +142,7 @@ export function desiredRelease<Spec extends ImageSpec>(scope: RenderContext<Spec
   );
 }
 
-/** Returns the release of a dependency, with the precedence of `desiredRelease`. */
+/** Returns the OpenStack release that a dependency, such as the resource's Keystone, should run. */
 export function dependencyRelease<Spec>(scope: RenderContext<Spec>, dependency: string): string {
   const { object } = scope.dependency(dependency);
   if (object === undefined) return releaseForNewResources(scope);
@@ -157,15 +158,24 @@ export function specRelease(live: StoredResource | undefined): string | undefine
   return (live?.spec ?? {}).release;
 }
 
-/** Returns the recorded release of the database schema, or undefined if none is recorded or the data was replaced. */
+/**
+ * Returns the OpenStack release to which the database schema was last migrated. Returns undefined if no release is
+ * saved or the database was replaced since.
+ */
 export function schemaRelease({ release }: Checkpoint): string | undefined {
   return release === '' ? undefined : release;
 }
 
-/** The checkpoint entry with the release of the schema before a restore. The next successful migration empties it. */
+/**
+ * The key under which the operator saves the release that the schema had before a database restore. The next successful
+ * migration clears the value.
+ */
 export const releaseBeforeRestoreKey = 'release-before-restore';
 
-/** Returns the release that the schema had before a restore, for as long as the release of the restored data is unknown. */
+/**
+ * Returns the release that the schema had before a database restore. Returns undefined once the release of the restored
+ * data is known.
+ */
 export function releaseBeforeRestore(checkpoint: Checkpoint): string | undefined {
   const previous = checkpoint.jobOutputs[releaseBeforeRestoreKey];
   return schemaRelease(checkpoint) !== undefined || previous === '' ? undefined : previous;

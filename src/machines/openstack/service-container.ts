@@ -13,7 +13,10 @@ export function kollaVenvBinary(executable: string): string {
 
 const relaxedGcScript = asset(import.meta.url, 'scripts/relaxed_gc.py');
 
-/** Wraps a `…-manage` command so that it collects garbage less often. Returns other commands unchanged. */
+/**
+ * Wraps an OpenStack `…-manage` command so that Python's garbage collector runs less often. Returns other commands
+ * unchanged.
+ */
 export function withRelaxedPythonGc(command: readonly string[]): readonly string[] {
   if (command[0]?.endsWith('-manage') !== true) return command;
   return [kollaVenvBinary('python3'), '-c', relaxedGcScript, ...command];
@@ -38,11 +41,12 @@ export function configFileMounts<Spec>(
 const tcpConnectedScript = asset(import.meta.url, 'scripts/tcp_connected.sh');
 
 /**
- * Returns startup and readiness probes that succeed while the Pod has an established connection to one of these ports,
- * or to any port if none is given. There is no liveness probe, because a restart does not fix an unavailable server.
+ * Returns startup and readiness probes that pass while the Pod has an established TCP connection to one of `ports`, or
+ * to any port if none is given. There is no liveness probe, because restarting a client does not fix an unavailable
+ * server.
  *
- * The startup probe runs often, because other steps wait for the Pod. The readiness probe runs less often, because each
- * exec costs CPU. A container that does not connect within ten minutes is restarted.
+ * The startup probe runs often, because the deployment waits for this Pod. It restarts a container that has not
+ * connected within ten minutes. The readiness probe runs less often, to save CPU.
  */
 export function tcpConnectedProbes(...ports: readonly number[]): Pick<ContainerOptions, 'startup' | 'readiness'> {
   const probe = { exec: { command: shellCommand(tcpConnectedScript, ...ports) }, timeoutSeconds: 5 };

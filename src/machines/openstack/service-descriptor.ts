@@ -23,7 +23,10 @@ export interface ServiceDescriptor {
 
 /** Describes how a control plane deploys a service. The defaults suit most services. */
 export interface ControlPlaneIntegration {
-  /** Set if every control plane runs the service. By default, it runs only if the spec has its section. */
+  /**
+   * Set if every control plane runs this service. Other services run only if the control plane's spec has a section for
+   * them.
+   */
   readonly isRequired?: true;
   /** The default number of API Pods with `availability: HA`. Defaults to 2. */
   readonly haReplicas?: 1 | 2 | 3;
@@ -32,11 +35,15 @@ export interface ControlPlaneIntegration {
   /** The catalog types of the APIs that this service finds in the catalog and calls, apart from `identity`. */
   readonly calls?: readonly string[];
   /**
-   * The spec fields that the control plane decides and its section therefore omits. Each function returns the value, or
-   * undefined for the default. `…Ref` fields that name another component need no entry.
+   * The fields of the service's spec that the control plane sets, so users cannot set them in the control plane's spec.
+   * Each function returns the field's value, or undefined for its default. `…Ref` fields that name another component
+   * need no entry.
    */
   readonly managedFields?: Readonly<Record<string, (controlPlane: RenderContext<CloudSettings>) => unknown>>;
-  /** Fields that exist only in the section, or that have a different schema there. */
+  /**
+   * Fields for this service's section of the control plane spec that the service's own spec lacks or defines
+   * differently.
+   */
   readonly sectionFields?: z.ZodRawShape;
 }
 

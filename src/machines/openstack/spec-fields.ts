@@ -14,10 +14,11 @@ export type { TlsSpec } from '../tls/tls-spec.ts';
 export { objectNameField, celValidations, patternStringField, apiTlsField };
 
 /**
- * Returns the schema of a bounded quantity. `boundsExpression` is a CEL expression over the parsed quantity `q`.
+ * Returns the schema of a Kubernetes quantity with bounds. `boundsExpression` is a CEL expression over the parsed
+ * quantity `q`.
  *
- * The schema has no `pattern`, because the API server would only quote it in the error. The rule parses the string only
- * once: before Kubernetes 1.34, the cost estimate assumes an unbounded string here and can reject the CRD.
+ * A CEL rule checks the format, because the error for a `pattern` would only quote the regular expression. The rule
+ * parses the string only once, because Kubernetes before 1.34 overestimates the cost of parsing and can reject the CRD.
  */
 function quantitySchema(boundsExpression: string, errorMessage: string) {
   const rule = `[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, ${boundsExpression}))`;
@@ -55,8 +56,8 @@ const labelValue = patternStringField(
   'a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit',
 );
 
-// Kubernetes allows 253 + 1 + 63 characters in a key. Limiting the whole key to 253 also keeps the prefix within its
-// limit.
+// The format of a label key. Kubernetes allows a 253-character prefix, a slash and a 63-character name. The schema
+// limits the whole key to 253 characters, so this pattern need not limit the prefix.
 const labelKeyPattern =
   /^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/;
 const labelKeyMessage = 'each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk';
@@ -183,8 +184,8 @@ function requestWithinLimitRule(resourceName: 'cpu' | 'memory'): CelValidationRu
 }
 
 /**
- * Returns a CEL expression for `lower <= upper`. It is also true for an invalid quantity, which the rule on that field
- * reports.
+ * Returns a CEL expression that checks `lower <= upper` for two quantities. An invalid quantity passes this check,
+ * because the field's own rule reports it.
  */
 function atMostExpression(lower: string, upper: string): string {
   return `[string(${lower})].all(a, [string(${upper})].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))`;
@@ -249,8 +250,8 @@ export function storageRulesFor(field: string): readonly CelValidationRule[] {
 export const storageRules = storageRulesFor('storage');
 
 /**
- * This is not a `z.enum`, so that a spec with an unsupported release still parses. The operator then reports the
- * release and leaves the workloads unchanged.
+ * The schema of `spec.release`. Only the CRD restricts its values, so that the operator can parse a stored spec with an
+ * unsupported release. The operator then reports the problem and leaves the workloads unchanged.
  */
 export const releaseField = z
   .string()

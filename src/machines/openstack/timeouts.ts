@@ -6,15 +6,16 @@ import { isHighlyAvailable, usesClusteredDependency } from './availability.ts';
 export const databaseFailoverTimeoutSeconds = 1;
 
 /**
- * A lost node does not close its connections, so the kernel keeps them open for about 15 minutes. Clients of a cluster time
- * out earlier and connect to another member. Clients of a single server keep the defaults, which also allow long queries.
+ * Short client timeouts for clustered servers, so that a client switches to another server soon after a node is lost.
+ * Without them, the kernel keeps the dead connection open for about 15 minutes. Clients of a single server keep the
+ * defaults, which allow long queries.
  */
 const clusterTimeouts = {
   database: {
     connection_parameters: `connect_timeout=${databaseFailoverTimeoutSeconds}&read_timeout=20&write_timeout=20`,
   },
   messaging: { heartbeat_timeout_threshold: 15 },
-  // The client sends a probe after this many idle milliseconds, and waits as long again for the reply.
+  // The OVSDB client sends a keepalive probe after this many idle milliseconds, and waits equally long for the reply.
   network: { ovsdb_probe_interval: 10_000 },
 };
 
@@ -60,14 +61,17 @@ const jobDatabaseTimeoutEnv = (ownSection: string) =>
   );
 
 /**
- * The keystoneauth `timeout` of a section that configures calls to another API. It applies to the connection and to each read.
- * Without it, an unresponsive API would eventually occupy all threads of its callers.
+ * Returns the keystoneauth `timeout` option for calls to another API. It limits the connection attempt and each read.
+ * Without a timeout, an unresponsive API would eventually block all threads of its callers.
  */
 export function apiCallTimeoutOptions<Spec>(scope: RenderContext<Spec>, seconds: number): IniSections[string] {
   return { timeout: apiTimeout(scope, seconds) };
 }
 
-/** Without high availability, a retry reaches the same Pod, so callers wait at least 30 s for an API that is only busy. */
+/**
+ * Returns the timeout for API calls, raised to at least 30 s without high availability. A retry would then reach the
+ * same busy Pod, so waiting longer is better.
+ */
 function apiTimeout<Spec>(scope: RenderContext<Spec>, seconds: number): number {
   return isHighlyAvailable(scope) ? seconds : Math.max(seconds, 30);
 }
@@ -83,7 +87,10 @@ export const tcpKeepaliveSysctls = Object.entries({ time: '3', intvl: '1', probe
   value,
 }));
 
-/** The `podDefaults` of every OpenStack service: the timeouts that high availability and a database cluster require. */
+/**
+ * Returns the Pod settings that every OpenStack service uses: TCP keepalive sysctls for high availability, and the
+ * timeout settings for a clustered database.
+ */
 export function servicePodDefaults<Spec>(scope: RenderContext<Spec>, databaseSection = 'database'): PodDefaults {
   return {
     sysctls: isHighlyAvailable(scope) ? tcpKeepaliveSysctls : undefined,

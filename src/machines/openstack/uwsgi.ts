@@ -20,7 +20,10 @@ interface UwsgiServerOptions extends ReadinessOptions {
   readonly port: number;
   /** Passes the server's start time to the application, with the same value in every process. */
   readonly startTime?: boolean;
-  /** Set if request bodies can be disk images, and if work continues after the response is sent. */
+  /**
+   * Set if the API receives very large request bodies, such as disk images, and continues working after it has sent the
+   * response.
+   */
   readonly handlesLargeTransfers?: boolean;
 }
 
@@ -71,7 +74,8 @@ export function uwsgiContainerOptions<Spec>(
     healthPaths.livenessPath,
     servesPlainHttp ? 'HTTP' : 'HTTPS',
   );
-  // The readiness application shares the service's interpreter, so that common modules are loaded only once.
+  // Run the application for the readiness probe in the service's Python interpreter, so that common modules are loaded
+  // only once.
   const readinessAppArguments = ['--single-interpreter', '--mount', `${readinessPath}=${directory}/ready.py`];
   return {
     command: [
@@ -98,22 +102,26 @@ export function uwsgiContainerOptions<Spec>(
 }
 
 /**
- * Threads keep one slow request from blocking other requests and the probes. Each process loads the whole application, so
- * uWSGI starts with one and adds another only after 60 s of continuous load. It removes the oldest process after 60 idle
- * seconds and counts a process that is still loading as idle, so this period must exceed the loading time.
+ * The default uWSGI worker settings. Threads prevent one slow request from blocking other requests and the probes.
+ *
+ * Each process loads the whole application, so uWSGI starts one and adds another only after 60 s of continuous load. It
+ * also stops the oldest process after 60 idle seconds. That period must exceed the application's load time, because
+ * uWSGI counts a loading process as idle.
  */
 const defaultWorkerOptions = { processes: 4, cheaper: 1, 'cheaper-overload': 60, threads: 8 };
 
 /**
- * An application that eventlet patches must not run in several native threads, so it gets two processes instead. These
- * options are arguments because they must change together with the image, and the configuration file does not.
+ * Runs an eventlet application in two single-threaded processes, because eventlet does not support several native
+ * threads. These settings are command-line arguments instead of `uwsgi.ini` options, so that they change together with
+ * the image.
  */
 const eventletArguments = ['--threads', '1', '--cheaper', '2'];
 
 /**
- * Each transfer occupies a thread until it completes, and probes also need one. Idle processes are not stopped, because
- * they may be running a background import. The timeouts (4 s by default) and the chunk limit (1 MiB by default) are
- * raised for clients that pause or send large chunks.
+ * The uWSGI worker settings for an API that transfers disk images. It needs many threads, because each transfer
+ * occupies one and the probes need one too. Idle processes are never stopped, because they may be running a background
+ * import. The timeouts (4 s by default) and the chunk limit (1 MiB by default) are raised for clients that pause or
+ * send large chunks.
  */
 const transferWorkerOptions = {
   processes: 2,
@@ -124,9 +132,9 @@ const transferWorkerOptions = {
 };
 
 /**
- * Returns the options of the TLS listener. uWSGI's router process terminates TLS, because a busy worker delays the
- * handshake and gateways wait only ten seconds for it. Servers for large transfers have spare threads, so their workers
- * terminate TLS directly.
+ * Returns the uWSGI options for the TLS listener. Normally a separate router process terminates TLS, because a busy
+ * worker could delay the handshake beyond a gateway's ten-second limit. A server for large transfers has spare threads,
+ * so its workers terminate TLS themselves.
  */
 function tlsListenerOptions({
   port,
@@ -164,8 +172,8 @@ export function renderUwsgiConfig(
       'die-on-term': true,
       'hook-master-start': 'unix_signal:15 gracefully_kill_them_all',
       'worker-reload-mercy': 80,
-      // uWSGI exits if the application fails to load, so the Pod status shows the error. It would otherwise return 500
-      // indefinitely.
+      // Make uWSGI exit if the application fails to load, so that the Pod status shows the failure. By default, uWSGI
+      // keeps running and returns HTTP 500.
       'need-app': true,
       'buffer-size': 65535,
       // Without this header, keep-alive clients lose requests when a worker closes the connection.

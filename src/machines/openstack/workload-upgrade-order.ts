@@ -11,20 +11,19 @@ export interface UpgradeStage {
   /** The IDs of the managed resources in this stage. */
   readonly ids: readonly string[];
   /**
-   * Returns true if a workload receives its image without waiting for other stages. A stage needs this if the readiness of
-   * another stage depends on it. Otherwise, a broken image could never be replaced.
+   * Returns true if a workload may get its new image without waiting for the other stages. Use it if another stage
+   * cannot become ready without this workload, because waiting would then prevent the replacement of a broken image.
    */
   readonly skipsWait?: (observation: Observation) => boolean;
 }
 
 /**
- * Returns a function that makes a workload follow the order of `stages` when its image changes. Apply it to every
- * workload that a stage names. It returns other managed resources unchanged.
+ * Returns a wrapper that makes workloads change their image in the order of `stages`. Apply it to every workload that a
+ * stage names. It leaves other resources unchanged.
  *
- * A workload keeps its image until the earlier stages are rolled out. While it waits, it receives no other update.
+ * A workload with a pending image change receives no updates at all until the earlier stages are rolled out.
  *
- * @param rollbackOrder The order of the stages if the tag of the desired image has a lower version than the current
- * one.
+ * @param rollbackOrder The order of the stages when the new image has a lower version than the current one.
  */
 export function orderWorkloadUpgrades<Spec>(
   stages: readonly UpgradeStage[],
@@ -48,7 +47,8 @@ export function orderWorkloadUpgrades<Spec>(
         const isRolledOut =
           liveObject(scope, other) === undefined ||
           (otherObservation.completed && otherObservation.health !== 'blocked');
-        // After an interrupted upgrade, two workloads can approach a version from opposite sides. Neither waits.
+        // Do not wait for a workload that changes in the opposite direction (one upgrades while the other rolls back).
+        // This can happen after an interrupted upgrade.
         const isOpposite = (pendingChange(scope, other, otherObservation) ?? change) !== change;
         if (!isRolledOut && !isOpposite)
           return waitingFor(otherObservation, observation, `${resource.type.kind}/${resource.name(scope)}`);
@@ -59,7 +59,10 @@ export function orderWorkloadUpgrades<Spec>(
   };
 }
 
-/** Returns the direction of an image change that the spec requests and that is not applied yet. */
+/**
+ * Returns whether the workload's pending image change is an upgrade or a rollback, or undefined if no change is
+ * pending.
+ */
 function pendingChange<Spec>(
   scope: RenderContext<Spec>,
   resource: ManagedResource<Spec>,
@@ -77,7 +80,10 @@ function liveObject<Spec>(scope: RenderContext<Spec>, resource: ManagedResource<
   return scope.lookup.get(resource.type, { namespace: scope.namespace, name: resource.name(scope) });
 }
 
-/** Withholds the update, and reports the state of the blocking workload as the cause. */
+/**
+ * Postpones a workload's update until another workload has rolled out. The status reports the state of that other
+ * workload (`blocker`) as the cause.
+ */
 function waitingFor(blocker: Observation, { action: _, ...observation }: Observation, name: string): Observation {
   const { reason, involvedObject, stalled = false, warning = false } = blocker;
   const message = `The operator will update the image of ${name} after another workload, which must be upgraded first, has rolled out: ${blocker.message}`;

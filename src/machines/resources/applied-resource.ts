@@ -20,7 +20,7 @@ import { detectForeignFields, revertDrift, removeForeignFields, type SpecDefault
 /** Declares the desired state of a managed resource and how to assess the health of its live object. */
 export interface AppliedResourceOptions<Spec, T extends KubeObject = KubeObject> {
   readonly id: string;
-  /** The object is named `<cr>-<suffix>`. Defaults to `id`. */
+  /** The suffix of the object's name, which is `<custom resource name>-<suffix>`. Defaults to `id`. */
   readonly suffix?: string;
   readonly type: ResourceType<T>;
   readonly verb?: ManagedResourceVerb;
@@ -28,7 +28,8 @@ export interface AppliedResourceOptions<Spec, T extends KubeObject = KubeObject>
   /** Returns the desired object without a status, or the reason why it cannot be computed yet. */
   readonly desired: (scope: RenderContext<Spec>, self: ManagedResource<Spec>) => DesiredResult;
   /**
-   * Set this if other clients must not add any field to the spec. Returns the desired spec with all defaults filled in.
+   * Returns the desired spec with all defaults filled in. If this function is set, any other field in the live spec
+   * counts as drift.
    */
   readonly withDefaults?: SpecDefaulter;
   /** Assesses the health of the live object. If omitted, the object is ready as soon as it exists. */
@@ -41,8 +42,8 @@ export interface DesiredObject {
   readonly files?: FileTemplates;
   readonly secretDigests?: SecretValueDigests;
   /**
-   * The digest of `files` and of the Secret values that they reference. It is needed because `object` does not include
-   * their content.
+   * The digest of `files` and of the Secret values that they reference. It reveals content changes, because `object`
+   * does not include that content.
    */
   readonly contentDigest?: string;
   /**
@@ -97,7 +98,8 @@ function observeAppliedResource<Spec, T extends KubeObject>(
     return crdNotInstalled(options.type, involvedObject, scope.now);
   const desired = options.desired(scope, resource);
   const live = scope.lookup.get(options.type, { namespace: scope.namespace, name });
-  // An existing object stays unchanged and counts as completed while its desired state is unknown.
+  // If the desired state cannot be computed, leave an existing object unchanged and let reconciliation continue past
+  // it.
   if ('unknown' in desired) return { ...desired.unknown, health: 'blocked', completed: live !== undefined };
   if ('blocked' in desired) return { ...desired.blocked, health: 'blocked', completed: false };
   const object = withAppliedDigest(scope, desired);
@@ -133,7 +135,10 @@ export function checkTerminating({ kind, metadata }: KubeObject): Observation | 
   return { health: 'absent', completed: false, reason: 'Terminating', message, involvedObject: { kind, name } };
 }
 
-/** Assesses an owned object and plans its update. `payload` is what an apply action would send. */
+/**
+ * Checks the health of an object that the custom resource owns, and plans any update. `payload` is the content to apply
+ * if an update is needed.
+ */
 function observeOwnedObject<Spec, T extends KubeObject>(
   scope: RenderContext<Spec>,
   options: AppliedResourceOptions<Spec, T>,
@@ -144,12 +149,14 @@ function observeOwnedObject<Spec, T extends KubeObject>(
   const { object } = desired;
   const involvedObject = { kind: options.type.kind, name: live.metadata.name };
   const { hiddenDrift, ...assessment } = assessLiveObject(scope, options, live, desired);
-  // If the desired state has changed, extra fields may come from the previous apply. The next apply removes those.
+  // Check for fields that other clients added only if the desired state is unchanged. After a change, extra fields may
+  // come from the operator's previous apply, and the next apply removes them.
   const isDesiredUnchanged = isLastApplied(live, { object });
   const addedFields = isDesiredUnchanged ? detectForeignFields(live, object, options.withDefaults) : undefined;
   const removal = addedFields === undefined ? {} : removeForeignFields(scope, options.type, live, addedFields);
   if (removal.action !== undefined) return { involvedObject, ...assessment, ...removal };
-  // The patch for the additions is backing off. Changes that it does not cover are reverted independently.
+  // Compare the object as if the fields that other clients added were already removed. Other drift can then be reverted
+  // while that removal is in back-off.
   const fieldDifference =
     addedFields === undefined ? cachedDifference(live, object) : findObjectDifference(addedFields.patched, object);
   const difference =
@@ -203,8 +210,8 @@ function assessLiveObject<Spec, T extends KubeObject>(
 }
 
 /**
- * Returns the desired object with an annotation that holds its digest. The digest changes when a field is removed from
- * the desired state, which a field comparison would miss. The digest also covers the namespace.
+ * Returns the desired object with an annotation that holds a digest of the object and its namespace. The digest reveals
+ * that a field was removed from the desired state, which comparing the remaining fields would miss.
  */
 function withAppliedDigest<Spec>(scope: RenderContext<Spec>, desired: DesiredObject): KubeObject {
   const digest = scope.sign(JSON.stringify([desired.object, desired.contentDigest ?? desired.extraAnnotations]));
@@ -246,7 +253,7 @@ function cachedDifference(live: KubeObject, object: KubeObject): Difference | un
 
 /** Why a live object must be updated. */
 interface Difference {
-  /** Absent if another client changed the object. */
+  /** The operator's own reason for the update. Undefined if the update reverts another client's change. */
   readonly cause?: UpdateCause;
   /** The message for Events and the status. */
   readonly why: string;

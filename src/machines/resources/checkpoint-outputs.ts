@@ -2,7 +2,10 @@ import type { Observation } from '../engine/managed-resource.ts';
 
 type JobOutputs = Readonly<Record<string, string>>;
 
-/** Returns the observation with additional `jobOutputs` entries for the checkpoint. */
+/**
+ * Returns the observation with additional key-value entries to save in the checkpoint, the operator's persisted record
+ * for the custom resource.
+ */
 export function withCheckpointOutputs(observation: Observation, jobOutputs: JobOutputs): Observation {
   return {
     ...observation,
@@ -14,8 +17,8 @@ export function withCheckpointOutputs(observation: Observation, jobOutputs: JobO
 }
 
 /**
- * Returns the observation with `jobOutputs` entries that are saved in the checkpoint before its object is created or
- * applied.
+ * Attaches key-value entries to the observation's create or apply action. The operator persists them in its checkpoint
+ * before it executes the action.
  */
 export function withWriteAheadOutputs(observation: Observation, jobOutputs: JobOutputs): Observation {
   const { action } = observation;

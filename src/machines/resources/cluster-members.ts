@@ -23,34 +23,42 @@ export interface QuorumClusterState {
   /** The final number of members that the spec requests. */
   readonly desired: number;
   /**
-   * Returns the member count that was last published to the Pods. Unlike `spec.replicas`, it survives the deletion of
-   * the StatefulSet.
+   * Returns the cluster size that the operator last wrote to the Secret that the Pods read. Unlike `spec.replicas`,
+   * this value survives the deletion of the StatefulSet.
    */
   readonly publishedCount: () => number | undefined;
-  /** Set if a surplus member leaves the cluster when it reads a lower published count. Its Pod then becomes unready. */
+  /**
+   * Set if a surplus Pod leaves the cluster by itself when the operator publishes a lower cluster size. The Pod then
+   * becomes unready.
+   */
   readonly scaleDownMode: 'selfRemoval' | undefined;
-  /** The member count in the checkpoint. Only the operator's own scale-down lowers it. */
+  /**
+   * The cluster size that the operator has persisted for this custom resource. Only a scale-down by the operator lowers
+   * it.
+   */
   readonly recorded: number | undefined;
-  /** The highest ordinal that has a PVC, plus one. */
+  /** Returns the cluster size that the existing PVCs imply: the highest ordinal that has a PVC, plus one. */
   readonly claims: () => number;
   /** Whether the PVC of this ordinal is recorded as holding the cluster's data, and is not being deleted. */
   readonly holdsData: (ordinal: number) => boolean;
 }
 
 /**
- * Returns the replicas that the StatefulSet should have in this reconcile. The cluster grows only when the existing
- * members are ready and up to date, because a standalone server may first have to become a cluster. It shrinks by one
- * member at a time, starting with the highest ordinal.
+ * Returns the replica count to set on the StatefulSet in this reconcile. The cluster grows only when all existing Pods
+ * are ready and up to date, because a standalone server may first have to be converted to a cluster. It shrinks by one
+ * Pod at a time, starting with the highest ordinal.
  */
 export function nextClusterReplicas(cluster: QuorumClusterState): number {
   const { live, pods, desired, publishedCount, scaleDownMode } = cluster;
   const size = currentClusterSize(cluster);
   if (size === 0 || desired === 0) return desired;
-  // Any member can have the newest data, so all of them start before the size changes.
+  // Restart a stopped cluster at its previous size before resizing it, because any of its Pods may hold the newest
+  // data.
   if (size === desired || size > liveReplicas(cluster)) return size;
   if (desired > size) return isStable(live, pods, isServing) ? desired : size;
   const last = memberAt(pods, size - 1);
-  // A member on an unreachable node may not have read the lower count, so it may still belong to the cluster.
+  // Treat the last Pod as a cluster member while it is ready or its node is unreachable. On an unreachable node, it may
+  // not have received the lower cluster size.
   const mayBeMember = last !== undefined && (isPodReady(last) || isNodeUnreachable(last));
   const mustStay = scaleDownMode === 'selfRemoval' && ((publishedCount() ?? size) >= size || mayBeMember);
   return canRemoveMember(cluster, size - 1) && !mustStay ? size - 1 : size;
@@ -69,15 +77,20 @@ export function liveReplicas({ live }: Pick<QuorumClusterState, 'live'>): number
   return live === undefined ? 0 : specReplicas(live);
 }
 
-/** Returns the member count to publish to the Pods. While a member is leaving, this is one less than the replicas. */
+/**
+ * Returns the cluster size to write to the Secret that the Pods read. While a Pod is leaving the cluster, this is one
+ * less than the StatefulSet's replicas.
+ */
 export function nextMemberCount(cluster: QuorumClusterState): number {
   const { desired, publishedCount, scaleDownMode } = cluster;
-  // A stopped cluster keeps its size. A Pod that read a lower count would not wait for the other members.
+  // Keep publishing the full size of a cluster that is scaled to zero. With a lower size, a starting Pod would not wait
+  // for its peers.
   if (desired === 0) return currentClusterSize(cluster);
   const size = nextClusterReplicas(cluster);
   if (scaleDownMode !== 'selfRemoval') return Math.max(size, liveReplicas(cluster));
   if (desired >= size) return size;
-  // The published count is not raised again, because the surplus member may have started to leave.
+  // Do not raise the published cluster size in the middle of a scale-down, because the surplus Pod may already be
+  // leaving.
   const published = publishedCount() ?? size;
   if (published < size) return Math.max(published, desired);
   return size <= liveReplicas(cluster) && canRemoveMember(cluster, size - 1) ? size - 1 : size;
@@ -89,12 +102,13 @@ export function formatMemberCount(count: number): string {
 }
 
 /**
- * Returns true if the member can be removed safely. A Pod that cannot start is not a member yet. It can be removed
- * immediately and does not block the removal of others, because it may never be scheduled.
+ * Returns true if the Pod with this ordinal can be removed from the cluster safely. A Pod that cannot start has not
+ * joined the cluster and may never do so. It can be removed immediately, and does not block the removal of other Pods.
  */
 function canRemoveMember({ live, pods, holdsData }: QuorumClusterState, ordinal: number): boolean {
   const last = memberAt(pods, ordinal);
-  // Only a ready member proves that the newest data also exists on another volume.
+  // Keep a Pod whose volume holds data unless another Pod with that data is ready. Only a ready Pod is known to have
+  // the latest writes.
   if (holdsData(ordinal) && !pods.some((pod) => pod !== last && isServing(pod) && holdsData(ordinalOf(pod))))
     return false;
   if (last !== undefined && isPodUnableToStart(last)) return live !== undefined && isGenerationObserved(live);
@@ -144,16 +158,16 @@ export function nextMemberToReplace(live: StatefulSet, pods: readonly CachedPod[
 }
 
 /**
- * Returns true if the operator replaces the Pods of this StatefulSet itself. This is false for a former standalone
- * server until its StatefulSet has been recreated.
+ * Returns true if the StatefulSet uses the `OnDelete` strategy, under which the operator replaces outdated Pods. A
+ * server that was converted to a cluster gets this strategy only when its StatefulSet is recreated.
  */
 export function usesOnDeleteStrategy(live: StatefulSet): boolean {
   return live.spec?.updateStrategy?.type === 'OnDelete';
 }
 
 /**
- * Returns the rollout status of a cluster. The operator scales it in steps, so the rollout is incomplete until the
- * final size is reached, even if the StatefulSet is complete.
+ * Returns the rollout status of a cluster. The operator scales the StatefulSet gradually, so the rollout counts as
+ * complete only at the final size `desired`.
  */
 export function clusterRolloutStatus(live: StatefulSet, pods: readonly CachedPod[], desired: number): RolloutStatus {
   // With `OnDelete`, `currentRevision` never catches up with `updateRevision`, so the Pod labels are compared instead.

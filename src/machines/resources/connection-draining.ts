@@ -1,9 +1,9 @@
 import type { V1ContainerPort, V1LifecycleHandler, V1PodSpec } from '@kubernetes/client-node';
 import { asset, shellCommand } from '../engine/asset.ts';
 
-/** Time for every node to remove a terminating Pod from its Service endpoints. */
+/** The time allowed for all nodes to stop routing Service traffic to a terminating Pod. */
 const propagationSeconds = 5;
-/** Longest wait for the connections that are still open after that. */
+/** The longest time that a terminating Pod waits for its open connections to close. */
 const drainSeconds = 60;
 const drainScript = asset(import.meta.url, 'scripts/drain_connections.sh');
 

@@ -8,7 +8,7 @@ import { daemonSetRolloutStatus, type RolloutStatus } from './rollout.ts';
 export interface DaemonSetPods {
   readonly reachable: readonly CachedPod[];
   readonly unreachable: readonly CachedPod[];
-  /** Sorted node names. */
+  /** The sorted names of the unreachable nodes. */
   readonly unreachableNodes: readonly string[];
   /** Number of nodes, including the unreachable ones. */
   readonly total: number;
@@ -22,7 +22,8 @@ export function rollingDaemonSetStatus(live: DaemonSet, pods: DaemonSetPods): Ro
   if (unreachable.length === 0 || !isObserved) return { ...daemonSetRolloutStatus(live), pods: reachable };
 
   const { desiredNumberScheduled = 0, updatedNumberScheduled = 0, numberAvailable = 0 } = status;
-  // The controller deletes an outdated Pod as soon as it is unavailable. On a lost node, that Pod stays terminating.
+  // Ignore terminating Pods when comparing revisions. The DaemonSet controller deletes an unavailable outdated Pod
+  // immediately, but on a lost node that Pod stays terminating.
   const running = [...reachable, ...unreachable].filter((pod) => !isPodTerminating(pod));
   const revisions = new Set(running.map(({ metadata }) => metadata.labels?.[KubernetesLabel.revision]));
   const rolling =

@@ -25,10 +25,10 @@ interface DaemonSetOptions<Spec> extends WorkloadOptions<Spec> {
 }
 
 /**
- * A DaemonSet that is `ready` when it is rolled out on all reachable nodes (ADR 32).
+ * Declares a DaemonSet that counts as ready once it is rolled out on all reachable nodes (ADR 32).
  *
- * The DaemonSet controller counts a Pod on an unreachable node against `maxUnavailable`, so the operator adds one to
- * that budget for each such node. The controller replaces the Pod when the node returns.
+ * The operator raises `maxUnavailable` by one for each unreachable node, because the Pod on that node counts as
+ * unavailable and would block the rollout. Kubernetes updates that Pod when the node returns.
  */
 export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): ManagedResource<Spec> {
   const isOnDelete = (scope: RenderContext<Spec>): boolean => options.updateStrategy?.(scope.cr.spec) === 'OnDelete';
@@ -66,7 +66,8 @@ export function getDaemonSetPods<Spec>(
   const unreachable = pods.filter((pod) => isPodNodeDown(scope, pod));
   const reachable = pods.filter((pod) => !unreachable.includes(pod));
   const { desiredNumberScheduled = 0 } = live?.status ?? {};
-  // The DaemonSet does not count a node that has an untolerated NoSchedule taint, although its Pod stays.
+  // Also count the nodes that have a Pod. `desiredNumberScheduled` omits a node with an untolerated NoSchedule taint,
+  // although the Pod remains there.
   const occupied = nodeNamesOf(pods).length;
   return {
     reachable,
@@ -90,18 +91,24 @@ export function isPodNodeDown<Spec>({ lookup }: RenderContext<Spec>, pod: Cached
   return status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status !== 'True') === true;
 }
 
-/** Bounds the number of watches while many Pods are starting or failing. */
+/**
+ * The maximum number of Nodes to watch because of unready Pods. It limits the watches while many Pods are starting or
+ * failing.
+ */
 const MAX_WATCHED_NODES = 16;
 
 /**
- * Returns the nodes whose Pods are not ready. Kubernetes marks only ready Pods when it loses a node, so for these Pods
- * only the Node shows the difference between a failing container and a lost node.
+ * Returns the nodes that may be down because their Pods are not ready. If a Pod was already unready when its node was
+ * lost, the Pod status does not show the loss, so the operator must check the Node object.
  */
 function suspectNodes(pods: readonly CachedPod[]): string[] {
   return nodeNamesOf(pods.filter((pod) => !isPodReady(pod) && !isNodeUnreachable(pod))).slice(0, MAX_WATCHED_NODES);
 }
 
-/** Without these tolerations, a lost node drops out of `desiredNumberScheduled`, and a deleted Pod is not recreated. */
+/**
+ * Adds tolerations for unreachable and not-ready nodes. Without them, the DaemonSet stops counting a lost node in
+ * `desiredNumberScheduled` and does not recreate a deleted Pod there.
+ */
 function withLostNodeTolerations(pod: V1PodSpec): V1PodSpec {
   const tolerations = ['unreachable', 'not-ready'].map((taint): V1Toleration => ({
     key: `node.kubernetes.io/${taint}`,
@@ -115,17 +122,22 @@ function rolloutBudget({ nodeRollout }: DaemonSpec, pods: DaemonSetPods): number
   const configured = String(nodeRollout?.maxUnavailable ?? 1);
   const skipped = hasTooManyUnreachableNodes(pods) ? 0 : pods.unreachableNodes.length;
   if (!configured.endsWith('%')) return Number(configured) + skipped;
-  // Kubernetes also rounds a percentage up.
+  // Convert the percentage to a Pod count, rounding up as Kubernetes does, so that the unreachable nodes can be added.
   return skipped === 0 ? configured : Math.ceil((pods.total * Number.parseInt(configured)) / 100) + skipped;
 }
 
-/** Binding a Pod to its node does not trigger a reconcile, and on a lost node no other event follows. */
+/**
+ * How often to check whether a new Pod has been bound to a node. The binding does not trigger a reconcile, and on a
+ * lost node no further Pod event follows.
+ */
 const BINDING_POLL_MS = 10_000;
 
 const NETWORK_POLICY_HINT =
   'a NetworkPolicy may be blocking connections from these host-network Pods to the OpenStack control plane. Check that spec.networkPolicy.nodeCIDRs includes the node addresses. On Cilium, also set policyCIDRMatchMode=nodes';
 
-/** Adds the causes and remedies that apply only to Pods on the host network of a fixed node. */
+/**
+ * Extends a DaemonSet's health report with causes and remedies that are specific to host-network Pods on a fixed node.
+ */
 function withNodeDiagnosis<Spec>(
   scope: RenderContext<Spec>,
   options: DaemonSetOptions<Spec>,

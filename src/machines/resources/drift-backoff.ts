@@ -4,14 +4,20 @@ import type { RenderContext } from '../engine/render-context.ts';
 
 const HOUR_MS = 3_600_000;
 
-/** How long a counter is kept after its back-off has ended. It covers the sync intervals of GitOps tools. */
+/**
+ * How long the count of drift repairs is kept after its back-off has ended. The period is longer than the sync
+ * intervals of GitOps tools, so their repeated changes are recognized.
+ */
 const RETENTION_MS = 2 * HOUR_MS;
 
-/** Further drift shares one counter, so that a tool that changes a different field each time is also slowed down. */
+/**
+ * The maximum number of drift repair counters per object, one for each set of changed fields. Any further sets share
+ * one counter, so the back-off also applies to a tool that changes a different field each time.
+ */
 const MAX_COUNTERS = 8;
 const SHARED_KEY = 'other';
 
-/** Counts the consecutive repairs of one set of fields. */
+/** Counts how many times in a row the operator has reverted drift in one set of fields. */
 interface Counter {
   readonly key: string;
   readonly times: number;
@@ -20,11 +26,14 @@ interface Counter {
 }
 
 interface Backoff {
-  /** Number of consecutive repairs of these fields so far. */
+  /** How many times in a row the operator has reverted drift in these fields. */
   readonly times: number;
   /** Earliest time of the next repair, in milliseconds since the epoch. */
   readonly next: number;
-  /** The value of the `restored` annotation that records a repair at the current time. */
+  /**
+   * The new value for the object's `restored` annotation, which stores the repair counters. Write it if the drift is
+   * reverted now.
+   */
   readonly annotation: string;
 }
 
@@ -56,19 +65,28 @@ export function driftRepairBackoff(
   };
 }
 
-/** FNV-1a, as 8 hex digits. Field paths are not secret, so the counters do not depend on the operator's digest key. */
+/**
+ * Returns the FNV-1a hash as 8 hex digits. An unkeyed hash is sufficient, because the hashed field paths are not
+ * secret.
+ */
 function hash(text: string): string {
   let value = 0x81_1c_9d_c5;
   for (const character of text) value = Math.imul(value ^ (character.codePointAt(0) ?? 0), 0x01_00_01_93);
   return (value >>> 0).toString(16).padStart(8, '0');
 }
 
-/** The back-off is 10 s, 1 min, 6 min, 36 min and so on, up to one day. */
+/**
+ * Returns the earliest time of the next drift repair. The delay grows with each repair: 10 s, 1 min, 6 min, 36 min and
+ * so on, up to one day.
+ */
 function endOfBackoff({ times, last }: Counter): number {
   return last + Math.min(10_000 * 6 ** (times - 1), 24 * HOUR_MS);
 }
 
-/** Any client can write the annotation, so malformed entries and times in the future are ignored. */
+/**
+ * Parses the unexpired repair counters from the annotation. Malformed entries and future times are ignored, because any
+ * client can write the annotation.
+ */
 function activeCounters(annotation: string, now: number): Counter[] {
   return annotation.split(',', MAX_COUNTERS + 1).flatMap((entry) => {
     const [, key = '', times = '', time = ''] = /^(\S{1,8}) ([1-9][0-9]?) (\S+)$/.exec(entry) ?? [];

@@ -18,8 +18,8 @@ const foreignFieldsCache = new WeakMap<
 export type SpecDefaulter = (desired: unknown, live: unknown) => unknown;
 
 /**
- * Returns the fields that other clients added in violation of the field policy. The result is cached until the live or
- * the desired object changes.
+ * Returns the fields that other clients added to the object although only the operator may set them. The result is
+ * cached until the live or the desired object changes.
  */
 export function detectForeignFields(
   live: KubeObject,
@@ -47,9 +47,11 @@ function objectFieldPolicy(desired: KubeObject, spec: FieldPolicy = {}): FieldPo
       spec,
       metadata: {
         fields: {
-          // An added owner reference would let the garbage collector delete a retained object together with that owner.
+          // Forbid added owner references on an object that must outlive its custom resource. The garbage collector
+          // would delete the object together with such an owner.
           ...(isRetained ? { ownerReferences: { isExclusive: true } } : {}),
-          // kube-proxy ignores a Service that has this label, so the Service would receive no traffic.
+          // Forbid other clients to add the service-proxy label. kube-proxy ignores a Service with that label, so it
+          // would receive no traffic.
           labels: { fields: { [KubernetesLabel.serviceProxy]: { isExclusive: true } } },
         },
       },
@@ -57,7 +59,10 @@ function objectFieldPolicy(desired: KubeObject, spec: FieldPolicy = {}): FieldPo
   };
 }
 
-/** After this many consecutive repairs of the same fields, the resource reports `Stalled`. */
+/**
+ * The custom resource reports `Stalled` after the operator has reverted drift in the same fields this many times in a
+ * row.
+ */
 const stalledAfterRepairs = 2;
 
 /**
@@ -85,8 +90,8 @@ export function removeForeignFields<Spec>(
 }
 
 /**
- * Reverts the fields that other clients changed, with the same back-off as `removeForeignFields`. The back-off is
- * needed because a mutating admission policy repeats its change on every apply.
+ * Reverts the fields that other clients changed. Repeated reverts back off, because a mutating admission policy would
+ * repeat its change on every apply.
  *
  * @param hint A sentence of advice for the status message.
  */
@@ -101,8 +106,8 @@ export function revertDrift<Spec>(
 }
 
 /**
- * Corrects both types of drift. Added fields are removed first, because that patch also restores the fields that they
- * displaced. Otherwise, `repair` is executed if it is set.
+ * Corrects drift by removing the fields that other clients added or, if there are none, by reverting changed fields
+ * with `repair`. Removal comes first, because its patch also restores any fields that the additions displaced.
  */
 export function correctDrift<Spec>(
   scope: RenderContext<Spec>,

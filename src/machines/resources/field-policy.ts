@@ -25,18 +25,18 @@ import type {
 } from '@kubernetes/client-node';
 import type { FieldPolicy } from '../../kube/foreign-fields.ts';
 
-// These policies decide whether another client may set a field that the operator omits. The operator manages the fields
-// that determine what an object does: which processes run, as which user, with which data, and where traffic is routed.
-// Other clients may set scheduling, resources and metadata. The types force a decision for each field that a new
-// Kubernetes version adds.
+// A field policy defines whether other clients may set a field that the operator omits. The operator reserves the
+// fields that determine what an object does: which processes run, as which user, with which data, and where traffic is
+// routed. Other clients may set scheduling, resources and metadata. The types require a policy for every field, so a
+// field that a new Kubernetes version adds causes a compile error.
 
 /** Any client may set this field. */
 const unmanaged: FieldPolicy = {};
-/** Only the operator may set this field. It removes a value that another client sets. */
+/** Only the operator may set this field. A value that another client sets is removed. */
 const managed: FieldPolicy = { isExclusive: true };
 /**
- * Like `managed`, and other clients may not add anything inside the value. Use it only for values in which the API
- * server sets no defaults.
+ * Only the operator may set this field or anything nested in it. Use this policy only if the API server adds no
+ * defaults inside the value.
  */
 const managedExactly: FieldPolicy = { isExclusive: true, isAtomic: true };
 
@@ -229,10 +229,16 @@ const podSpec = alwaysPresent<V1PodSpec>({
   volumes,
 });
 
-/** Template metadata is unmanaged, because `kubectl rollout restart` and other tools write annotations there. */
+/**
+ * Other clients may change the Pod template's metadata, because `kubectl rollout restart` and other tools write
+ * annotations there.
+ */
 const template = alwaysPresent<V1PodTemplateSpec>({ metadata: unmanaged, spec: podSpec });
 
-/** Do not use `managedExactly` for a strategy: the API server defaults the parameters that the operator omits. */
+/**
+ * Returns the field policy for a workload's update strategy. It cannot require an exact match, because the API server
+ * fills in the parameters that the operator omits.
+ */
 const strategy = <T>(fields: Fields<T>): FieldPolicy => ({ discriminator: 'type', fields });
 
 /**

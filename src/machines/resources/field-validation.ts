@@ -2,11 +2,11 @@ import { z } from 'zod';
 import type { CelValidationRule } from '../engine/kind.ts';
 
 /**
- * Returns the schema of a string that matches a regular expression. The CRD checks it twice: the CEL rule provides a
- * helpful message, and the `pattern` reports the field even if the API server skips all CEL rules, as it does after an
- * invalid enum value.
+ * Returns the schema of a string that must match a regular expression. The CRD gets both a CEL rule, for a helpful
+ * message, and a `pattern`. The `pattern` applies even when the API server skips CEL rules, as it does after an invalid
+ * enum value.
  *
- * The pattern must not contain a single quote, because the CEL rule embeds it in single quotes.
+ * The regular expression must not contain a single quote, because the CEL rule embeds it in single quotes.
  */
 export function patternStringField(maxLength: number, pattern: RegExp, errorMessage: string) {
   return z

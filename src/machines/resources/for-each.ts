@@ -3,8 +3,8 @@ import { type ManagedResource, unneeded } from '../engine/managed-resource.ts';
 import { optionalResource } from './optional-resource.ts';
 
 /**
- * Declares one managed resource for each name in the spec, such as one workload for each back end. Removing a name
- * deletes its object, unless the object holds data. The other objects are not affected.
+ * Declares one Kubernetes object for each name that the spec lists, such as one workload for each storage back end.
+ * Removing a name from the spec deletes only that object, and keeps it if it holds data.
  */
 export function resourcePerName<Spec>(options: {
   readonly id: string;
@@ -38,7 +38,10 @@ export function resourcePerName<Spec>(options: {
   };
 }
 
-/** Uses the instances of `clustered` if the spec enables clustering, and `single` otherwise. */
+/**
+ * Returns a resource that manages the objects of `clustered` if the spec enables clustering, and the one object of
+ * `single` if it does not.
+ */
 export function singleOrClusteredResource<Spec>(
   single: ManagedResource<Spec>,
   clustered: ManagedResource<Spec>,

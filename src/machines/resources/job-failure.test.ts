@@ -83,7 +83,8 @@ describe('a Job that failed', () => {
     const annotations = { [Annotation.retry]: 'now' };
     const requested = observeSyncJob({ objects: [failed(9)], annotations });
     expect(requested).toMatchObject({ action: { verb: 'delete', why: mentioning('now') } });
-    // The nonce counts as handled only when a Job carries it. Otherwise the request could be lost.
+    // The retry request must not be marked as handled yet. That happens only after a new Job carries the request's
+    // nonce, so that the request cannot be lost.
     expect(requested.checkpointPatch?.handledRequests).toBeUndefined();
     const retriedJob = buildLiveSyncJob('new', finishedJobStatus('Failed', { reason: 'BackoffLimitExceeded' }), {
       [Annotation.attempt]: '9',

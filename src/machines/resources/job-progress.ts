@@ -1,12 +1,15 @@
 import type { Observation } from '../engine/managed-resource.ts';
 import type { RenderContext, CachedPod, CachedJob } from '../engine/render-context.ts';
 
-/** Most Jobs complete within a minute. A slower Job usually waits for a lock or for an unresponsive server. */
+/**
+ * A Job is reported as slow after this time. Most Jobs complete within a minute, so a slower one is usually waiting for
+ * a lock or an unresponsive server.
+ */
 const slowJobThresholdMs = 10 * 60_000;
 
 /**
- * Describes a running Job. It reports `JobSlow` after 10 minutes. A migration is not stopped at the operator's Job
- * deadline. It is reported as stalled instead, because only an administrator can decide to stop it.
+ * Returns the status of a running Job, with the reason `JobSlow` after 10 minutes. A migration that exceeds the normal
+ * Job deadline keeps running and is reported as stalled, because only an administrator can decide to stop it.
  */
 export function describeRunningJob<Spec>(
   scope: RenderContext<Spec>,

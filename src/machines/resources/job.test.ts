@@ -90,7 +90,8 @@ describe('a running Job', () => {
     const { metadata, ...rest } = buildLiveSyncJob('new');
     const stripped = { ...rest, metadata: { ...metadata, labels: {} } };
     const { action } = observeSyncJob({ objects: [stripped, runningJobPod] });
-    // A server-side apply without the spec would try to remove the spec.
+    // Expect a patch of the Job's metadata. A server-side apply of only the metadata would try to remove the Job's
+    // spec.
     expect(action).toMatchObject({
       verb: 'patch',
       patch: { metadata: { uid: 'uid-of-job', labels: metadata.labels } },
@@ -232,7 +233,8 @@ describe('a Job that succeeded', () => {
   ])('is invalidated when a Job with intermediate inputs $description', ({ status, pods, expectedVerb }) => {
     const objects = [buildLiveSyncJob('between', status), ...pods];
     const first = observeSyncJob({ checkpoint: completedJobCheckpoint, objects });
-    // The invalidation is saved in the checkpoint before any action is taken.
+    // The first reconcile only marks the earlier run as invalid in the checkpoint (the persisted record of completed
+    // Jobs). It does not act on the Job yet.
     const jobs = { sync: { ...syncJobInputs('new'), invalidatedBy: 'yes' } };
     expect(first).toMatchObject({ health: 'lost', completed: false, reason: 'Superseded', checkpointPatch: { jobs } });
     expect(first.action).toBeUndefined();

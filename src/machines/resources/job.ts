@@ -53,28 +53,34 @@ interface JobOptions<Spec> {
    */
   readonly inputs: (scope: RenderContext<Spec>) => JobInputs | BlockedResult;
   readonly container: (scope: RenderContext<Spec>) => ContainerOptions;
-  /** Returns additional checkpoint entries to save when the Job succeeds. */
+  /**
+   * Returns additional entries to save when the Job succeeds. They go into the checkpoint, the operator's persisted
+   * record of completed Jobs.
+   */
   readonly checkpointOnSuccess?: (scope: RenderContext<Spec>) => CheckpointPatch;
   /**
    * The expected termination message of a successful run. A run with any other message counts as failed and is retried.
    * `missingMessage` is the cause that is reported for such a run.
    */
   readonly output?: { readonly missingMessage: string; readonly pattern: RegExp };
-  /** A managed resource of the same step that must complete before this Job starts. */
+  /** Another resource in the same reconcile step that must complete before this Job starts. */
   readonly after?: ManagedResource<Spec>;
-  /** The name of a lock. Of the Jobs of a custom resource that share a lock, only one runs at a time. */
+  /** The name of a lock. Jobs of the same custom resource that use the same lock run one at a time. */
   readonly mutex?: string;
-  /** The Job must not be interrupted: it has no deadline and resists eviction. Declare it with `withMigrationBudget`. */
+  /**
+   * Set if the Job must not be interrupted. It then has no deadline. Also wrap it in `withMigrationBudget`, which
+   * blocks the eviction of its Pod.
+   */
   readonly isMigration?: true;
 }
 
 /**
- * Declares a Job that runs once for each set of inputs. It runs again if another run or replaced data invalidates the
- * result.
+ * Declares a Job that runs once for each set of inputs, such as an image and a database. It runs again if the database
+ * is replaced, or if a run with other inputs has happened since.
  *
- * The fixed Job name acts as a lock: a new run starts only after the previous Job and its Pods are deleted. A failed
- * Job is replaced with exponential back-off. A Job with outdated inputs is replaced immediately if it has not started,
- * and is otherwise allowed to finish.
+ * The Job has a fixed name, so a new run starts only after the previous Job and its Pods are deleted. A failed Job is
+ * replaced with exponential back-off. A Job with outdated inputs is replaced immediately if it has not started, and is
+ * allowed to finish if it has.
  */
 export function jobResource<Spec>(options: JobOptions<Spec>): ManagedResource<Spec> {
   const resource: ManagedResource<Spec> = {
@@ -113,14 +119,14 @@ export function jobResource<Spec>(options: JobOptions<Spec>): ManagedResource<Sp
   return resource;
 }
 
-/** Returns the Job with the name for this ID, regardless of its owner. */
+/** Returns the cached Job named `<custom resource name>-<id>`, regardless of its owner. */
 export function getLiveJob<Spec>(scope: RenderContext<Spec>, id: string): CachedJob | undefined {
   return scope.lookup.get(Builtin.Job, { namespace: scope.namespace, name: managedResourceName(scope, id) });
 }
 
 /**
- * Reports whether the Job holds its lock, which it does while the Job or one of its Pods can still run. For a Job that
- * has not started, returns the action that deletes it.
+ * Reports whether the Job holds the lock that keeps related Jobs from running concurrently. It holds the lock while it
+ * or one of its Pods can still run. If the Job has not started, the result includes an action that deletes it.
  */
 function getLockState<Spec>(
   scope: RenderContext<Spec>,
@@ -156,14 +162,17 @@ export function jobPhase(live: CachedJob, pods: readonly CachedPod[]): 'pending'
 }
 
 /**
- * Returns true if the Job's Pod has succeeded and no other Pod is running. The Job controller reports this one second
- * later, because it batches Pod updates.
+ * Returns true if the Job's Pod has succeeded and no other Pod is running. This detects success about one second before
+ * the Job status does, because the Job controller batches Pod updates.
  */
 function hasJobPodSucceeded(live: CachedJob, pods: readonly CachedPod[]): boolean {
   return pods.every(hasPodFinished) && pods.some((pod) => isPodOwnedByJob(pod, live) && hasPodSucceeded(pod));
 }
 
-/** Marks a retry request as handled once a Job carries its nonce. Marking it earlier could lose the request. */
+/**
+ * Marks a user's retry annotation as handled once a Job has been created with the annotation's value. Marking it
+ * earlier could lose the retry.
+ */
 function acknowledgeRetryRequest<Spec>(
   scope: RenderContext<Spec>,
   resource: ManagedResource<Spec>,
@@ -186,7 +195,7 @@ interface JobState<Spec> {
   readonly resource: ManagedResource<Spec>;
   readonly involvedObject: Observation['involvedObject'];
   readonly desired: JobInputs;
-  /** The inputs of the last successful run, from the checkpoint. */
+  /** The inputs of the Job's last successful run, as the operator persisted them. */
   readonly recorded: JobInputs | undefined;
   readonly pods: readonly CachedPod[];
 }
@@ -194,7 +203,10 @@ interface JobState<Spec> {
 /** Returns the observation of a live Job if the check applies to it, and undefined otherwise. */
 type JobCheck = <Spec>(job: JobState<Spec>, live: CachedJob) => Observation | undefined;
 
-/** The checks of a live Job without a valid recorded run, in order of precedence. If none applies, the Job is active. */
+/**
+ * The checks for an existing Job whose success has not been recorded. The first check that applies determines the
+ * result. If none applies, the Job is reported as active.
+ */
 const liveJobChecks: readonly JobCheck[] = [
   checkTerminating,
   checkOwnership,
@@ -205,9 +217,9 @@ const liveJobChecks: readonly JobCheck[] = [
 ];
 
 /**
- * Observes a Job. The live Job takes precedence over the checkpoint, because a Job with other inputs may invalidate the
- * recorded run. Such a Job is deleted if it has not started, and is otherwise allowed to finish. The Job with the
- * desired inputs then runs, even if it has run before.
+ * Returns the state of a Job and the next action for it. An existing Job with outdated inputs is handled first, because
+ * it may undo the last successful run. It is deleted if it has not started, and is allowed to finish if it has. The Job
+ * with the desired inputs then runs, even if it succeeded before.
  */
 function observeJob<Spec>(
   scope: RenderContext<Spec>,
@@ -245,10 +257,13 @@ function observeJob<Spec>(
   };
 }
 
-/** A recorded run with the desired inputs counts as a success, unless a live Job supersedes it. */
+/**
+ * Observes a Job that has already succeeded with the desired inputs. It counts as complete unless a newer Job with
+ * other inputs has invalidated that run.
+ */
 function observeRecordedRun<Spec>(job: JobState<Spec>, recorded: JobInputs, live: CachedJob | undefined): Observation {
   const { options, involvedObject, desired } = job;
-  // Saving the inputs again refreshes digests that were computed with a previous digest key.
+  // Save the inputs again, so that their digests are updated after a change of the operator's digest key.
   if (live === undefined || !supersedesRecordedRun(job, live))
     return observeSuccess(job, live, { jobs: { [options.id]: desired } });
   const message = `The operator will rerun Job/${involvedObject.name} with the current settings, because the Job was last started with different settings`;
@@ -342,7 +357,8 @@ function describeActiveJob<Spec>(
 ): Pick<Observation, 'reason' | 'message'> & Partial<Observation> {
   const { name } = live.metadata;
   if (conditionOf(live, 'Suspended') !== undefined) {
-    // The operator does not resume the Job, because a queueing controller may hold it until there is capacity.
+    // Report a suspended Job without resuming it, because a queueing controller may be holding it until there is
+    // capacity.
     const message =
       `Job/${name} was suspended by a user or a Job queueing controller. To resume it, run: ` +
       `kubectl patch job ${name} --type merge -p '{"spec":{"suspend":false}}'`;
@@ -372,8 +388,8 @@ function hasDesiredInputs<Spec>({ desired, recorded }: JobState<Spec>, { metadat
 }
 
 /**
- * Returns true if the live Job has other inputs and invalidates the recorded run. It does not if it has another owner,
- * or if it finished against a database that has since been replaced.
+ * Returns true if an existing Job with different inputs invalidates the last successful run. A Job is ignored if it has
+ * another owner, or if it finished against a database that has since been replaced.
  */
 function supersedesRecordedRun<Spec>(job: JobState<Spec>, live: CachedJob): boolean {
   const { scope, resource, desired, pods } = job;
@@ -435,7 +451,10 @@ function repairJobMetadata<Spec>(
   return action === undefined ? {} : { action };
 }
 
-/** Within this time, a stalled watch is restarted and delivers the events that it missed. */
+/**
+ * The longest time that a watch event can be delayed. Within this time, a stalled watch is restarted and delivers the
+ * events that it missed.
+ */
 const maxWatchDelayMs = 120_000;
 
 /** Disables sidecar injection by service meshes. A Job with a proxy sidecar would never complete. */

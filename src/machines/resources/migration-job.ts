@@ -16,8 +16,8 @@ import {
 } from './pods.ts';
 
 /**
- * Settings for the Pod of a migration Job (ADR 29). MariaDB cannot roll back a schema change, so an interrupted
- * migration can fail on every retry.
+ * Settings that protect the Pod of a migration Job from interruption (ADR 29). MariaDB cannot roll back a schema
+ * change, so an interrupted migration can fail on every retry.
  */
 export const migrationPodSettings = {
   labels: { [Label.migration]: 'true' },
@@ -25,15 +25,17 @@ export const migrationPodSettings = {
     'cluster-autoscaler.kubernetes.io/safe-to-evict': 'false',
     'karpenter.sh/do-not-disrupt': 'true',
   },
-  // Deletions and preemption bypass the PodDisruptionBudget but honor the grace period. Migrations ignore SIGTERM.
+  // Give the migration 24 hours to finish if its Pod is deleted or preempted, which a PodDisruptionBudget cannot
+  // prevent. The migration ignores SIGTERM.
   container: { gracePeriodSeconds: 24 * 3600 },
 } as const;
 
 /**
- * Returns a migration Job and the PodDisruptionBudget that blocks the eviction of its Pod. The Job must have a lock.
+ * Returns the migration Job together with a PodDisruptionBudget that blocks the eviction of its Pod. The Job must set
+ * the `mutex` option.
  *
- * The budget exists only while the Job is unfinished, because a budget without healthy Pods triggers common alerts.
- * It does not affect the readiness of the resource.
+ * The budget exists only while the Job is unfinished, because a budget without healthy Pods triggers common alerts. It
+ * does not affect the readiness of the custom resource.
  */
 export function withMigrationBudget<Spec>(job: ManagedResource<Spec>): readonly ManagedResource<Spec>[] {
   const budget = optionalResource(
@@ -44,7 +46,8 @@ export function withMigrationBudget<Spec>(job: ManagedResource<Spec>): readonly 
       desired: (scope, self) => ({
         object: {
           ...buildManagedObject(scope, self, job.id),
-          // `maxUnavailable` needs an owner with a scale subresource, which a Job does not have.
+          // Use `minAvailable`, because `maxUnavailable` requires a Pod owner with a scale subresource, and a Job has
+          // none.
           spec: { minAvailable: 1, selector: { matchLabels: selectorLabels(scope, job.id) } },
         },
       }),
@@ -71,7 +74,10 @@ function isStarting(pod: CachedPod): boolean {
   );
 }
 
-/** Returns true if the action can restart a ready Pod. A deleted StatefulSet is recreated with the desired template. */
+/**
+ * Returns true if the action can restart a ready Pod. Deleting the StatefulSet counts, because it is recreated with the
+ * new Pod template.
+ */
 function restartsPods(action: Action, pods: readonly CachedPod[]): boolean {
   if (action.verb === 'apply') return action.cause === 'desiredState';
   if (action.verb !== 'delete') return false;
@@ -80,7 +86,10 @@ function restartsPods(action: Action, pods: readonly CachedPod[]): boolean {
 
 const MIGRATION_POLL_MS = 10_000;
 
-/** Returns a database workload that is not updated while it serves a running migration, which a restart would interrupt. */
+/**
+ * Wraps a database workload so that its updates are postponed while a schema migration is running. Restarting the
+ * database would interrupt the migration.
+ */
 export function deferUpdatesDuringMigrations<Spec>(workload: ManagedResource<Spec>): ManagedResource<Spec> {
   return {
     ...workload,

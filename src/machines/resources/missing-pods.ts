@@ -6,8 +6,8 @@ import type { RenderContext, CachedPod } from '../engine/render-context.ts';
 import { isPodReady } from './pods.ts';
 
 /**
- * Observation fields for a Pod that admission rejects. An administrator must raise the quota or fix the admission
- * policy.
+ * The status to report when admission control rejects a Pod. It is marked as stalled, because an administrator must
+ * raise the quota or fix the admission policy.
  */
 export const podAdmissionDenied = { reason: 'FailedCreate', stalled: true } as const;
 
@@ -39,8 +39,9 @@ export function retryPodCreation(
 }
 
 /**
- * Diagnoses a workload or Job that has fewer Pods than desired, with no cause visible in the existing Pods. The result
- * requests an Event lookup, and includes the rejection message if an earlier lookup found one.
+ * Diagnoses a workload or Job that has fewer Pods than desired although its existing Pods show no problem. The result
+ * makes the operator search the Kubernetes Events for a rejected Pod creation, and includes the rejection message once
+ * it is found.
  */
 export function diagnoseMissingPods<Spec>(
   { lookup, namespace, now }: RenderContext<Spec>,
@@ -56,7 +57,8 @@ export function diagnoseMissingPods<Spec>(
   const { uid = '' } = live.metadata;
   const desired = ofType(Builtin.DaemonSet, live)?.status?.desiredNumberScheduled ?? specReplicas(live);
   const activePods = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-  // An unready Pod explains the shortfall, because the controller may wait for it before it creates the next Pod.
+  // Skip the diagnosis if enough Pods exist or one is unready. A controller may wait for an unready Pod before it
+  // creates the next one.
   if (activePods.length >= desired || !activePods.every(isPodReady)) return undefined;
   const denialMessage = lookup.diagnosis(uid);
   const createdAt = Date.parse(live.metadata.creationTimestamp ?? '');

@@ -54,8 +54,8 @@ function peerForKinds(kinds: readonly string[]): object {
 }
 
 /**
- * A rule without `from` admits all sources. Kubernetes treats an empty `from` the same way, so an empty list yields no
- * rule.
+ * Returns an ingress rule for these ports. If `from` is omitted, the rule admits all sources. If `from` is empty, no
+ * rule is returned, because Kubernetes would also interpret an empty list as all sources.
  */
 function ingressRule(portNumbers: readonly number[] = [], from?: readonly object[]): readonly object[] {
   if (portNumbers.length === 0 || from?.length === 0) return [];

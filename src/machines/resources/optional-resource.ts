@@ -3,12 +3,15 @@ import { isOwnedOrAdoptable, buildManagedObject } from '../engine/ownership.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import { buildDeleteAction } from './delete-action.ts';
 
-/** Explains why a managed resource is disabled. Use `unneeded` as the reason to keep the message out of the status. */
+/**
+ * The reason and message that explain why an optional object is not created. Set `isUnneeded` to keep the message out
+ * of the status.
+ */
 export type DisabledReason = Pick<Observation, 'reason' | 'message' | 'isUnneeded'>;
 
 /**
- * Makes a managed resource conditional. While `getDisabledReason` returns a reason, the object is deleted and its step
- * completes without it.
+ * Makes a Kubernetes object optional. While `getDisabledReason` returns a reason, the operator deletes the object and
+ * reconciliation continues without it.
  */
 export function optionalResource<Spec>(
   resource: ManagedResource<Spec>,
@@ -36,7 +39,7 @@ function observeDisabledResource<Spec>(
     live !== undefined &&
     isOwnedOrAdoptable(scope, resource, live, buildManagedObject(scope, resource, resource.id));
   const observation: Observation = { ...disabled, health: 'ready', completed: true, involvedObject };
-  // An object that holds data is retained, as it is when its custom resource is deleted.
+  // Do not delete a disabled object that holds data (`retain`), or one that this custom resource does not own.
   if (!existsAndIsOwned || resource.retain) return observation;
   return { ...observation, action: buildDeleteAction(resource.type, live, 'Background', disabled.message) };
 }

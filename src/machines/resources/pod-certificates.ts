@@ -5,16 +5,19 @@ import { parseCertificateIDs, type CertificateIDs } from '../engine/certificates
 import type { RenderContext, CachedPod } from '../engine/render-context.ts';
 
 /**
- * Most servers read their certificates only at startup. Every Pod template therefore lists the certificates that it
- * mounts in an annotation. A renewal changes the annotation and replaces the Pods, and a CA rollover reads it to find
- * out which CAs each running Pod trusts.
+ * An annotation in every Pod template lists the certificates that the Pods mount. A renewal changes the annotation and
+ * so replaces the Pods, because most servers read certificates only at startup. During a CA rollover, the annotation
+ * also shows which CAs each running Pod trusts.
  */
 
 function templateOf(workload: WithPodTemplate | undefined): Pick<Wire<V1PodTemplateSpec>, 'metadata'> {
   return workload?.spec?.template ?? {};
 }
 
-/** The annotation for a Pod template, or no annotation if it mounts no certificate. `live` is the current workload. */
+/**
+ * Returns the Pod template annotation that lists the mounted certificates, or no annotation if there are none. `live`
+ * is the existing workload.
+ */
 export function mountedCertificatesAnnotation<Spec>(
   { lookup, namespace }: RenderContext<Spec>,
   pod: V1PodSpec,
@@ -31,7 +34,8 @@ export function mountedCertificatesAnnotation<Spec>(
       mounted?.includes(key) === false ? [] : keyIDs,
     );
   });
-  // A missing Secret must not trigger a rollout, because the new Pods could not start.
+  // Keep the existing annotation while a certificate Secret is missing. Changing it would roll out new Pods that cannot
+  // start.
   const value =
     live !== undefined && ids.includes(undefined)
       ? (templateOf(live).metadata?.annotations?.[Annotation.certificates] ?? '')
@@ -45,9 +49,9 @@ export function certificatesOfPod({ metadata }: Pick<Wire<V1PodTemplateSpec>, 'm
 }
 
 /**
- * Returns an outdated Pod of a StatefulSet that cannot authenticate to the Pods of the current template: its certificate
- * has expired, or one side does not trust the other side's CA. A rollout that replaces one member at a time would wait
- * forever, because the first new member could not join the old ones.
+ * Returns an outdated StatefulSet Pod that cannot establish mutual TLS with updated Pods, because its certificate has
+ * expired or one side does not trust the other's CA. Such a Pod would block a one-at-a-time rollout forever, because
+ * the first updated Pod could not join the cluster.
  */
 export function findPodWithUnusableCertificate(
   statefulSet: StatefulSet,
@@ -68,7 +72,8 @@ export function findPodWithUnusableCertificate(
     const { labels, deletionTimestamp } = pod.metadata;
     if (deletionTimestamp !== undefined || labels?.[KubernetesLabel.revision] === updateRevision) return false;
     const current = certificatesOfPod(pod);
-    // A server that becomes a cluster member gets an additional certificate, which its old Pod cannot trust yet.
+    // Check that the old Pod trusts the new certificates only if both have the same number. A standalone server that
+    // becomes a cluster gains a certificate, which its old Pod is not expected to trust.
     const isSameRole = current.leaves.length === desired.leaves.length;
     return !accepts(desired, current) || (isSameRole && !accepts(current, desired));
   });

@@ -46,8 +46,8 @@ export interface ContainerOptions {
   readonly gracePeriodSeconds?: number;
   readonly scheduling?: PodScheduling;
   /**
-   * Overrides the default requests with the idle usage of this container. See docs/configure/resources.md for the
-   * measurements.
+   * Resource requests that replace the defaults. Set them to the container's measured idle usage (see
+   * docs/configure/resources.md).
    */
   readonly requests?: Partial<ResourceRequests>;
 }
@@ -172,7 +172,8 @@ export function containerResourcesFor({ scheduling, requests }: Pick<ContainerOp
   resources: V1ResourceRequirements;
 } {
   const configured = scheduling?.resources === undefined ? undefined : stringifyQuantities(scheduling.resources);
-  // If only a limit is set, Kubernetes uses it as the request, so no default is added.
+  // Add a default request only for a resource that has neither a request nor a limit. If only a limit is set,
+  // Kubernetes uses it as the request.
   const defaults = Object.entries({ ...defaultRequests, ...requests }).filter(
     ([name]) => configured?.requests?.[name] === undefined && configured?.limits?.[name] === undefined,
   );

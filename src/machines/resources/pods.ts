@@ -12,13 +12,13 @@ export interface PodFailure {
   readonly since?: number | undefined;
   /** True if the container has restarted so often that it is unlikely to recover without intervention. */
   readonly isPersistent?: boolean;
-  /** The container status messages that `message` quotes, unmodified. They may contain secrets. */
+  /** The original container status messages that are quoted in `message`. They may contain secrets. */
   readonly quotedMessages?: readonly (string | undefined)[];
 }
 
 /**
- * Returns the status of the main container of a Job's Pod, which is named after the component. Injected sidecars are
- * ignored, because they may start earlier or never exit.
+ * Returns the status of the main container of a Job's Pod: the container whose name equals the Pod's component label.
+ * Injected sidecars are ignored, because they may start earlier or never exit.
  */
 function mainContainerStatus(pod: CachedPod): Wire<V1ContainerStatus> | undefined {
   const { containerStatuses = [] } = pod.status ?? {};
@@ -99,7 +99,8 @@ export function findStuckTerminatingPod(pods: readonly CachedPod[], now: number)
 /** Returns true if the Pod's node is unreachable. Its container statuses are stale and it may still be running. */
 export function isNodeUnreachable(pod: CachedPod): boolean {
   const ready = pod.status?.conditions?.find(({ type }) => type === 'Ready');
-  // The kubelet always sets a reason, so a condition without one was written by the node controller.
+  // Detect that the node controller, not the kubelet, marked the Pod as unready. The kubelet always sets a reason on
+  // the condition.
   return ready?.status === 'False' && ready.reason === undefined && areContainersReady(pod);
 }
 
@@ -125,9 +126,9 @@ export function findUnreadyPod(
 }
 
 /**
- * Returns the time of the Pod's last readiness transition and of its last container exit, in milliseconds since the
- * epoch. If `ready` is given and the Pod's readiness differs, the result is empty, because the caller's replica counts
- * are stale.
+ * Returns when the Pod's readiness last changed and when a container last exited, in milliseconds since the epoch.
+ * `ready` is the readiness that the caller expects from the workload's replica counts. If the Pod disagrees, those
+ * counts are stale and the result is empty.
  */
 export function podReadinessTimes(
   pod: CachedPod,
@@ -145,7 +146,7 @@ export function podReadinessTimes(
   };
 }
 
-/** A Pod failure that lasts this long rarely resolves without intervention. */
+/** A Pod failure is reported as stalled after this time, because it then rarely resolves without intervention. */
 const stalledAfterMs = 5 * 60_000;
 
 /**
@@ -195,7 +196,10 @@ function diagnosePod(pod: CachedPod): PodFailure | undefined {
   return undefined;
 }
 
-/** `since` is the time at which the Pod became unready, in milliseconds since the epoch. */
+/**
+ * Diagnoses a failing container from its status. `since` is the time at which the Pod became unready, in milliseconds
+ * since the epoch.
+ */
 function diagnoseContainer(
   podRef: string,
   container: Wire<V1ContainerStatus>,
@@ -209,8 +213,8 @@ function diagnoseContainer(
       message: `${podRef}: ${crashLoopBackOff}${describeWaiting(container, waiting.message)}`,
       quotedMessages: [waiting.message],
     };
-  // A crash loop gets the same message in every phase, so that restarts and back-off changes do not cause status
-  // updates.
+  // Report a crash loop with the same message whether the container is waiting or briefly running, so that each restart
+  // does not cause a status update.
   if (waiting.reason === crashLoopBackOff || isUnreadySinceCrash(container, since))
     return describeCrashLoop(podRef, container);
   if (waiting.reason !== undefined && !['ContainerCreating', 'PodInitializing'].includes(waiting.reason)) {
@@ -259,14 +263,14 @@ function isRestartedAfterFailure({ state, lastState }: Wire<V1ContainerStatus>):
 }
 
 /**
- * A restarted container must stay ready this long, because a crash-looping container is often ready briefly between
- * crashes.
+ * How long a restarted container must stay ready to count as recovered. A crash-looping container is often ready
+ * briefly between crashes.
  */
 const stabilizationMs = 10_000;
 
 /**
- * Returns true if the container has not been stably ready since it crashed. If it has, the crash may be months old and
- * does not explain the current state.
+ * Returns true if the container restarted after a crash and has not become stably ready since. A crash from which the
+ * container recovered is ignored, because it does not explain the current failure.
  */
 function isUnreadySinceCrash(container: Wire<V1ContainerStatus>, unreadySince = NaN): boolean {
   const startedAt = Date.parse(container.state?.running?.startedAt ?? '');
@@ -274,8 +278,9 @@ function isUnreadySinceCrash(container: Wire<V1ContainerStatus>, unreadySince = 
 }
 
 /**
- * Finds a Pod that has crashed and has not been ready long enough to count as recovered. `until` is the end of that
- * period. Also finds a Pod that has crashed again, because the workload status may still count it as ready.
+ * Returns a Pod that crashed recently and has not been ready long enough to count as recovered. `until` is the time at
+ * which it will count as recovered. A Pod that has crashed again is returned too, because the workload status may still
+ * count it as ready.
  */
 export function findRecentlyCrashedPod(
   pods: readonly CachedPod[],
@@ -333,7 +338,7 @@ export function findFailingOutdatedPod(
   });
 }
 
-/** Returns true if a Pod is terminating and fewer than `desiredReplicas` Pods are ready. */
+/** Returns true if the workload is short of ready Pods while one of its Pods is terminating. */
 export function isDegradedByPodDeletion(pods: readonly CachedPod[], desiredReplicas: number): boolean {
   const hasTerminatingPod = pods.some(({ metadata }) => metadata.deletionTimestamp !== undefined);
   return hasTerminatingPod && pods.filter(isPodReady).length < desiredReplicas;
@@ -410,8 +415,8 @@ export function podFingerprint(pod: CachedPod): string {
 }
 
 /**
- * Returns values that identify how a Pod has terminated or failed. The list is empty for a Pod that is starting or
- * running normally, so such a Pod compares equal to no Pod.
+ * Returns values that describe how a Pod terminated or failed, for detecting changes. The list is empty for a Pod that
+ * is starting or running normally, so the creation of such a Pod is not a change.
  */
 export function podOutcomeFingerprint(pod: CachedPod): readonly unknown[] {
   const isBeingDeleted = pod.metadata.deletionTimestamp !== undefined;

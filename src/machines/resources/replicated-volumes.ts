@@ -8,7 +8,7 @@ import { requiredClaimCount, getQuorumClusterState, type QuorumClusterOptions } 
 import { listStatefulSetClaims, verifyVolumeDataID, perReplicaVolumes } from './volume.ts';
 
 type ReplicatedVolumeOptions<Spec> = Parameters<typeof perReplicaVolumes<Spec>>[0] & {
-  /** The StatefulSet of the members. */
+  /** The StatefulSet that runs the cluster's Pods. */
   readonly statefulSet: QuorumClusterOptions<Spec>;
   /**
    * True if another component can rebuild the data. The loss of all volumes then needs no confirmation from the user.
@@ -20,15 +20,16 @@ type ReplicatedVolumeOptions<Spec> = Parameters<typeof perReplicaVolumes<Spec>>[
 export function clusterMemberVolumes<Spec>(options: ReplicatedVolumeOptions<Spec>): ManagedResource<Spec> {
   return perReplicaVolumes(options, (scope) => {
     const cluster = getQuorumClusterState(scope, options.statefulSet);
-    // Stopping a cluster releases its terminating PVCs, so they are observed until the StatefulSet is scaled to 0.
+    // While the cluster is being stopped, it requires no PVCs. Keep observing them until the StatefulSet is scaled to
+    // 0, because stopping the Pods lets a pending PVC deletion complete.
     return requiredClaimCount(cluster) || liveReplicas(cluster);
   });
 }
 
 /**
- * Declares the PVCs of a cluster in which every member has a full copy of the data. A member that loses its volume
- * copies the data from the others, without user confirmation. The data ID is the UID of the original first volume, and
- * stays valid while at least one volume with that data exists.
+ * Declares the PVCs of a cluster in which every Pod has a full copy of the data. A Pod that loses its volume copies the
+ * data from the others, without user confirmation. The cluster's data is identified by the UID of its original first
+ * PVC (the data ID). That ID stays valid while at least one copy exists.
  */
 export function replicatedVolumes<Spec>(options: ReplicatedVolumeOptions<Spec>): ManagedResource<Spec> {
   const volumes = clusterMemberVolumes(options);
@@ -50,7 +51,10 @@ export function replicatedVolumes<Spec>(options: ReplicatedVolumeOptions<Spec>):
   };
 }
 
-/** A stopped cluster needs no PVC, so its PVCs are not checked individually. */
+/**
+ * Returns true if all PVCs of a cluster were deleted while it was scaled to zero. This needs its own check, because the
+ * PVCs of a stopped cluster are not observed individually.
+ */
 function isLostWhileStopped<Spec>(scope: RenderContext<Spec>, options: ReplicatedVolumeOptions<Spec>): boolean {
   const cluster = getQuorumClusterState(scope, options.statefulSet);
   const isStopped = cluster.desired === 0 && liveReplicas(cluster) === 0;
@@ -73,7 +77,8 @@ export function rejectStandaloneOnClusterData<Spec>(
   options: Pick<ReplicatedVolumeOptions<Spec>, 'id' | 'statefulSetName'>,
   fieldAndValue: string,
 ): UndeterminedState | undefined {
-  // Without a checkpoint, the PVCs of the other members identify a cluster.
+  // Detect a former cluster from the operator's saved volume records or, if those are lost, from the existence of more
+  // than one PVC.
   const hasOtherClaims = listStatefulSetClaims(scope, options.statefulSetName(scope)).length > 1;
   if (scope.checkpoint.volumes[`${options.id}-0`] === undefined && !hasOtherClaims) return undefined;
   const message = `${scope.kind}/${scope.name} cannot run as a standalone server, because its data was written while clustering was enabled. To enable clustering again, set spec.${fieldAndValue}`;
@@ -81,7 +86,10 @@ export function rejectStandaloneOnClusterData<Spec>(
   return { unknown: { stalled: true, reason: 'ClusteringRequired', message, involvedObject } };
 }
 
-/** Returns the data ID of the current volumes, or undefined if no volume exists and none is recorded. */
+/**
+ * Returns the ID of the data on the cluster's volumes, which is the UID of the original first PVC. Returns undefined if
+ * no PVC exists and no ID is saved.
+ */
 export function getReplicatedDataID<Spec>(
   scope: RenderContext<Spec>,
   options: ReplicatedVolumeOptions<Spec>,
@@ -104,7 +112,7 @@ function observeMemberVolume<Spec>(
 ): Observation {
   const observation = volume.observe(scope);
   const cluster = getQuorumClusterState(scope, options.statefulSet);
-  // The volume of a removed member is out of date, so it no longer counts as a copy of the data.
+  // Forget the volume of a Pod that a scale-down removed. Its data is out of date, so it no longer counts as a copy.
   if (
     liveReplicas(cluster) > 0 &&
     ordinalOf(options, volume.id) >= currentClusterSize(cluster) &&
@@ -129,13 +137,17 @@ function observeMemberVolume<Spec>(
       ? { ...rest, checkpointPatch: { volumes: { [volume.id]: uid, [options.id]: dataID } } }
       : verifyVolumeDataID(scope, rest, { claimLabel, uid: dataID, involvedObject: observation.involvedObject });
   const recordedUid = scope.checkpoint.volumes[volume.id];
-  // A volume that is older than the checkpoint can hold data, even if its member is not ready.
+  // If the operator has no saved record of this cluster's data, record the volume without waiting for its Pod to be
+  // ready. The volume may already hold data.
   const isAdopted = recorded === undefined && (isFirst || cluster.recorded === undefined);
   if (recordedUid === uid || result.health === 'failed' || isAdopted) return result;
   return recordCopyWhenReady(scope, options, volume, result, uid);
 }
 
-/** Records a new volume as a copy of the data only after its member is ready. Until then it is empty or incomplete. */
+/**
+ * Records a new volume as a copy of the cluster's data once its Pod is ready. Before that, the volume is empty or
+ * incomplete.
+ */
 function recordCopyWhenReady<Spec>(
   scope: RenderContext<Spec>,
   options: ReplicatedVolumeOptions<Spec>,
@@ -160,8 +172,8 @@ function recordCopyWhenReady<Spec>(
 }
 
 /**
- * Returns a warning if a volume was replaced while no member was ready. A ready member has every write, but without one
- * the lost volume may have held the only copy of the latest writes.
+ * Returns a warning about possible data loss if a volume was replaced while no Pod of the cluster was ready. The lost
+ * volume may then have held the only copy of the latest writes.
  */
 function staleCopyWarning<Spec>(
   scope: RenderContext<Spec>,

@@ -43,7 +43,8 @@ export function deploymentRolloutStatus(live: Deployment): RolloutStatus {
       !isObserved ||
       updatedReplicas < replicas ||
       replicas > desired ||
-      // With the Recreate strategy, the old Pod is deleted before the new one is created.
+      // Too few updated Pods also means that a rollout is in progress: the Recreate strategy deletes the old Pod before
+      // it creates the new one.
       (updatedReplicas < desired && failedCondition === undefined) ||
       ['ReplicaSetUpdated', 'NewReplicaSetCreated'].includes(progress),
     message: isObserved
@@ -69,7 +70,8 @@ function toRolloutFailure({
 const notObservedMessage = 'waiting for kube-controller-manager to process the latest spec of the workload';
 
 /**
- * Formats the number of ready or available replicas. If there are enough, adds what else the rollout is waiting for.
+ * Formats the number of ready or available replicas for a status message. If that number is sufficient, the message
+ * also states what the rollout is waiting for.
  */
 function describeReplicaCounts(
   status: Partial<Wire<V1DeploymentStatus>>,
@@ -78,7 +80,8 @@ function describeReplicaCounts(
   hasOutdatedPods: boolean,
 ): string {
   const { replicas = 0, updatedReplicas = 0, [`${countType}Replicas` as const]: serving = 0 } = status;
-  // The status does not show which Pods are ready, so assume that the outdated ones are.
+  // Count the new replicas that are ready, assuming that all outdated Pods are ready. The workload status does not show
+  // which Pods are ready.
   const count = hasOutdatedPods ? Math.max(0, serving - (replicas - updatedReplicas)) : serving;
   const replicaSummary = `${Math.min(count, desired)} of ${desired} ${hasOutdatedPods ? 'new ' : ''}replicas ${countType}`;
   if (count < desired) return replicaSummary;
@@ -101,8 +104,8 @@ export function statefulSetRolloutStatus(live: StatefulSet, hasOutdatedPods?: bo
   const isChanged = status.updateRevision !== status.currentRevision;
   const mayHaveOutdatedPods = isChanged && updatedReplicas < Math.min(replicas, desired);
   return {
-    // The revisions are not compared. After a reverted change they are equal again, although Pods with that change
-    // still run.
+    // Decide completion from the replica counts, not from `currentRevision` and `updateRevision`. After a template
+    // change is reverted, the revisions are equal again while Pods with that change still run.
     complete: isObserved && updatedReplicas === desired && replicas === desired && readyReplicas === desired,
     rolling: !isObserved || isChanged || replicas > desired,
     message: isObserved

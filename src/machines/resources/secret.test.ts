@@ -333,7 +333,7 @@ describe('a configuration Secret', () => {
   const config = configSecret<Spec>({ id: 'config', files: () => files });
   const written = { 'a.conf': digest('rendered') };
 
-  /** Returns the Secret as the effect would have written it with the current password. */
+  /** Returns the configuration Secret as the operator would have written it with the current password. */
   function rendered(overrides: { digests?: Record<string, string>; content?: string } = {}): KubeObject {
     const { action } = config.observe(createScope({ objects: [liveSecret()] }));
     if (action?.verb !== 'create') throw new Error('not written');

@@ -35,7 +35,10 @@ export interface SecretRenewal {
   readonly requeueAt?: number;
 }
 
-/** Hides a pending rotation request from a resource that cannot act on it yet. The request stays pending. */
+/**
+ * Returns a render context without the user's pending rotation request, for a Secret that cannot be rotated yet. The
+ * request is handled in a later reconcile.
+ */
 export function withoutRotationRequest<Spec>(scope: RenderContext<Spec>): RenderContext<Spec> {
   return {
     ...scope,
@@ -49,8 +52,8 @@ interface GeneratedSecretOptions<Spec> {
   /** Returns true if this spec does not need the Secret, for example because the user provides one. */
   readonly isUnused?: (spec: Spec) => boolean;
   /**
-   * For a key that cannot be replaced: returns a description of existing data that depends on the key, or undefined if
-   * there is none. A missing Secret is generated only while no such data exists.
+   * Set this for an irreplaceable key. Returns a description of the existing data that depends on the key, or undefined
+   * if there is none. A missing Secret is regenerated only if there is none.
    */
   readonly findDependentData?: (scope: RenderContext<Spec>) => string | undefined;
   /**
@@ -58,7 +61,7 @@ interface GeneratedSecretOptions<Spec> {
    * it with an annotation.
    */
   readonly encryptsData?: true;
-  /** Decides whether to replace data that is outdated or damaged. */
+  /** Returns whether to regenerate the Secret's values now, for example because they are outdated or damaged. */
   readonly renewal?: (scope: RenderContext<Spec>) => SecretRenewal;
   /**
    * Enables rotation. `target` is the name to use in the `openstack.k8s.io/rotate` annotation, and `everyHours` adds a
@@ -72,11 +75,17 @@ interface GeneratedSecretOptions<Spec> {
      * instead.
      */
     readonly noEffectReason?: (spec: Spec) => string | undefined;
-    /** See `rotationRestarts`. */
+    /**
+     * Set if a rotation invalidates the old value immediately. The rotation then waits until the Pods that use the
+     * value can be restarted: those of this resource (`self`), or also those of its `dependents`.
+     */
     readonly restarts?: ManagedResource<Spec>['rotationRestarts'];
     /** The keys to regenerate. Defaults to all keys. */
     readonly keys?: readonly string[];
-    /** Other keys that can be rotated on request. Each of them is a rotation target with the name of the key. */
+    /**
+     * Keys that are rotated individually. A user requests the rotation of one by putting its name in the
+     * `openstack.k8s.io/rotate` annotation.
+     */
     readonly separateKeys?: readonly string[];
   };
 }
@@ -128,7 +137,8 @@ function observeGeneratedSecret<Spec>(
   if (conflict !== undefined) return conflict;
   const { reason, keys: renewed = keys, requeueAt = Infinity } = options.renewal?.(scope) ?? {};
   const digestChanges = observeDigestChanges(scope, options.id, keys, name, live);
-  // A pending renewal repairs missing and invalid values.
+  // Report missing or invalid values only if the Secret is not about to be regenerated, because regeneration repairs
+  // them.
   const damage =
     (reason === undefined ? findDamagedValue(keys, live) : undefined) ??
     (options.encryptsData && digestChanges.events ? findReplacedKey(scope, live) : undefined);
@@ -149,12 +159,12 @@ function observeGeneratedSecret<Spec>(
     ...rotation,
     ...repair,
     checkpointPatch: { ...digestChanges.checkpointPatch, ...rotation.checkpointPatch },
-    // A rotation takes precedence over a repair.
+    // If both a rotation and a metadata repair are due, execute the rotation.
     ...(rotation.action && { action: rotation.action }),
   };
 }
 
-/** A missing Secret is generated, unless existing data depends on its previous value. */
+/** Plans the generation of a missing Secret, or reports the loss if existing data depends on its previous value. */
 function observeMissingSecret<Spec>(
   scope: RenderContext<Spec>,
   options: GeneratedSecretOptions<Spec>,
@@ -212,7 +222,8 @@ function findDamagedValue(keys: SecretGenerators, live: CachedSecret): SecretDam
 function findReplacedKey<Spec>(scope: RenderContext<Spec>, live: CachedSecret): SecretDamage | undefined {
   const { name, annotations } = live.metadata;
   const resourceLabel = `${scope.kind}/${scope.name}`;
-  // A regenerated Secret also has a new value, but no other client has written to it, so it needs no confirmation.
+  // Require no confirmation if the operator itself regenerated the key, or if the user has already confirmed the change
+  // with the annotation.
   if (live.externallyModifiedAt === undefined || annotations?.[Annotation.allowAdoptionBy] === resourceLabel)
     return undefined;
   const message =
@@ -258,8 +269,8 @@ function isGeneratedKey(keys: SecretGenerators, key: string): boolean {
 }
 
 /**
- * The checkpoint entry that records which rotation the digests belong to. It cannot collide with a Secret key, because
- * `@` is not allowed in one.
+ * The key under which the operator saves, next to the digests of a Secret's values, the rotation that produced them. It
+ * cannot collide with a Secret key, because those cannot contain `@`.
  */
 const rotationMarkerKey = '@rotated';
 
@@ -271,7 +282,8 @@ function observeDigestChanges<Spec>(
   name: string,
   live: CachedSecret,
 ): Partial<Observation> {
-  // Keys that other clients added are not recorded, because the checkpoint must fit in an annotation.
+  // Save digests only for the keys that the operator generates. The saved state must fit in an annotation, and other
+  // clients can add any number of keys.
   const generatedEntries = Object.entries(live.digests).filter(([key]) => isGeneratedKey(keys, key));
   const digests = Object.fromEntries(generatedEntries.map(([key, digest]) => [`${id}/${key}`, digest]));
   const recordedDigests = Object.entries(scope.checkpoint.digests).filter(
@@ -280,7 +292,8 @@ function observeDigestChanges<Spec>(
   const changed = recordedDigests
     .map(([path, digest]) => [path.slice(id.length + 1), digest] as const)
     .filter(([key, digest]) => !isGeneratedKey(keys, key) || !matchesSecretDigest(live, key, digest))
-    // A new value that no other client wrote was regenerated by the operator.
+    // Report a key only if it was removed or another client wrote to the Secret. Any other change is a value that the
+    // operator regenerated.
     .filter(([key]) => live.externallyModifiedAt !== undefined || live.digests[key] === undefined)
     .map(([key]) => key);
   const rotatedAt = live.metadata.annotations?.[Annotation.rotatedAt];
@@ -338,7 +351,8 @@ function planRotation<Spec>(
 /** Returns the time of the next scheduled rotation, in milliseconds since the epoch. It is not finite if there is none. */
 function nextRotationTime({ metadata }: CachedSecret, intervalMs: number, now: number): number {
   const lastRotationTime = Date.parse(metadata.annotations?.[Annotation.rotatedAt] ?? metadata.creationTimestamp ?? '');
-  // A timestamp that is invalid or far in the future would stop scheduled rotations. A rotation overwrites it.
+  // Rotate now if the last rotation time is invalid or far in the future, because such a value would stop scheduled
+  // rotations. The rotation overwrites it.
   return lastRotationTime <= now + intervalMs || intervalMs === Infinity ? lastRotationTime + intervalMs : now;
 }
 
@@ -350,7 +364,7 @@ function rotateAction<Spec>(
 ) {
   const { name, uid = '' } = metadata;
   const previous = metadata.annotations?.[Annotation.rotatedAt];
-  // The timestamp identifies the rotation, so it must differ from the previous one.
+  // Add 1 ms if the time equals that of the previous rotation, because each rotation is identified by its timestamp.
   const at = new Date(Date.parse(previous ?? '') === now ? now + 1 : now).toISOString();
   return {
     verb: 'rotate',

@@ -50,7 +50,8 @@ export function serviceResource<Spec>(options: {
       },
     }),
     assessHealth: (_, { metadata: { name }, spec }) => {
-      // Without this check, an IPv6 cluster would show only probes that fail with "connection refused".
+      // Report a Service whose primary IP family is IPv6 as a problem. Without this check, the only symptom would be
+      // probes that fail with "connection refused".
       if (spec?.ipFamilies?.[0] !== 'IPv6')
         return { health: 'ready', completed: true, reason: 'Exists', message: `Service/${name} exists` };
       const message = `Service/${name} uses IPv6 as its primary IP family, but the operator supports only IPv4. Use a cluster whose primary Service IP family is IPv4`;

@@ -29,11 +29,11 @@ interface StatefulSetOptions<Spec> extends ReplicatedWorkloadOptions<Spec> {
   readonly service: (scope: RenderContext<Spec>) => string;
   readonly storage: (spec: Spec) => StorageSpec;
   /**
-   * Returns true if the Pods form a quorum-based cluster. They then start in parallel, and a minority does not count as
-   * available.
+   * Returns true if the Pods form a quorum-based cluster. The Pods then start in parallel, and the workload is
+   * available only while a majority is ready.
    */
   readonly isQuorumCluster?: (spec: Spec) => boolean;
-  /** Set if a surplus member leaves the cluster itself before its Pod is deleted. */
+  /** Set if, during a scale-down, the surplus Pod leaves the cluster by itself before it is deleted. */
   readonly scaleDownMode?: 'selfRemoval';
 }
 
@@ -53,7 +53,8 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
         : options.replicas(scope.cr.spec),
       serviceName: options.service(scope),
       volumeClaimTemplates: [claimTemplate(scope, options.id, options.storage(scope.cr.spec))],
-      // The operator replaces the Pods itself, because a rolling update would replace one member while another is down.
+      // Use `OnDelete` so that the operator controls Pod replacement. A rolling update could replace one Pod while
+      // another is down, and lose the quorum.
       ...(isQuorumCluster(scope) ? { podManagementPolicy: 'Parallel', updateStrategy: { type: 'OnDelete' } } : {}),
     }),
   );
@@ -91,12 +92,14 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
   };
 }
 
-/** The checkpoint entry with the member count of the StatefulSet `id`. */
+/** Returns the key under which the operator persists the cluster size of the StatefulSet `id`. */
 function sizeCheckpointKey(id: string): string {
   return `${id}-size`;
 }
 
-/** Records the member count. A change is saved before the StatefulSet is scaled. */
+/**
+ * Adds the cluster size to the state that the operator persists. A new size is saved before the StatefulSet is scaled.
+ */
 function withRecordedSize(observation: Observation, id: string, cluster: QuorumClusterState): Observation {
   const [next, replicas] = [nextClusterReplicas(cluster), liveReplicas(cluster)];
   if (next === 0 && replicas === 0) return observation;
@@ -127,8 +130,8 @@ function withQuorumCheck(
 export type QuorumClusterOptions<Spec> = Pick<StatefulSetOptions<Spec>, 'id' | 'suffix' | 'replicas' | 'scaleDownMode'>;
 
 /**
- * Returns the member count to publish to the Pods now. During scaling, it approaches the replicas in the spec step by
- * step.
+ * Returns the cluster size to write to the Secret that the Pods read. During scaling, this value moves gradually toward
+ * the replicas in the spec.
  */
 export function memberCountToPublish<Spec>(scope: RenderContext<Spec>, options: QuorumClusterOptions<Spec>): number {
   return nextMemberCount(getQuorumClusterState(scope, options));
@@ -172,8 +175,8 @@ function getLiveStatefulSet<Spec>(
 }
 
 /**
- * Withholds a create or apply action until all PVCs exist and belong to this custom resource. A StatefulSet would
- * otherwise mount any PVC with a matching name.
+ * Postpones creating or updating a StatefulSet until all its PVCs exist and belong to this custom resource. A
+ * StatefulSet mounts any PVC with a matching name, regardless of its owner.
  */
 function waitForClaims<Spec>(
   scope: RenderContext<Spec>,
@@ -239,8 +242,8 @@ function replaceOutdatedPod(live: StatefulSet, pods: readonly CachedPod[]): Acti
     stuck === undefined
       ? 'replacing the outdated Pod now that all other cluster members are ready'
       : 'replacing the outdated Pod, because it is failing and blocks the rollout of the StatefulSet';
-  // The precondition prevents the deletion of a Pod that has become ready in the meantime. That Pod follows the normal
-  // rollout order.
+  // Delete the Pod only if its resourceVersion is unchanged. A Pod that has become ready in the meantime must be
+  // replaced in the normal rollout order.
   const { resourceVersion } = pod.metadata;
   return { ...buildDeleteAction(Builtin.Pod, pod, 'Background', why), resourceVersion };
 }

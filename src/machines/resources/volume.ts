@@ -38,20 +38,20 @@ export interface VolumeOptions<Spec> {
   readonly component: string;
   readonly storage: (spec: Spec) => StorageSpec;
   /**
-   * True if the PVC's UID is the data ID of the custom resource. A replaced PVC then blocks progress until the user
-   * confirms it with `accept-data`.
+   * True if this PVC holds the custom resource's primary data, which is identified by the PVC's UID. If the PVC is
+   * replaced, reconciliation is blocked until the user confirms the new PVC with the `accept-data` annotation.
    */
   readonly definesDataID?: boolean;
   /**
-   * Names the irreplaceable files on the volume, for messages. If set, a replaced PVC is reported until the user
-   * confirms it, but does not block later steps.
+   * A description of the irreplaceable files on the volume, for status messages. If it is set, a replaced PVC is
+   * reported until the user confirms the replacement, but reconciliation continues.
    */
   readonly contentDescription?: string;
 }
 
 /**
- * Declares the PVC of a StatefulSet with one replica. The operator creates the PVC first, because the StatefulSet would
- * use any PVC with that name. If the PVC is deleted later, the StatefulSet controller recreates it together with the
+ * Declares the PVC of a StatefulSet with one replica. The operator creates the PVC before the StatefulSet, which would
+ * adopt any PVC with that name. If the PVC is deleted later, the StatefulSet controller recreates it together with the
  * Pod.
  */
 export function singleReplicaVolume<Spec>(
@@ -94,7 +94,7 @@ export function findMissingClaim<Spec>(
   return undefined;
 }
 
-/** The largest size of a cluster. */
+/** The maximum number of Pods in a quorum-based cluster. */
 const maxMembers = 5;
 
 /** Returns the PVCs of a cluster's StatefulSet by ordinal, up to the last one that exists. */
@@ -321,8 +321,9 @@ interface BoundVolume {
 }
 
 /**
- * Records the UID of a volume that does not define the data ID. The replacement of a volume with a `contentDescription`
- * needs the user's confirmation. Any other replacement causes a warning Event.
+ * Detects a replaced PVC by comparing its UID with the saved one, for volumes that do not hold the resource's primary
+ * data. If the volume has irreplaceable files (`contentDescription`), the user must confirm the replacement. For other
+ * volumes, the operator only emits a warning Event.
  */
 function verifyVolumeUid<Spec>(
   scope: RenderContext<Spec>,
@@ -347,8 +348,9 @@ function verifyVolumeUid<Spec>(
 }
 
 /**
- * Compares a volume's UID with the recorded data ID. The UID is recorded if it matches, if none is recorded yet, or if
- * the user accepted it. Otherwise, the result is a `DataReplaced` failure that blocks progress.
+ * Checks that a volume holds the expected data by comparing its UID with the saved UID (the data ID). A mismatch causes
+ * a blocking `DataReplaced` failure until the user accepts the new volume. The UID is saved on first use and after
+ * acceptance.
  */
 export function verifyVolumeDataID<Spec>(
   scope: RenderContext<Spec>,
@@ -358,8 +360,8 @@ export function verifyVolumeDataID<Spec>(
   const recorded = scope.checkpoint.dataID;
   const patch = { ...observation.checkpointPatch, dataID: uid };
   const accepted = scope.pendingRequest('acceptData');
-  // Handle the annotation even if the UID matches. Services that use this resource may have recorded an older data ID
-  // and wait for the confirmation.
+  // Process the `accept-data` annotation even if the volume's UID has not changed. Dependent services may have saved
+  // the UID of an older volume and be waiting for this confirmation.
   if (isDataAccepted(accepted, uid)) {
     const restoredOrEmpty = accepted?.split(/[=:]/)[1];
     const message = `The operator now uses ${claimLabel} (UID ${uid}), because the annotation openstack.k8s.io/accept-data confirms that this volume is ${restoredOrEmpty}`;
@@ -383,9 +385,9 @@ function isDataAccepted(accepted: string | undefined, uid: string): boolean {
 }
 
 /**
- * Returns true if the StatefulSet controller recreated this PVC from the immutable claim template. Such a PVC has the
- * operator's labels and owner annotation, but no signature. It is reported as `DataReplaced` or `VolumeReplaced` and
- * does not need to be adopted.
+ * Returns true if the StatefulSet controller recreated this PVC from its claim template. Such a PVC has the operator's
+ * labels and owner annotation, but no ownership signature. The operator reports it as a replaced volume instead of
+ * requiring its adoption.
  */
 function isRecreatedFromTemplate<Spec>(
   scope: RenderContext<Spec>,
@@ -419,8 +421,9 @@ function isStorageClassMissing<Spec>({ lookup }: RenderContext<Spec>, storageCla
 }
 
 /**
- * Returns the PVC without owner references if its own StatefulSet controls it. That happens when another client sets
- * the PVC retention policy to `Delete`. The operator reverts the policy, and the PVC still counts as owned until then.
+ * Returns the PVC without the owner reference to its own StatefulSet, so that the PVC still counts as owned by the
+ * custom resource. Kubernetes adds that reference if another client sets the PVC retention policy to `Delete`, a change
+ * that the operator reverts.
  */
 function withoutStatefulSetOwner<Spec>(
   scope: RenderContext<Spec>,
@@ -435,8 +438,8 @@ function withoutStatefulSetOwner<Spec>(
 }
 
 /**
- * Returns true if the StatefulSet exists and is not scaled to zero. A StatefulSet without replicas creates no PVC, and
- * is not scaled up until the PVC exists.
+ * Returns true if the StatefulSet exists and is not scaled to zero. Only such a StatefulSet recreates a missing PVC by
+ * itself.
  */
 function hasDesiredReplicas<Spec>(scope: RenderContext<Spec>, name: string): boolean {
   const statefulSet = scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name });

@@ -295,7 +295,7 @@ describe('a Deployment', () => {
       message: mentioning('StatefulSet/a-api', 'pods "a-api-0" is forbidden: exceeded quota: small'),
       pendingDiagnosis: unexplained,
     });
-    // A Pod that is merely starting needs no Event lookup.
+    // For a Pod that is starting normally, the operator must not search the Kubernetes Events for a failure.
     const startingPod = buildComponentPod('api', {
       phase: 'Pending',
       containerStatuses: [{ name: 'api', ready: false }],

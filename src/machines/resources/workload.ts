@@ -54,8 +54,8 @@ export interface ReplicatedWorkloadOptions<Spec> extends WorkloadOptions<Spec> {
 }
 
 /**
- * Declares a Deployment. It counts as completed for an image once it has been fully rolled out with that image. A later
- * Pod restart does not reset this.
+ * Declares a Deployment. Reconciliation proceeds past it once it has been fully rolled out with the desired image. A
+ * later Pod restart does not block reconciliation again.
  */
 export function deploymentResource<Spec>(
   options: ReplicatedWorkloadOptions<Spec> & {
@@ -148,7 +148,8 @@ function assessAvailability(
   const [pod] = pods;
   if (specReplicas(live) !== 1 || pod === undefined || pods.length > 1) return { available: isAvailable, ...until };
   const times = podReadinessTimes(pod, isAvailable);
-  // Prefer the workload's `Available` condition, because the Pod may have replaced another one without an outage.
+  // Take the transition time from the workload's `Available` condition if possible. The Pod's own time can be too
+  // recent, because the Pod may have replaced another without an outage.
   const availableCondition = conditions?.find(({ type }) => type === 'Available');
   const since =
     (availableCondition?.status === 'True') === isAvailable
@@ -186,8 +187,8 @@ function configDigestMetadata(config: string | undefined): { readonly annotation
 }
 
 /**
- * `podDigest` is the configuration digest in the Pod template. After a digest key change, `equivalentDigest` is the
- * digest of the same configuration under the new key.
+ * The digests of a workload's configuration. `podDigest` is the one in the Pod template. `equivalentDigest` is set
+ * after the operator's digest key has changed, and is the digest of the same configuration under the new key.
  */
 interface ConfigDigests {
   readonly podDigest?: string | undefined;
@@ -195,8 +196,9 @@ interface ConfigDigests {
 }
 
 /**
- * Digests made with different digest keys cannot be compared. After a key change the Pods keep their digest, so they do not
- * restart. The workload records the equivalent new digest, so that the next configuration change is detected.
+ * Returns the configuration digests for a workload. When the operator's digest key changes, the Pod template keeps its
+ * old digest, so that the Pods do not restart. The workload also stores the digest under the new key, which is used to
+ * detect the next configuration change.
  */
 function getConfigDigests<Spec>(
   scope: RenderContext<Spec>,
@@ -252,7 +254,8 @@ function assessWorkloadHealth<Spec, T extends Workload>(
       checkpointPatch: { completed: { [options.id]: image } },
     };
   }
-  // Once the workload has received another image, the recorded completion is invalid, even if the change is reverted.
+  // Discard the record of a completed rollout once the workload has been given another image. If that change is
+  // reverted, the rollout must complete again.
   const isCompletionStale =
     completedImage !== undefined && !isSameImage(completedImage, workloadImage(live)) && !isDesiredUnchanged;
   const isCompleted = completedImage === image && !isCompletionStale;
@@ -298,7 +301,8 @@ function diagnoseRollout<Spec>(
     return { reason, detail, stalled: true, ...retryPodCreation(type, live, scope.now), ...stuckRequeue };
   }
   const missing = diagnoseMissingPods(scope, type, live, pods);
-  // An unready Pod is expected during the first rollout, so it is named only after the workload has completed once.
+  // Report an unready Pod only if the workload has completed a rollout before. Unready Pods are normal during the first
+  // rollout.
   if (missing === undefined) return { ...(isCompleted ? diagnoseUnreadyPod(scope, pods) : {}), ...stuckRequeue };
   const { denialMessage, ...diagnosis } = missing;
   const denial =

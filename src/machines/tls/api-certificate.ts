@@ -19,9 +19,9 @@ import {
 import type { TlsSpec } from './tls-spec.ts';
 
 /**
- * Declares the resources for the TLS certificate of an API. Pods mount the operator-managed Secret
- * `<name>-internal-tls`, never the Secret of the issuer. A candidate certificate comes from a CA in a Secret or from
- * cert-manager. It replaces the current certificate only after it is valid and all clients trust its CA.
+ * Declares the resources for an API's TLS certificate. A new certificate is signed by a CA from a Secret, or is issued
+ * by cert-manager. The operator puts it in the Secret `<name>-internal-tls` only once it is valid and all clients trust
+ * its CA. Pods mount only that Secret.
  *
  * @param serviceSuffixes The name suffixes of the Services that route to the API.
  */
@@ -48,7 +48,8 @@ export function apiCertificateResources(...serviceSuffixes: readonly string[]): 
     const liveSecret = scope.lookup.get(secret.type, { namespace: scope.namespace, name: secret.name(scope) });
     if (problem !== undefined && liveSecret === undefined) return { ...problem, health: 'blocked', completed: false };
     const observation = secret.observe(isUsable(scope, candidate) ? scope : withoutRotationRequest(scope));
-    // The damaged Secret is reissued as soon as the fault of its source is resolved, so report that fault.
+    // If the certificate Secret is damaged and its CA or issuer has a problem, report that problem. The operator
+    // reissues the certificate as soon as it is fixed.
     if (problem !== undefined && observation.dataRisk !== undefined) {
       const message = `Secret/${observation.involvedObject.name} has a missing or invalid certificate or private key, and the operator cannot reissue the certificate: ${problem.message}`;
       return { ...observation, message, involvedObject: problem.involvedObject };
@@ -78,7 +79,8 @@ export function apiCertificateResources(...serviceSuffixes: readonly string[]): 
 function isUsable(scope: RenderContext<TlsSpec>, candidate: CandidateCertificate): boolean {
   if (candidate.problem !== undefined) return false;
   const served = getServedCertificate(scope);
-  // Without a valid certificate there is no working state to preserve.
+  // Accept the new certificate immediately if the current one is missing or expired, because no working connection can
+  // break.
   if (served === undefined || (served.expiry?.expiresAt ?? Infinity) <= scope.now) return true;
   const { caBundle } = scope.cr.spec.tls ?? {};
   return (
@@ -102,8 +104,8 @@ function planRenewal(scope: RenderContext<TlsSpec>, candidate: CandidateCertific
 }
 
 /**
- * Marks the observation as completed if the API already has a certificate, so that a problem with the next certificate
- * does not block later steps.
+ * Lets reconciliation continue if the API already has a certificate, so that a problem with its replacement blocks
+ * nothing else.
  */
 function withoutBlockingIfServing(scope: RenderContext<TlsSpec>, observation: Observation): Observation {
   return observation.completed || getServedCertificate(scope) === undefined
@@ -112,8 +114,8 @@ function withoutBlockingIfServing(scope: RenderContext<TlsSpec>, observation: Ob
 }
 
 /**
- * Watches a Secret that the operator does not manage. Problems with its contents are reported on the API's certificate
- * Secret.
+ * Declares a watch on a Secret that the operator reads but does not manage. Problems with its contents are reported as
+ * problems of the API's certificate Secret.
  */
 function watchedSecret(
   id: string,
@@ -139,7 +141,7 @@ function watchedSecret(
   };
 }
 
-/** Returns the fields that the certificate's expiry adds to the observation of its Secret. */
+/** Returns the expiry information to report for the Secret that holds the API's certificate. */
 function observeExpiry(scope: RenderContext<TlsSpec>): Partial<Observation> {
   const expiry = getServedCertificate(scope)?.expiry;
   if (expiry === undefined) return {};

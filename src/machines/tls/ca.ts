@@ -7,8 +7,9 @@ import { caLifetime, certificateRenewalTime, certificateValidityPeriod } from '.
 import { defaultCertificateSubject, getCachedSecret } from './candidate-certificate.ts';
 
 /**
- * A Secret with a self-signed CA (`tls.crt`, `tls.key`). No Pod mounts it. The CA is replaced before it expires, when it
- * is damaged, and on request. The Secrets of its leaf certificates keep the previous CA certificate during the rollover.
+ * Declares a Secret with a self-signed CA (`tls.crt`, `tls.key`). No Pod mounts it. The CA is replaced before it
+ * expires, when it is damaged, and on request. During the replacement, the Secrets of its leaf certificates also trust
+ * the previous CA.
  */
 export function selfSignedCASecret<Spec>(
   id: string,
@@ -36,7 +37,10 @@ export function selfSignedCASecret<Spec>(
   });
 }
 
-/** The time in the name distinguishes the two CAs of a rollover for TLS libraries that look up an issuer by name. */
+/**
+ * Returns the subject of a new CA. The name includes the current time, so that TLS libraries that find an issuer by
+ * name can distinguish the old CA from the new one.
+ */
 function caSubject<Spec>(scope: RenderContext<Spec>, id: string): CertificateSubject {
   return defaultCertificateSubject(scope, `${managedResourceName(scope, id)}@${Math.floor(scope.now / 1000)}`);
 }
@@ -45,7 +49,7 @@ function caSubject<Spec>(scope: RenderContext<Spec>, id: string): CertificateSub
 export interface SigningCA {
   readonly certificate: ParsedCertificate;
   readonly source: SecretVersionRef;
-  /** Milliseconds since the epoch. */
+  /** When the CA is due for replacement, in milliseconds since the epoch. */
   readonly renewAt: number;
 }
 

@@ -13,13 +13,19 @@ import {
 } from './lifetime.ts';
 import type { TlsSpec } from './tls-spec.ts';
 
-/** A certificate that an API could switch to now, from the CA or the issuer in its spec. */
+/**
+ * A certificate that could replace the one that an API serves. It comes from the CA or the cert-manager issuer in the
+ * spec.
+ */
 export interface CandidateCertificate {
-  /** The generators for the Secret that the API's Pods mount. */
+  /** Generates the contents of the certificate Secret that the API's Pods mount. */
   readonly keys: SecretGenerators;
   /** The PEM-encoded CA certificates that clients must trust. */
   readonly caBundle: string;
-  /** When the served certificate of the same CA must be replaced, in milliseconds since the epoch. 0 if it is outdated. */
+  /**
+   * Returns when to replace the certificate that the API serves, provided that its CA is unchanged. The time is in
+   * milliseconds since the epoch, and 0 means immediately.
+   */
   readonly replaceAt: (served: ParsedCertificate) => number;
   /** The reason why the API cannot use this certificate, or undefined if it can. */
   readonly problem: CertificateProblem | undefined;
@@ -76,7 +82,10 @@ function candidateFromCASecret(scope: RenderContext<TlsSpec>, dnsNames: readonly
   };
 }
 
-/** The key of the API's Secret that records how its certificate was requested, so that a change of the spec is detected. */
+/**
+ * The key in the API's certificate Secret that stores the parameters with which the certificate was requested. They are
+ * compared with the spec to detect changes.
+ */
 const parametersKey = 'parameters.json';
 
 function base64(text: string): string {
@@ -91,7 +100,7 @@ export function defaultCertificateSubject(
   return { organizations: ['openstack-operator'], organizationalUnits: [namespace], commonName };
 }
 
-/** The upper bound from RFC 5280, appendix A.1. */
+/** The maximum length of a certificate's common name (RFC 5280, appendix A.1). */
 const maxCommonNameLength = 64;
 
 /**
@@ -237,8 +246,8 @@ export interface CertificateExpiry {
   /** `expiresAt` in RFC 3339 format. */
   readonly timestamp: string;
   /**
-   * The time after which the renewal counts as overdue. cert-manager starts a renewal earlier, when one third of the
-   * lifetime is left.
+   * The time after which the certificate's renewal is reported as overdue. It is later than the normal renewal time,
+   * which in cert-manager is at two thirds of the lifetime.
    */
   readonly overdueAt: number;
 }
@@ -251,7 +260,7 @@ export function chainExpiry(
   { renewBefore }: CertificateLifetime,
 ): CertificateExpiry | undefined {
   const expiresAt = earliestExpiryTime(chain);
-  // If a certificate expires together with its CA, the CA is the cause.
+  // If a certificate and its CA expire at the same time, report the CA, because it limits the certificate's lifetime.
   const firstToExpire = chain.findLast(({ notAfter }) => notAfter === expiresAt);
   if (firstToExpire === undefined) return undefined;
   return {

@@ -31,7 +31,8 @@ export function certManagerCertificate(
         },
       },
     }),
-    // Additional fields are not drift, because a cluster policy may set the lifetime and the key type.
+    // Accept any fields that others add to the Certificate's spec, because a cluster policy may set the lifetime and
+    // the key type.
     withDefaults: (_, live) => live,
     assessHealth: assessCertificateHealth,
   });
@@ -46,10 +47,11 @@ function optionalFields({ cr }: RenderContext<TlsSpec>): object {
   const [, algorithm, size] = /^(\w+)-P?(\d+)$/.exec(keyType ?? '') ?? [];
   return {
     ...(subject === undefined ? {} : { subject }),
-    // cert-manager's webhook can rewrite durations in Go's canonical form, which would otherwise count as drift.
+    // Write durations in Go's canonical form. cert-manager's webhook can rewrite other forms, which the operator would
+    // treat as drift.
     ...(durationHours === undefined ? {} : { duration: `${durationHours}h0m0s` }),
     ...(renewBeforeHours === undefined ? {} : { renewBefore: `${renewBeforeHours}h0m0s` }),
-    // With the rotation policy Never, cert-manager refuses to change the type of an existing key.
+    // Set `rotationPolicy: Always`, because with `Never` cert-manager refuses to change the type of an existing key.
     ...(keyType === undefined ? {} : { privateKey: { algorithm, size: Number(size), rotationPolicy: 'Always' } }),
   };
 }

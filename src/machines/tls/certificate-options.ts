@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { apiCertificateKeyTypes } from '../engine/certificates.ts';
 import { celValidations, patternStringField } from '../resources/field-validation.ts';
 
-/** Ten years. */
+/** The longest certificate lifetime that the spec accepts: ten years. */
 const maxCertificateHours = 87_600;
 
 const subjectValues = (label: string, value: z.ZodString = z.string().min(1).max(64)) =>

@@ -22,24 +22,27 @@ import { certificatesOfPod } from '../resources/pod-certificates.ts';
 import { defaultCertificateSubject, getCachedSecret } from './candidate-certificate.ts';
 
 interface InternalCertificateOptions<Spec> {
-  /** The suffix of the leaf Secret and its rotation target. The CA uses `<id>-ca`. */
+  /**
+   * The name suffix of the certificate's Secret, which is also the name to use in a rotation request. The CA's Secret
+   * has the suffix `<id>-ca`.
+   */
   readonly id: 'tls' | 'transport';
   readonly usage: Exclude<CertificateRequest['usage'], 'ca'>;
   readonly dnsNames?: (scope: RenderContext<Spec>) => readonly string[];
-  /** Defaults to 90 days. */
+  /** The lifetime of the leaf certificate. Defaults to 90 days. */
   readonly lifetime?: CertificateLifetime;
   readonly isUnused?: (spec: Spec) => boolean;
 }
 
 /**
- * A dedicated CA, and a Secret with one leaf certificate of that CA (`tls.crt`, `tls.key`) and the trust bundle (`ca.crt`).
+ * Declares two Secrets: a dedicated CA, and a leaf certificate (`tls.crt`, `tls.key`) with its trust bundle (`ca.crt`).
  *
- * A new CA is rolled out in three phases. The current phase is derived from the two Secrets and the Pods.
+ * A new CA is rolled out in three phases, so that Pods always trust each other:
+ * 1. The new CA is added to `ca.crt`.
+ * 2. When all Pods trust the new CA, it signs a new `tls.crt`.
+ * 3. When no Pod uses the old `tls.crt`, the old CA is removed from `ca.crt`.
  *
- *     ca.crt     old    old, new    old, new    new
- *     tls.crt    old    old         new         new
- *     waits until       all Pods    no Pod has
- *                       trust new   the old leaf
+ * The current phase is derived from the two Secrets and the Pods.
  */
 export function certificateWithDedicatedCA<Spec>(
   options: InternalCertificateOptions<Spec>,
@@ -50,7 +53,8 @@ export function certificateWithDedicatedCA<Spec>(
   const observe = (scope: RenderContext<Spec>): Observation => {
     if (isUnused(scope.cr.spec)) return baseSecret.observe(scope);
     const ca = readSigningCA(scope, caID);
-    // The CA resource replaces a CA that is due for renewal. The leaf certificate is handled in the next pass.
+    // Wait while the CA is missing or due for renewal. The CA's Secret is regenerated separately, and a later reconcile
+    // then handles the leaf certificate.
     if (ca === undefined || scope.now >= ca.renewAt)
       return waitingForCA(scope, managedResourceName(scope, id), managedResourceName(scope, caID));
     const plan = planLeaf(scope, options, ca);
@@ -74,16 +78,19 @@ function waitingForCA<Spec>(scope: RenderContext<Spec>, name: string, caName: st
 }
 
 interface LeafPlan {
-  /** Generates a new key and certificate, and the bundle that goes with them. */
+  /** Generates a new private key, leaf certificate and CA bundle for the Secret. */
   readonly keys: SecretGenerators;
   readonly renewal: SecretRenewal;
   /** True while some Pods would reject a certificate of the current CA. */
   readonly isUntrusted?: true;
-  /** Reports the Pod that the rollover is waiting for. */
+  /** The status to report while a CA rollover waits for a Pod. It names that Pod. */
   readonly waiting?: Partial<Observation>;
 }
 
-/** Changes to the Pods of other resources do not trigger a reconcile, so a rollover polls. */
+/**
+ * How often to recheck the Pods during a CA rollover. Polling is needed because the Pods of other custom resources do
+ * not trigger a reconcile.
+ */
 const pollIntervalMs = 10_000;
 
 function planLeaf<Spec>(
@@ -105,7 +112,8 @@ function planLeaf<Spec>(
   const keys = { ...leafKeys(scope, options, ca), ...bundle(...previous) };
   const reissue = (reason: string): LeafPlan => ({ keys, renewal: { reason } });
 
-  // Without a valid certificate there is no working state to preserve.
+  // Reissue a missing, damaged or mismatched certificate immediately. A gradual rollover is unnecessary, because such a
+  // certificate does not work anyway.
   const hasNames = (options.dnsNames?.(scope) ?? []).every((dnsName) => leaf?.dnsNames.includes(dnsName));
   if (leaf === undefined || issuer === undefined || !hasNames || !isIntact(secret))
     return reissue(
@@ -176,7 +184,11 @@ function leafKeys<Spec>(
 /** A kubelet that has not removed a Pod this long after its grace period is assumed to be down. */
 const terminationMarginMs = 60_000;
 
-/** Searches the Pods of all resources in the namespace. A Pod on an unreachable node must not block the other Pods. */
+/**
+ * Returns a Pod in the namespace whose certificates satisfy `matches`, whichever custom resource it belongs to. Pods
+ * that have exited, are stuck terminating or are on an unreachable node are skipped, so that they cannot block a CA
+ * rollover.
+ */
 function findPod<Spec>(
   { lookup, now }: RenderContext<Spec>,
   matches: (certificates: ReturnType<typeof certificatesOfPod>) => boolean,

@@ -14,10 +14,13 @@ export interface CertificateLifetime {
 /** The defaults of cert-manager: 90 days, renewed when a third is left. */
 export const leafCertificateLifetime: CertificateLifetime = { duration: 90 * dayMs, renewBefore: 30 * dayMs };
 
-/** A CA is replaced while it can still cover the full lifetime of any leaf certificate. */
+/**
+ * The lifetime of an operator-managed CA. It is renewed early enough that no leaf certificate has to be shortened to
+ * the CA's expiry.
+ */
 export const caLifetime: CertificateLifetime = { duration: 3650 * dayMs, renewBefore: 1200 * dayMs };
 
-/** A new certificate must be valid on nodes whose clocks are behind the operator's. */
+/** How far a new certificate is backdated, so that it is valid on nodes whose clocks are behind the operator's. */
 const clockSkewMs = 5 * 60_000;
 
 /** The validity period of a certificate that is issued now. It never extends beyond any certificate in `issuers`. */

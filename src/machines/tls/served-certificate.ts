@@ -49,7 +49,8 @@ export function getServedCertificate(scope: RenderContext<TlsSpec>): ServedCerti
 export function apiTrustBundleTemplate(scope: RenderContext<TlsSpec>): SecretTemplate {
   const { caBundle, nextCABundle } = scope.cr.spec.tls ?? {};
   const ownCABundle = getServedCertificate(scope)?.caBundle;
-  // Reference the certificate's Secret, so that the configuration is not rendered until that Secret is valid.
+  // If the API's certificate is not available yet, return a reference to its Secret. The reference delays the rendering
+  // of the configuration until that Secret is valid.
   if (ownCABundle === undefined) return [{ secret: apiCertificateSecretName(scope), key: 'ca.crt', encoding: 'pem' }];
   return [mergePemBundles(ownCABundle, caBundle, nextCABundle)];
 }

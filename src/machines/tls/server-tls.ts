@@ -8,7 +8,10 @@ import { apiTrustBundleTemplate } from './served-certificate.ts';
 import { secretDigest } from '../resources/secret.ts';
 import type { TlsSpec } from './tls-spec.ts';
 
-/** Connections to MariaDB and RabbitMQ always use TLS. Each server has a dedicated CA, which is the only one that its clients trust. */
+/**
+ * The name suffix of the certificate Secret of a MariaDB or RabbitMQ server. Connections to these servers always use
+ * TLS, and clients trust only the server's dedicated CA.
+ */
 
 const id = CertificateSecretID.server;
 
@@ -43,8 +46,9 @@ function getTrustTargets<Spec>(scope: RenderContext<Spec>): readonly TrustTarget
 }
 
 /**
- * Whether the client configuration includes the CA of a server. The file is omitted only until the server has generated
- * its CA. The configuration requires TLS regardless, so a missing CA can never result in an unencrypted connection.
+ * Returns true if the CA certificate of a MariaDB or RabbitMQ dependency is available for the client configuration. It
+ * is unavailable only until the server's CA is first generated. Clients require TLS even then, so they never connect
+ * unencrypted.
  */
 function hasServerCA<Spec>(scope: RenderContext<Spec>, dependency: ServerDependency): boolean {
   if (!scope.hasDependency(dependency)) return false;
@@ -60,7 +64,7 @@ function serverCARef<Spec>(scope: RenderContext<Spec>, dependency: ServerDepende
   return { secret: managedResourceName({ name }, id), key: 'ca.crt', owner: `${kind}/${name}`, encoding: 'pem' };
 }
 
-/** Returns the key in the `-config` Secret that holds the CA bundle for a target. */
+/** Returns the key in the `-config` Secret that holds the CA bundle for the database, the message queue or the APIs. */
 export const caFileName = (target: TrustTarget): string => `${target}.crt`;
 
 /** Returns true if a configuration file is a CA bundle. Every workload of a service reads these files. */
@@ -68,7 +72,7 @@ export function isCAFileName(name: string): boolean {
   return trustTargets.some((target) => name === caFileName(target));
 }
 
-/** Returns the path of a target's CA bundle in client Pods. */
+/** Returns the path at which client Pods mount the CA bundle for the database, the message queue or the APIs. */
 export function caFilePath(target: TrustTarget): string {
   return `/etc/openstack/${caFileName(target)}`;
 }

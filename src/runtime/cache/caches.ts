@@ -19,8 +19,9 @@ import type { VersionRegression } from './etcd-restore.ts';
 import { Store, type StoreChange } from './store.ts';
 
 /**
- * The maximum number of unsigned objects cached per type and namespace. They may belong to the operator if its key was lost.
- * Further objects are read by name, like unowned objects.
+ * The maximum number of objects without a valid ownership signature to cache per type and namespace. They are cached
+ * because they may be the operator's own objects, signed with a lost key. Objects beyond this limit are read
+ * individually by name.
  */
 const maxUnsignedObjects = 500;
 
@@ -34,7 +35,7 @@ export class Caches {
   readonly #stores = new Map<string, Store>();
   readonly #reflectors: Reflector[] = [];
   readonly #external: ExternalObjectCache;
-  /** Maps a custom resource key to the unowned objects that occupy names it needs. */
+  /** Maps the key of a custom resource to its name conflicts: objects that it does not own but whose names it needs. */
   readonly #nameConflicts = new Map<string, readonly ExternalRef[]>();
   readonly #running: Promise<void>[] = [];
 
@@ -80,8 +81,8 @@ export class Caches {
   }
 
   /**
-   * Discards all known resourceVersions and relists everything, as required after an etcd restore. Resolves when every
-   * reflector that was already synced has finished its new list.
+   * Discards all known resourceVersions and lists every type again, as required after an etcd restore. Resolves when
+   * the new lists are complete. It does not wait for a reflector that has never synced.
    */
   async invalidateAndRelist(): Promise<void> {
     await Promise.all(
@@ -99,7 +100,10 @@ export class Caches {
     return (this.#store(type)?.get(ref) ?? this.#external.get(type, ref)) as Cached<T> | undefined;
   }
 
-  /** Returns true if no read of this external object has succeeded yet, so it is unknown whether it exists. */
+  /**
+   * Returns true if an individually watched object, such as a user's Secret, has not been read successfully yet.
+   * Whether it exists is then unknown.
+   */
   isUnsynced(type: ResourceType, ref: ObjectRef): boolean {
     return this.#external.isUnsynced(type, ref);
   }
@@ -137,7 +141,8 @@ export class Caches {
     const isManaged =
       object.metadata.labels?.[Label.managedBy] === MANAGED_BY ||
       this.#options.kinds.some((kind) => kind.type === type);
-    // A manually adopted object does not have the operator's labels yet, so it is still watched by name.
+    // Store an object without the operator's labels in the cache of its individual watch. This includes an object that
+    // a user has just marked for adoption.
     const store = isManaged ? this.#store(type) : this.#external.storeOf(type, object.metadata);
     if (store === undefined) return;
     if (store.wasMissedByWatch(object))
@@ -146,8 +151,8 @@ export class Caches {
   }
 
   /**
-   * Records an unowned object that occupies a name which the custom resource `key` needs. The object is watched until
-   * it is deleted.
+   * Records a name conflict: the custom resource `key` needs the name of this object but does not own it. The object is
+   * watched until it is deleted.
    */
   trackNameConflict(key: string, { metadata: { namespace, name }, ...object }: KubeObject): void {
     const type = this.#reflectors.find((candidate) => candidate.type.kind === object.kind)?.type;
@@ -156,7 +161,7 @@ export class Caches {
     this.#nameConflicts.set(key, [...this.#remainingConflicts(key), { type, ref }]);
   }
 
-  /** Returns the conflicting objects that may still exist, and drops the others. */
+  /** Returns the name conflicts of the custom resource `key` whose objects may still exist, and forgets the rest. */
   #remainingConflicts(key: string): readonly ExternalRef[] {
     const remaining = (this.#nameConflicts.get(key) ?? []).filter(
       ({ type, ref }) => !this.#external.isKnownMissing(type, ref) && this.#store(type)?.get(ref) === undefined,
@@ -167,8 +172,8 @@ export class Caches {
   }
 
   /**
-   * Replaces the external watches of the custom resource `key` with `refs` plus its known name conflicts. Returns true
-   * if a new watch was started.
+   * Sets the objects that are watched by name for the custom resource `key`: `refs`, plus any unowned objects whose
+   * names it needs. Returns true if a new watch was started.
    */
   setWatches(
     key: string,
@@ -198,7 +203,8 @@ export class Caches {
       onVersionRegression,
     } = this.#options;
     const trim = transform(type);
-    // Any client can set labels and owner references, so the number of unsigned objects in the cache is limited.
+    // Limit how many objects without a valid ownership signature are cached. Any client can copy the operator's labels
+    // and owner references, and could fill the cache that way.
     const unsigned = (object: KubeObject): readonly string[] =>
       type === Builtin.Pod || hasValidSignature(object) ? [] : [object.metadata.namespace ?? ''];
     const hasCapacity = (object: KubeObject): boolean =>
@@ -243,8 +249,8 @@ export interface CachesOptions {
   readonly hasValidSignature: (object: KubeObject) => boolean;
   readonly onError: (error: unknown) => void;
   /**
-   * Called when the API server returns an older state than it returned before. `regression` identifies the object that
-   * showed this, if a single object did.
+   * Called when the API server returns older data than before, as happens after an etcd restore. `regression`
+   * identifies the object whose version went backward, if there is one.
    */
   readonly onVersionRegression: (reason: string, regression?: VersionRegression) => void;
 }

@@ -10,7 +10,8 @@ const maxPemBytes = 8192;
  */
 export function parseTlsSecretData(data: Readonly<Record<string, string>>): SecretCertificates {
   const [tlsCertificates, caCertificates] = [parseCertificates(data['tls.crt']), parseCertificates(data['ca.crt'])];
-  // A CA that was renewed with the same key appears twice. Prefer the certificate that expires last.
+  // Sort the possible issuers so that the one that expires last is preferred. A CA that was renewed with the same key
+  // appears twice.
   const signers = [...tlsCertificates, ...caCertificates].sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo));
   const chain = tlsCertificates.slice(0, 1);
   for (const last of chain) {
@@ -31,7 +32,10 @@ export function parseTlsSecretData(data: Readonly<Record<string, string>>): Secr
 /** The base64 encoding of `-----BEGIN CERTIFICATE--`. */
 const certificatePrefix = 'LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0t';
 
-/** Bounds the cache entry. The largest configuration Secret has six certificate files. */
+/**
+ * The maximum number of certificate files that are tracked per Secret, which limits the size of its cache entry. The
+ * largest configuration Secret has six.
+ */
 const maxCertificateFiles = 12;
 
 /** Returns the certificate IDs for each of `keys` that holds certificates, or undefined if none does. */
@@ -88,13 +92,15 @@ function toCertificateView(certificate: X509Certificate): ParsedCertificate {
     authorityKeyID: extensions.authorityKeyID.exec(hex)?.[1],
     dnsNames: names.slice(0, 16),
     notBefore: Date.parse(certificate.validFrom),
-    // RFC 5280, 4.1.2.5.
+    // Omit `notAfter` for the year 9999, which marks a certificate that never expires (RFC 5280, 4.1.2.5).
     ...(certificate.validTo.includes(' 9999 ') ? {} : { notAfter: Date.parse(certificate.validTo) }),
     isCA: certificate.ca && extensions.keyUsage.test(hex),
   };
 }
 
-/** Formats a distinguished name as one line. It can be missing, because cert-manager sets no subject by default. */
+/**
+ * Formats a distinguished name as one line. The name can be undefined, because cert-manager sets no subject by default.
+ */
 function formatDistinguishedName(name = ''): string {
   return name.replaceAll('\n', ', ').slice(0, 200);
 }

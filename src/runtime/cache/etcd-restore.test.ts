@@ -77,7 +77,10 @@ describe('EtcdRestoreDetector', () => {
   let lists: number;
   let recoveries: number;
   let detections: number;
-  /** The version of the regressed object in the API server's cache and in etcd, or the error that reads fail with. */
+  /**
+   * What the fake API server returns for the test object: its resourceVersion in the watch cache (`cached`) and in etcd
+   * (`live`), or an error for every read.
+   */
   let server: { cached: string; live: string | undefined } | ApiError;
   let abort: AbortController;
   let detector: EtcdRestoreDetector;

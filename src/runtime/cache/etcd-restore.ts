@@ -33,7 +33,10 @@ export class EtcdRestoreDetector {
   readonly #options: EtcdRestoreDetectorOptions;
   #reason: string | undefined;
   #isServerCacheStale = false;
-  /** When the last recovery finished. `#repeatCount` counts consecutive recoveries that lasted less than a minute. */
+  /**
+   * The monotonic time at which the last recovery from an etcd restore finished. `#repeatCount` counts consecutive
+   * recoveries that each began within a minute of the previous one.
+   */
   #recoveredAt = Number.NEGATIVE_INFINITY;
   #repeatCount = 0;
   #isStopped = false;
@@ -80,7 +83,8 @@ export class EtcdRestoreDetector {
 
   async #recover(regression: VersionRegression | undefined): Promise<void> {
     const { relist, onRecovered, clock, log, signal } = this.#options;
-    // Back off, because API servers that disagree with each other would cause an endless series of relists.
+    // Back off if recoveries repeat within a minute. API servers that return different versions would otherwise cause
+    // endless relists.
     this.#repeatCount = clock.monotonic() - this.#recoveredAt < 60_000 ? this.#repeatCount + 1 : 0;
     if (this.#repeatCount > 1)
       await sleep(clock, Math.min(INITIAL_BACKOFF_MS * 2 ** this.#repeatCount, MAX_BACKOFF_MS), signal);
@@ -88,7 +92,8 @@ export class EtcdRestoreDetector {
       let verdict = await this.#checkServerCache(regression);
       if (verdict === 'consistent') {
         await relist();
-        // Check again, because the list may have come from another API server that was not restarted.
+        // Check the API server's watch cache again after the relist. The list may have come from a different API server
+        // that still caches the state from before the restore.
         verdict = await this.#checkServerCache(regression);
       }
       if (signal.aborted) return;
@@ -98,7 +103,8 @@ export class EtcdRestoreDetector {
         log.error(this.problem);
       }
       await sleep(clock, delayMs, signal);
-      // Keep the delay for an unreachable server, which may be restarting.
+      // Double the delay only if the server's watch cache is stale. An unreachable server may be restarting, so it is
+      // retried at the same interval.
       if (verdict === 'staleCache') delayMs = Math.min(delayMs * 2, MAX_BACKOFF_MS);
     }
     this.#reason = undefined;
@@ -114,7 +120,8 @@ export class EtcdRestoreDetector {
    * healthy cache can be behind etcd but never ahead.
    */
   async #checkServerCache(regression: VersionRegression | undefined): Promise<'consistent' | 'staleCache' | 'unknown'> {
-    // A list revealed the restore, so lists already return the restored state.
+    // Without a specific object to compare, the restore was detected by a list. In that case lists already return the
+    // restored state.
     if (regression === undefined) return 'consistent';
     const { client, signal } = this.#options;
     const { type, ref } = regression;
@@ -130,11 +137,12 @@ export class EtcdRestoreDetector {
       const cached = await versionOf(true);
       const live = await versionOf(false);
       if (cached === undefined) return 'consistent';
-      // The object may have been deleted between the two reads.
+      // An object that is in the watch cache but not in etcd proves nothing, because it may have been deleted between
+      // the two reads.
       if (live === undefined) return 'unknown';
       return isNewerResourceVersion(cached, live) ? 'staleCache' : 'consistent';
     } catch {
-      // The caller retries.
+      // A failed read is inconclusive. The caller repeats the check.
       return 'unknown';
     }
   }

@@ -60,8 +60,8 @@ export class ExternalObjectCache {
 
   /**
    * Replaces the set of objects that are tracked for the custom resource `key`. Resolves when every newly tracked
-   * object has been read, or after two seconds. An object that is still unread then reports `isUnsynced`, and
-   * `onChange` is called after its first successful read.
+   * object has been read, or after two seconds. If an object has not been read by then, `isUnsynced` returns true for
+   * it, and `onChange` is called after its first successful read.
    *
    * @returns True if tracking started for at least one object.
    */
@@ -75,7 +75,8 @@ export class ExternalObjectCache {
     for (const name of this.#namesByResource.get(key) ?? []) if (!names.has(name)) this.#release(name, key);
     if (names.size === 0) this.#namesByResource.delete(key);
     else this.#namesByResource.set(key, names);
-    // Wait only for newly tracked objects. Otherwise one unreadable object would delay every reconcile.
+    // Collect the newly tracked objects, because only their first read is awaited. Waiting for all objects would let
+    // one unreadable object delay every reconcile.
     const started: TrackedObject[] = [];
     for (const { type, ref } of refs) {
       const existing = this.#tracked.get(trackingKey(type, ref));
@@ -115,8 +116,9 @@ export class ExternalObjectCache {
   }
 
   /**
-   * Starts to watch or poll an object. It counts against the limits of `requesterNamespace`, the namespace of the first
-   * custom resource that needs it, because the object itself may be cluster-scoped (a StorageClass, for example).
+   * Starts to watch or poll an object. The object counts against the watch limit of `requesterNamespace`, the namespace
+   * of the first custom resource that needs it. The object's own namespace is not used, because a cluster-scoped object
+   * such as a StorageClass has none.
    */
   #track(
     type: ResourceType,

@@ -9,7 +9,9 @@ export class AdaptivePageSize {
     return this.#limit;
   }
 
-  /** Adjusts the limit to the size of a received page. The limit at most doubles. */
+  /**
+   * Adjusts the limit of the next list request to the size of a received page. One call can at most double the limit.
+   */
   recordPage(items: number, bytes = 0): void {
     const fitting = bytes === 0 ? MAX_LIMIT : Math.floor((TARGET_PAGE_BYTES * Math.max(items, 1)) / bytes);
     this.#limit = Math.max(1, Math.min(fitting, this.#limit * 2, MAX_LIMIT));

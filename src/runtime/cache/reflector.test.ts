@@ -42,12 +42,15 @@ const page = (version: number, items: KubeObject[] = [], next = ''): KubeList =>
 const added = (name: string, version: number): WatchEvent => ({ type: 'ADDED', object: pod(name, version) });
 
 /**
- * The steps of one watch. A number waits, an event is delivered, an error is thrown, and `open` blocks. The server
- * closes the watch after the last step.
+ * The script of one fake watch. Each entry is a delay in milliseconds, an event to deliver, an error to throw, or
+ * `open` to keep the watch open. The server closes the watch after the last entry.
  */
 type WatchScript = (number | WatchEvent | Error | 'open')[];
 
-/** Creates a reflector whose client serves the n-th call from the n-th script entry and then repeats the last entry. */
+/**
+ * Creates a reflector with a fake client. Each list or watch call uses the next entry of its script, and the last entry
+ * repeats.
+ */
 function createReflector(
   listScript: (KubeList | Error)[],
   watchScript: WatchScript[],
@@ -222,7 +225,7 @@ describe('Reflector, after a possible etcd restore', () => {
       1,
     );
     void reflector.start(abort.signal);
-    // The next backoff would last 12.8 s.
+    // Advance until five lists have been sent and the reflector is in a long (12.8 s) backoff.
     await clock.advance(12_100);
     expect(lists).toHaveLength(5);
     let isDone = false;

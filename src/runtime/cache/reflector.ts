@@ -67,8 +67,9 @@ export class Reflector<T extends KubeObject = KubeObject> {
   }
 
   /**
-   * Relists unless the last list is at most `maxAgeMs` old, because an idle watch may have missed events. Resolves when
-   * the list is complete or the signal aborts. Stays pending if the signal aborts before the first list.
+   * Lists all objects again if the last list is older than `maxAgeMs`, because an idle watch may have missed events.
+   * Resolves when the list is complete or the reflector stops. Never resolves if the reflector stops before its first
+   * list.
    */
   async relist(maxAgeMs: number): Promise<void> {
     await this.synced;
@@ -77,8 +78,8 @@ export class Reflector<T extends KubeObject = KubeObject> {
   }
 
   /**
-   * Discards the store's known resourceVersions and relists immediately. Waits for the list only if the reflector was
-   * already synced.
+   * Discards the store's known resourceVersions and starts a new list immediately. Resolves when that list is complete.
+   * A reflector that has never completed a list has no earlier list to replace, so the call then resolves immediately.
    */
   async invalidateAndRelist(): Promise<void> {
     this.#options.store.invalidate();
@@ -150,12 +151,13 @@ export class Reflector<T extends KubeObject = KubeObject> {
       else await this.#relistIfRegressed(this.#version, signal);
       await this.#watch(signal);
     } catch (error) {
-      // Do not add the load of a relist to a server that is only throttling requests.
+      // Force a relist after any error except throttling. A relist would add load to a server that is already
+      // throttling requests.
       if (!isApiError(error, 'TooManyRequests')) this.#version = undefined;
       if (isApiError(error, 'Timeout')) this.#pages.recordTimeout();
       if (isApiError(error, 'NotFound')) {
-        // The watch cannot be resumed. The response counts as activity, because restarting the operator would not bring
-        // the type back.
+        // NotFound means that the API server does not serve this type. Record the response as activity so that the
+        // liveness check passes, because restarting the operator would not restore the type.
         this.#isServed = false;
         this.#recordActivity();
         if (this.type.isOptional === true) return this.#markEmpty();
@@ -167,8 +169,8 @@ export class Reflector<T extends KubeObject = KubeObject> {
   }
 
   /**
-   * Relists if the server's resourceVersion is older than `version`. A list with a limit of 1 is enough to read that
-   * version.
+   * Lists all objects again if the server's current resourceVersion is older than `version`, as after an etcd restore.
+   * The server's version is read with a one-item list.
    */
   async #relistIfRegressed(version: string, signal: AbortSignal): Promise<void> {
     const { metadata } = await this.#options.client.list(this.type, { ...this.#selection(), limit: 1, signal });
@@ -289,8 +291,8 @@ export class Reflector<T extends KubeObject = KubeObject> {
     else signal.addEventListener('abort', abort, { once: true });
     const startedAt = clock.monotonic();
     let hasTimedOut = false;
-    // Check on a timer instead of resetting the timer on every event, because there can be thousands of events per
-    // second.
+    // Check for an idle watch periodically. Resetting a timer on every event would be costly, because there can be
+    // thousands of events per second.
     const check = (): void => {
       const idleMs = clock.monotonic() - Math.max(startedAt, this.#lastActivity);
       hasTimedOut = idleMs >= IDLE_LIMIT_MS;
@@ -335,7 +337,10 @@ export interface ReflectorOptions<T extends KubeObject> {
   readonly pollIntervalMs?: () => number;
   /** Called for every failure. The reflector retries automatically. */
   readonly onError: (error: unknown) => void;
-  /** Called when a list has an older resourceVersion than one observed before. The store already contains that list. */
+  /**
+   * Called when a list response has an older resourceVersion than an earlier response, which indicates an etcd restore.
+   * The store is updated from that list before the call.
+   */
   readonly onVersionRegression?: (reason: string) => void;
 }
 
@@ -346,7 +351,10 @@ export interface ReflectorStats {
   errors: number;
 }
 
-/** Longer than the interval between watch bookmarks, which is about one minute. */
+/**
+ * A watch that is idle for this long is treated as broken. The limit exceeds the interval between watch bookmarks,
+ * which is about one minute.
+ */
 const IDLE_LIMIT_MS = 90_000;
 const INITIAL_BACKOFF_MS = 800;
 const MAX_BACKOFF_MS = 30_000;

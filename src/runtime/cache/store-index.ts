@@ -4,8 +4,8 @@ import type { KubeObject } from '../../kube/object.ts';
 export class StoreIndex<T extends KubeObject> {
   readonly #valuesOf: (object: T) => readonly string[];
   /**
-   * A single object is stored without a Set. Most values have one object, and the Sets would add about 10% to the cache
-   * size.
+   * The objects for each index value. A value with only one object stores it directly instead of in a Set. That is the
+   * common case, and the Sets would add about 10% to the cache size.
    */
   readonly #entries = new Map<string, T | Set<T>>();
 
@@ -19,8 +19,8 @@ export class StoreIndex<T extends KubeObject> {
   }
 
   /**
-   * Replaces `old`, which must be the instance that was added, with `updated`. `old` is undefined for an addition and
-   * `updated` for a removal.
+   * Replaces `old` with `updated` in the index. `old` must be the same instance that was added. Pass undefined as `old`
+   * to add an object, or as `updated` to remove one.
    */
   replace(old: T | undefined, updated: T | undefined): void {
     if (old !== undefined) for (const value of this.#valuesOf(old)) this.#delete(value, old);

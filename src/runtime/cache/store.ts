@@ -25,9 +25,12 @@ export class Store<T extends KubeObject = KubeObject> {
   readonly #pendingWrites = new Map<string, string>();
   /** The resourceVersion up to which the watch has delivered all events. */
   #watchVersion = '0';
-  /** True from a resourceVersion regression until the next list is complete. */
+  /** True after an etcd restore is suspected, until the next list is complete. */
   #isInvalidated = false;
-  /** The most recently transformed object. The next object is likely to share most of its structure. */
+  /**
+   * The most recently transformed object. It is kept so that the next object can reuse its equal subtrees, which saves
+   * memory.
+   */
   #lastTransformed: T | undefined;
 
   constructor(options: StoreOptions<T> = {}) {
@@ -60,9 +63,9 @@ export class Store<T extends KubeObject = KubeObject> {
   }
 
   /**
-   * Returns the form in which an object is cached, or undefined if it is not cached. The result shares structure with
-   * its previous version and with the previously transformed object. Sharing happens here rather than on insertion, so
-   * that a list page uses little memory while it is being read.
+   * Returns the form in which an object is cached, or undefined if the object must not be cached. To save memory, the
+   * result reuses equal subtrees of the object's previous version and of the last transformed object. Doing that here,
+   * before insertion, also keeps a list page small while it is being read.
    */
   transform(object: T): T | undefined {
     const transformed = this.#transform(object);
@@ -90,7 +93,8 @@ export class Store<T extends KubeObject = KubeObject> {
   /** Stores the response to one of the operator's own writes. The object must match the store's selector. */
   upsert(object: T): void {
     const version = versionOf(object);
-    // The watch has already delivered this version, a later version or the deletion.
+    // Ignore the write response if the watch has already delivered this version, a later version or the object's
+    // deletion.
     if (!isNewerResourceVersion(version, this.#watchVersion)) return;
     const key = keyOf(object.metadata);
     const known = this.#pendingWrites.get(key);
@@ -100,8 +104,8 @@ export class Store<T extends KubeObject = KubeObject> {
   }
 
   /**
-   * Returns true if the watch has passed this object's version but delivered only an older one. That is possible only
-   * after an etcd restore.
+   * Returns true if the watch has advanced past this object's resourceVersion, but the store holds an older version of
+   * the object. That is possible only after an etcd restore.
    */
   wasMissedByWatch(object: T): boolean {
     const known = this.#objects.get(keyOf(object.metadata));
@@ -149,7 +153,8 @@ export class Store<T extends KubeObject = KubeObject> {
   advanceWatchVersion(version: string): void {
     if (isNewerResourceVersion(version, this.#watchVersion)) this.#watchVersion = version;
     for (const [key, writtenVersion] of this.#pendingWrites) {
-      // The watch passed this write without delivering it, so the object no longer matches the selector.
+      // Remove an object that the operator wrote if the watch advanced past the write without an event for it. Such an
+      // object no longer matches the selector.
       if (isNewerResourceVersion(version, writtenVersion)) {
         this.#pendingWrites.delete(key);
         this.#remove(key, 'watch');
@@ -158,9 +163,11 @@ export class Store<T extends KubeObject = KubeObject> {
   }
 
   /**
-   * Starts a paginated list. Objects become visible as they are added, and `end` removes those that were not listed.
-   * Call this before sending the request, because a list older than the version known at that time indicates an etcd
-   * restore. An abandoned listing needs no cleanup.
+   * Starts to apply a paginated list to the store. Objects become visible as they are added, and `end` removes those
+   * that were not listed. An abandoned listing needs no cleanup.
+   *
+   * Call this before sending the list request. It records the latest known resourceVersion, and a list older than that
+   * indicates an etcd restore.
    */
   beginListing(): StoreListing<T> {
     const { latestVersion } = this;
@@ -200,8 +207,8 @@ export class Store<T extends KubeObject = KubeObject> {
   }
 
   #transformAndPut(key: string, object: T, origin: ChangeOrigin): void {
-    // Each write arrives twice, as a response and as a watch event. Comparing versions is cheaper than transforming
-    // again.
+    // Skip the transform if the store already has this version. Each of the operator's writes arrives twice, as a
+    // response and as a watch event.
     if (this.#hasSameVersion(key, object)) return;
     const transformed = this.transform(object);
     if (transformed === undefined) this.#remove(key, origin);
@@ -280,7 +287,10 @@ export type ChangeHandler<T extends KubeObject = KubeObject> = (change: StoreCha
 export interface StoreListing<T extends KubeObject> {
   /** Adds an object that has already passed through `Store.transform`. `version` is the resourceVersion of the list. */
   add(object: T, version: string): void;
-  /** Completes the list. If the list is older than the version known when it started, returns that known version. */
+  /**
+   * Completes the list, whose resourceVersion is `version`. If the store knew a newer resourceVersion before the list
+   * started (a sign of an etcd restore), returns that newer version.
+   */
   end(version: string): string | undefined;
 }
 

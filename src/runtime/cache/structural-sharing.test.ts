@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { shareStructure } from './structural-sharing.ts';
 
-/** Generates JSON from so few keys and values that two samples often have equal subtrees. */
+/** Generates random JSON from a small set of keys and values, so that two samples often have equal subtrees. */
 const { text } = fc.letrec<{ text: string }>((tie) => ({
   text: fc.oneof(
     { maxDepth: 3 },

@@ -14,7 +14,8 @@ const maxDepth = 32;
  * sibling object. The arguments are not modified.
  */
 export function shareStructure<T>(value: T, first: unknown, second?: unknown, depth = maxDepth): T {
-  // Return the existing string, because two equal strings can be separate copies in memory.
+  // Return `first` rather than the equal `value`. Two equal strings can be separate copies in memory, and only one copy
+  // should be kept.
   if (value === first) return first as T;
   if (value === second) return second as T;
   if (typeof value !== 'object' || value === null || depth === 0) return value;
@@ -45,8 +46,8 @@ function shareFields(value: Fields, first: Fields | undefined, second: Fields | 
 }
 
 /**
- * Returns the values of `fields` for `keys`. `hasSameKeys` also requires the same key order, because digests are
- * computed from the serialized JSON.
+ * Looks up each of `keys` in `fields`. `hasSameKeys` is true if `fields` has exactly these keys in the same order. The
+ * order matters because digests are computed from the serialized JSON.
  */
 function valuesForKeys(
   fields: Fields | undefined,

@@ -69,7 +69,7 @@ function sampleObject(type: ResourceType): KubeObject {
   });
 }
 
-/** The API server sets these fields or limits their length. */
+/** The paths that the test does not make oversized, because the API server sets them or limits their length. */
 const serverBoundedPaths = new Set(['apiVersion', 'kind', 'metadata.name', 'metadata.namespace']);
 
 /** Returns a copy in which every string at a selected path is 100,000 characters longer. */
@@ -98,7 +98,8 @@ describe('the cached size of an object stays small', () => {
   it.each(types.map((type) => [type.kind, type] as const))('for a %s with any one oversized string', (_, type) => {
     const isSpec = (path: string): boolean => type.group === API_GROUP && path.startsWith('spec.');
     const sizes = stringPaths(sampleObject(type))
-      // The CRD limits each string in a spec. The tests below cover the total size.
+      // Skip the strings in a custom resource's spec, because the CRD limits their length. Other tests cover the total
+      // size of a spec.
       .filter((path) => !isSpec(path))
       .map((path) => [path, cachedSize(type, (each) => each === path)] as const);
     expect(sizes.filter(([, size]) => size > 20_000)).toEqual([]);

@@ -51,10 +51,13 @@ export function cacheTransform(digest: KeyedDigestFn): (type: ResourceType) => (
 }
 
 /**
- * Returns a predicate for whether an object with the operator's label may belong to the operator. That is the case if
- * one of its custom resources controls the object, if the object has a valid signature, or if it holds data that a
- * status may track (Secrets and PVCs). Pods always pass, because their controller identifies them. Other objects count
- * as unowned and are read by name when they cause a name conflict.
+ * Returns a predicate that tests whether an object with the operator's label may belong to the operator. It accepts:
+ * - an object that one of the operator's custom resources controls
+ * - an object with a valid ownership signature
+ * - any Secret or PVC, because a status may track its data
+ * - any Pod, because a Pod is identified through its controller
+ *
+ * Other objects count as unowned, and are read by name if they cause a name conflict.
  */
 export function possiblyOwnedFilter(digest: KeyedDigestFn): (object: KubeObject) => boolean {
   return (object) => {
@@ -79,8 +82,8 @@ export function ownershipSignatureVerifier(digest: KeyedDigestFn): (object: Kube
 }
 
 /**
- * The size limit for a managed resource, and for the status of a custom resource. The largest that the operator writes
- * is a third of this.
+ * The maximum cached size of an object that the operator manages, and of a custom resource's status. The largest such
+ * value that the operator writes is a third of this limit.
  */
 const maxObjectBytes = 65_536;
 /**
@@ -92,7 +95,10 @@ export const maxSpecBytes = 131_072;
 const maxSpecFieldBytes = 4_096;
 /** The size limit for a trimmed Pod. */
 const maxPodBytes = 16_384;
-/** In characters. The list of a Pod is about a quarter of this during a CA rollover. */
+/**
+ * The maximum cached length, in characters, of the annotation that lists a Pod's certificates. During a CA rollover the
+ * annotation reaches about a quarter of this limit.
+ */
 const maxCertificateAnnotation = 1_024;
 /**
  * Limits on the number of keys in one Secret and on the total length of their names. The operator's Secrets have about
@@ -102,8 +108,8 @@ const maxSecretKeys = 64;
 const maxSecretKeysLength = 4_096;
 
 /**
- * Trims a custom resource. An oversized status is dropped, and the next reconcile rewrites it. An oversized spec is
- * marked with its size and keeps only its small fields, which dependent resources read.
+ * Returns the cached form of a custom resource. An oversized status is dropped, and the next reconcile rewrites it. An
+ * oversized spec is reduced to its small fields, which dependent resources read, and its original size is recorded.
  */
 function trimCustomResource(resource: KubeObject): KubeObject {
   const { spec, status, ...rest } = trimMetadata(resource);
@@ -150,7 +156,10 @@ export function lastExternalDataWriteTime({ metadata: { managedFields = [] } }: 
     .at(-1);
 }
 
-/** Returns true if a client other than the operator last wrote the checkpoint annotation, as a restore of the Secret does. */
+/**
+ * Returns true if the Secret's checkpoint annotation (the operator's persisted record of progress) was last written by
+ * another client. That happens when the Secret is restored from a backup.
+ */
 function hasRestoredCheckpoint({ metadata: { managedFields = [] } }: KubeObject): boolean {
   const managers = managedFields.filter(
     ({ fieldsV1 }) => `f:${Annotation.record}` in (fieldsV1?.['f:metadata']?.['f:annotations'] ?? {}),
@@ -172,7 +181,9 @@ function trimSecret(secret: KubeObject & Pick<Secret, 'data'>, digest: KeyedDige
   const hasCertificates = isManaged
     ? Object.values<unknown>(CertificateSecretID).includes(metadata.labels?.[Label.component])
     : 'tls.crt' in data || 'ca.crt' in data;
-  // API Pods are replaced through their configuration digest. The console proxy reloads this certificate without a restart.
+  // Track certificate IDs for every operator-managed Secret except the API certificate. That one needs no tracking: a
+  // change to it replaces the API Pods through their configuration digest, and the console proxy reloads it without a
+  // restart.
   const isTracked = isManaged && metadata.labels?.[Label.component] !== CertificateSecretID.api;
   const certificateIDs = isTracked ? certificateIDsByKey(data, keys) : undefined;
   return {
@@ -192,8 +203,8 @@ function trimSecret(secret: KubeObject & Pick<Secret, 'data'>, digest: KeyedDige
 }
 
 /**
- * Returns all key names if they are within the limits. Otherwise returns a bounded subset that starts with the keys
- * that user-provided Secrets must have.
+ * Selects the keys of a Secret to cache. If their number or total length exceeds the limits, returns a subset that
+ * prefers the keys required in user-provided Secrets.
  */
 function selectSecretKeys(names: readonly string[]): readonly string[] {
   if (names.length <= maxSecretKeys && names.join('').length <= maxSecretKeysLength) return names;

@@ -12,8 +12,8 @@ import {
 const knownLabels = new Set<string>([...Object.values(Label), ...Object.values(KubernetesLabel)]);
 const knownAnnotations = new Set<string>([...Object.values(Annotation), ...Object.keys(pruneProtectionAnnotations)]);
 /**
- * Annotations that a user sets to request a one-time action, and annotations that echo such a request. The status
- * repeats their values.
+ * The annotations with which a user requests a one-time action, such as a retry, and those that hold a copy of such a
+ * request. Their values are copied into the status.
  */
 const requestAnnotations = new Set<string>([
   Annotation.reconcileAt,
@@ -26,8 +26,8 @@ const requestAnnotations = new Set<string>([
 const knownFinalizers = new Set([FINALIZER, 'orphan', 'foregroundDeletion']);
 const maxRequestLength = 256;
 /**
- * The limit on the total length of an object's cached annotations, including a checkpoint or adoption list. The
- * operator writes about a tenth of this.
+ * The limit on the total length of an object's cached annotations, including long ones such as the list of objects to
+ * adopt. The operator's own annotations use about a tenth of the limit.
  */
 const maxAnnotationsLength = 16_384;
 /** The limit on the total length of an object's cached label values. */

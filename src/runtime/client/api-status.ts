@@ -4,7 +4,10 @@ import { ApiError, type ApiErrorReason } from '../../kube/errors.ts';
 export interface RequestSubject {
   /** The verb, resource and object, for example `get deployments.apps openstack/keystone-api`. */
   readonly description: string;
-  /** True if the request is for a Secret. The server's message may quote its data and must not be repeated. */
+  /**
+   * True if the request is for a Secret. The server's error message must then be left out of the `ApiError`, because it
+   * may quote the Secret's data.
+   */
   readonly isSecret: boolean;
 }
 
@@ -33,7 +36,7 @@ export function apiErrorFromStatus(
     message: subject.isSecret
       ? 'the error details are omitted because they could reveal the contents of a Secret'
       : (message ?? ''),
-    // The reason is an enum value, so it cannot reveal Secret data.
+    // Keep the reason even for a Secret. It is an enum value, so it cannot reveal Secret data.
     ...(reason === undefined ? {} : { reason }),
   }));
   return new ApiError(reasonOf(code, status.reason), messageOf(subject, code, status, causes), {

@@ -111,7 +111,7 @@ describe('HttpKubeClient, requests', () => {
     const client = api.clientFor();
     for (let i = 0; i < 200; i++) await client.get(Builtin.Deployment, stubObjectRef);
     expect(api.received).toHaveLength(200);
-    // undici's pool opens a second connection if the first is not yet marked as free.
+    // Allow two connections, because undici's pool opens a second one if the first is not yet marked as free.
     expect(api.connections).toBeLessThanOrEqual(2);
   });
 

@@ -19,13 +19,13 @@ export function createConnectionPools(
   return { tls, forRequests: createAgent(limit), forWatches: createAgent(undefined) };
 
   function createAgent(connections: number | undefined): Dispatcher {
-    // undici 8 negotiates HTTP/2 by default, but for this workload it costs more than it saves.
+    // Disable HTTP/2, which undici 8 negotiates by default. For the operator's requests it costs more than it saves.
     const connect = { ...tls, allowH2: false, timeout: 10_000, keepAlive: true, keepAliveInitialDelay: 30_000 };
     const options = {
       ...(connections !== undefined && { connections }),
       allowH2: false,
       keepAliveTimeout: 60_000,
-      // The client enforces its own timeouts, and a watch can be idle for a long time.
+      // Disable undici's timeouts. `HttpKubeClient` enforces its own, and a watch can be idle for a long time.
       headersTimeout: 0,
       bodyTimeout: 0,
     };
@@ -38,7 +38,7 @@ export function createConnectionPools(
 export function drainConnectionPools(connections: ConnectionPools): void {
   for (const agent of [connections.forRequests, connections.forWatches]) {
     agent.close().catch(() => {
-      // The agent was already closed.
+      // Ignore the error, which means that the pool was already closed.
     });
   }
 }

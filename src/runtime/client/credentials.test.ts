@@ -20,7 +20,10 @@ const file = (name: string) => join(dir, name);
 const authorization = async (credentials: KubeCredentials) => (await credentials.get()).headers['Authorization'];
 const base64 = (text: string) => Buffer.from(text).toString('base64');
 
-/** Returns the credentials of a kubeconfig with these entries. Without `user`, the context names no user. */
+/**
+ * Loads the credentials from a kubeconfig with the given cluster and user entries. If `user` is omitted, the
+ * kubeconfig's context has no user.
+ */
 async function fromKubeconfig(cluster: object, user?: object): Promise<KubeCredentials> {
   const config = {
     'current-context': 'test',

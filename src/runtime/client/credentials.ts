@@ -17,7 +17,10 @@ export class KubeCredentials {
     this.#clock = clock;
   }
 
-  /** Returns the current credentials. The `tls` object keeps its identity until its content changes. */
+  /**
+   * Returns the current credentials. The same `tls` object is returned until its content changes, so callers can
+   * compare it by reference.
+   */
   async get(): Promise<RequestCredentials> {
     const cached = this.#cached;
     if (cached !== undefined && this.#clock.monotonic() - cached.readAt < MAX_AGE_MS) return cached.identity;

@@ -4,7 +4,8 @@ import { ApiError } from '../../kube/errors.ts';
 /**
  * Wraps a client so that it sends a write only if `canWrite` returns true at that moment. Reads are not affected.
  *
- * A write that was sent in time can still arrive after leadership is lost, so the next leader must tolerate it.
+ * A write that passed the check can reach the server after this process has lost leadership, so the next leader must
+ * tolerate such late writes.
  */
 export function withWriteFence(client: KubeClient, canWrite: () => boolean): KubeClient {
   return {

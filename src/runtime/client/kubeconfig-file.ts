@@ -16,7 +16,8 @@ export function loadKubeConfigFiles(files: readonly string[], options: KubeConfi
   const fail = (problem: string): never => {
     throw new Error(`kubeconfig ${files.join(delimiter)}: ${problem}`);
   };
-  // As in kubectl, the first definition of a name takes precedence. `KubeConfig.mergeConfig` rejects duplicates.
+  // Look up an entry in each file in turn. As in kubectl, the first definition of a name takes precedence.
+  // `KubeConfig.mergeConfig` is not used, because it rejects duplicate names.
   const find = <T>(contextClusterOrUser: string, name: string, get: (config: KubeConfig) => T | null): T =>
     configs.map(get).find(Boolean) ??
     fail(`the ${contextClusterOrUser} entry named ${name} is missing from the kubeconfig or is incomplete`);
@@ -43,14 +44,15 @@ function readKubeConfigFile(file: string): KubeConfig {
     const document = parse(readFileSync(file, 'utf8'), { logLevel: 'error' }) as KubeConfigDocument | null;
     if (document === null) return config;
     config.loadFromFile(file, { onInvalidEntry: 'filter' });
-    // The library ignores kubectl's `tokenFile` key, but has an auth provider with the same function.
+    // Convert kubectl's `tokenFile` key, which @kubernetes/client-node ignores, to that library's equivalent auth
+    // provider.
     config.users = config.users.map((user): User => {
       const tokenFile = document.users?.find(({ name }) => name === user.name)?.user?.tokenFile;
       return tokenFile ? { ...user, authProvider: { config: { tokenFile: resolve(dirname(file), tokenFile) } } } : user;
     });
     return config;
   } catch (cause) {
-    // The message of a YAML error quotes the file, which contains credentials.
+    // Leave the YAML parser's message out of the error text, because it quotes the file, which contains credentials.
     throw new Error(`cannot read kubeconfig ${file}: ${(cause as NodeJS.ErrnoException).code ?? 'invalid YAML'}`, {
       cause,
     });

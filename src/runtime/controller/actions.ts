@@ -11,22 +11,25 @@ import type { ReconcileContext } from './context.ts';
 import type { ReconcileEvaluation } from './evaluate.ts';
 import { readCheckpointSource } from './snapshot.ts';
 
-/** One run of an actor in the current reconcile pass. */
+/** An action to execute in the current reconcile pass. It is one invocation of an XState actor. */
 export interface PlannedAction {
   readonly invocation: EffectInvocation;
   readonly event?: EventSpec | undefined;
-  /** True if the action is unsafe with a stale spec. The custom resource is re-read from the API server first. */
+  /**
+   * True if the custom resource must be re-read from the API server before the action runs, because the action is
+   * unsafe with a stale spec.
+   */
   readonly needsLiveRead?: boolean;
   /**
-   * If set, the action runs at most once per reconcile. This applies to deletions, which the cache may not show yet,
-   * and to lookups for relabeling.
+   * If set, an action with this key runs at most once per reconcile. It is set for deletions, which the cache may not
+   * show yet, and for lookups of objects whose labels may need to be restored.
    */
   readonly dedupeKey?: string | undefined;
 }
 
 /**
- * Returns the pending work of the actors that the current state invokes. A missing finalizer is added first and alone,
- * because nothing may be created before it is set.
+ * Returns the actions to execute for the actors that the machine's current state invokes. If the finalizer is missing,
+ * adding it is the only action, because nothing may be created before it is set.
  */
 export function planActions(
   context: ReconcileContext,
@@ -49,16 +52,21 @@ export function planActions(
             dedupeKey: dedupeKeyFor(action),
           })),
   );
-  // Write-ahead entries must be saved even in a state that does not otherwise save the checkpoint.
+  // Save the checkpoint (the operator's persisted record of progress) if the current state invokes `saveCheckpoint`. In
+  // any state, save it if it has write-ahead entries, which must be stored before their actions run.
   if (invokes('saveCheckpoint') || writeAhead.length > 0)
     actions.push(...planCheckpointSave(context, kind, cr, observed, writeAhead));
-  // If only other finalizers remain, the reconcile continues and updates the status.
+  // Remove the operator's finalizer only if it is present. If it is already gone, no action is planned and the
+  // reconcile goes on to update the status.
   if (invokes('removeFinalizer') && cr.metadata.finalizers?.includes(FINALIZER) === true)
     actions.push({ invocation: { verb: 'removeFinalizer', work: { type: kind.type, cr } } });
   return actions;
 }
 
-/** Returns an action that saves the checkpoint if the copy in the Secret is outdated or unsigned. */
+/**
+ * Returns an action that writes the checkpoint (the operator's persisted record of progress) to its Secret, if the
+ * stored copy is outdated or unsigned.
+ */
 function planCheckpointSave(
   context: ReconcileContext,
   kind: KindDefinition,
@@ -68,15 +76,17 @@ function planCheckpointSave(
 ): PlannedAction[] {
   const { secret: checkpointSecret, durable, needsSigning, sign } = readCheckpointSource(context, kind, cr);
   if (checkpointSecret === undefined || !(needsSigning || needsPersisting(checkpoint, durable))) return [];
-  // Concurrent writes to the same Secret would conflict, so the checkpoint is saved in the next pass.
+  // Postpone the save to the next pass if another action writes to the checkpoint's Secret in this pass. The two writes
+  // would conflict.
   if (writeAhead.length === 0 && (actions.get(kind.plan.checkpointSecret ?? '') ?? []).length > 0) return [];
   const text = serializeCheckpoint(checkpoint, sign);
   return [{ invocation: { verb: 'saveCheckpoint', work: { secret: checkpointSecret, text } } }];
 }
 
 /**
- * Returns true for creating a Job and for any deletion, patch, rotation or change of the desired state. Recreating a
- * missing object or reverting drift is safe with a stale spec.
+ * Returns true if the custom resource must be re-read from the API server before `action` runs. That applies to
+ * creating a Job and to any deletion, patch, rotation or change of the desired state. Recreating a missing object or
+ * reverting drift is safe even with a stale spec.
  */
 function needsLiveRead(action: Action): boolean {
   if (action.verb === 'create') return action.type === Builtin.Job;
@@ -85,8 +95,9 @@ function needsLiveRead(action: Action): boolean {
 }
 
 /**
- * Returns true if the action adds a controller reference to an existing object that has none. A deletion that the cache
- * does not show yet may have orphaned the object, and restoring the reference would get it garbage collected.
+ * Returns true if the action adds a controller reference to an existing object that has none. Such an action is unsafe
+ * with a stale cache: the owner may have been deleted with the orphan policy, and a reference to it would get the
+ * object garbage collected.
  */
 function addsControllerReference({ caches }: ReconcileContext, action: Action): boolean {
   if (action.verb !== 'apply' && action.verb !== 'patch') return false;

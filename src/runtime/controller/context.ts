@@ -34,7 +34,10 @@ export interface ReconcileContext {
    * operator manages.
    */
   readonly operatorNamespace: string;
-  /** Called for every state transition, except a Ready/Degraded pair that is reverted immediately. */
+  /**
+   * Called for every state transition. A change between Ready and Degraded that is reverted within the same reconcile
+   * is not reported.
+   */
   readonly onTransition: (kind: KindDefinition, cr: KubeObject, transition: TransitionRecord) => void;
   /** Called for each Warning Event that a status change produces. */
   readonly onWarning: (cr: KubeObject, event: EventSpec) => void;

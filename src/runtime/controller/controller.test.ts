@@ -67,7 +67,10 @@ function enqueuedByKeystoneChange(before: KeystoneState, after: KeystoneState): 
   return enqueuedBy(type('Keystone'), { old: keystone(before), new: keystone(after), origin: 'watch' });
 }
 
-/** `cached` lists the objects in the cache, in addition to a Glance that depends on the Keystone. */
+/**
+ * Returns the keys that the controller enqueues for a change. The cache holds the objects in `cached` and a Glance that
+ * depends on the Keystone.
+ */
 async function enqueuedBy(
   changedType: ResourceType,
   change: StoreChange,

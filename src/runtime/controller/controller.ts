@@ -81,7 +81,8 @@ export class Controller {
       yield [key, significance];
     if (resourceGenerationFingerprint(old) === resourceGenerationFingerprint(updated)) return;
     for (const key of this.#terminatingChildren(object)) yield [key, 'significant'];
-    // Dependents matter to a dependency only while it is terminating, because its deletion waits for them.
+    // Enqueue the terminating resources that this resource depends on, because their deletion waits for their
+    // dependents. Dependencies that are not terminating are unaffected.
     for (const version of [old, updated])
       if (version !== undefined)
         for (const key of this.#dependencies(kind, version)) if (this.#isTerminating(key)) yield [key, 'significant'];
@@ -124,7 +125,8 @@ export class Controller {
         const startedAt = clock.monotonic();
         const trigger = this.#enqueueFilter.takeTrigger(key);
         const result = await this.#reconcileWithTimeout(kind, key, trigger, signal);
-        // The next reconcile continues this one, so its transitions have the same trigger.
+        // On a requeue, keep the trigger (the recorded cause of the reconcile), because the next reconcile continues
+        // the same work.
         if (result.result === 'requeue') this.#enqueueFilter.setDefaultTrigger(key, trigger);
         this.#schedule(key, result);
         onResult(kind, key, result, clock.monotonic() - startedAt);
@@ -195,7 +197,10 @@ export class Controller {
     if (kind !== undefined) yield* this.#dependents(kind, namespace, name);
   }
 
-  /** How the deletion of a child proceeds depends on the spec of its parent. */
+  /**
+   * Yields the keys of the terminating custom resources that the given parent controls. How they are deleted depends on
+   * the parent's spec.
+   */
   *#terminatingChildren({ metadata: { namespace = '', uid } }: KubeObject): Iterable<string> {
     const { kinds, caches } = this.#options;
     for (const { declaration, type } of kinds)

@@ -6,7 +6,7 @@ import type { KubeClient } from '../../kube/client.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import { nova } from '../../machines/kinds/nova/index.ts';
 
-/** `NAME RESOURCE_VERSION` of every copy of a Secret whose data the operator has read. */
+/** One `NAME RESOURCE_VERSION` entry for each time that the operator reads the data of a received Secret object. */
 const digested: string[] = [];
 
 /** Returns a copy of a Secret that records the first read of its data. Returns other objects unchanged. */
@@ -23,7 +23,10 @@ function recordingReads<T extends KubeObject>(object: T): T {
   };
 }
 
-/** Wraps the two sources of the cache: write responses and watch events. */
+/**
+ * Wraps a client to record when the operator reads Secret data from write responses and watch events, which both feed
+ * the cache.
+ */
 function recordingClient(client: KubeClient): KubeClient {
   return {
     ...client,
@@ -71,7 +74,8 @@ it('digests each version of a Secret once, although both the write response and 
 });
 
 it('renders configuration files once per reconcile, regardless of how many workloads and Jobs use them', async () => {
-  // Only the function that renders the files reads this field of the stored spec, once per call.
+  // Count the renders by spying on `extraConfig`. Only the function that renders the configuration files reads that
+  // field, once per call.
   const renders = vi.spyOn(parsedSpecs.at(-1)!, 'extraConfig', 'get');
   novaReconciles = 0;
   await cloud.admin.mergePatch(

@@ -24,8 +24,8 @@ export interface ReconcileEvaluation {
   readonly observed: ObservedState;
   readonly decision: MachineDecision;
   /**
-   * Checkpoint patches that must be saved before their actions run. This pass saves them, and the next pass executes
-   * the actions.
+   * Entries that must be saved to the checkpoint (the operator's persisted record of progress) before their actions may
+   * run. This pass saves the entries, and the next pass executes the actions.
    */
   readonly writeAhead: readonly CheckpointPatch[];
 }
@@ -41,23 +41,25 @@ export async function evaluateResource(
   const { context, kind, key, signal } = state;
   const cr = context.caches.get(kind.type, state.ref);
   if (cr === undefined || cr.metadata.uid !== state.initialResource.metadata.uid) return { result: 'requeue' };
-  // `state.termination` was read before the deletion, so it lacks the information that decides whether data is
-  // retained.
+  // Restart the reconcile if the resource's deletion began during it. `state.termination` was read earlier, so it lacks
+  // the information that decides whether data is retained.
   if (cr.metadata.deletionTimestamp !== state.initialResource.metadata.deletionTimestamp) return { result: 'requeue' };
-  // The machine state changed during this reconcile. Another process wrote it, or the response to an earlier write was
-  // lost.
+  // Restart the reconcile if the machine state in the status has changed since the reconcile began. Either another
+  // process wrote it, or the response to an earlier write was lost.
   if (cr !== state.initialResource && !isDeepStrictEqual(readStoredStatus(cr)?.machine, state.initialMachineState))
     return { result: 'requeue' };
   const parsed = parseCustomResource(kind, cr);
   if (typeof parsed === 'string') {
-    // An invalid spec must not block deletion forever. Its deletion policy is unknown, so the data is retained.
+    // Report an invalid spec, unless the resource is being deleted. In that case remove the finalizer, so that the
+    // deletion is not blocked forever. The data is retained, because the deletion policy is unknown.
     if (cr.metadata.deletionTimestamp === undefined) return await reportInvalidSpec(context, kind, cr, parsed, signal);
     await removeFinalizer(kind.type, cr, { ...context.effectContext, signal });
     return { result: 'done' };
   }
   const snapshot = await buildClusterSnapshot(context, kind, parsed, state.progress, state.termination, signal);
   state.initialCheckpoint ??= snapshot.checkpoint;
-  // A checkpoint that was restored or adopted during this reconcile may supersede the progress made without it.
+  // Restart the reconcile if a trusted checkpoint (the persisted record of progress) appears after the first pass,
+  // through a restore or an adoption. It may supersede the progress made so far.
   if (pass === 0) state.hasTrustedCheckpoint = snapshot.durable !== undefined;
   else if (!state.hasTrustedCheckpoint && snapshot.durable !== undefined) return { result: 'requeue' };
   let observed = observeCustomResource(kind, parsed, snapshot);
@@ -81,7 +83,10 @@ export async function evaluateResource(
   return { cr, parsed, snapshot, observed, decision, writeAhead };
 }
 
-/** Returns the checkpoint patches that the pending actions require and that the checkpoint does not contain yet. */
+/**
+ * Returns the entries that must be added to the checkpoint (the operator's persisted record of progress) before the
+ * pending actions may run.
+ */
 function pendingWriteAhead(
   { actions, checkpoint }: ObservedState,
   decision: MachineDecision,

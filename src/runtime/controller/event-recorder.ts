@@ -57,7 +57,8 @@ export class EventRecorder {
         await client.mergePatch(Builtin.Event, { namespace: existing.namespace, name: existing.name }, { series });
         return;
       } catch (error) {
-        // The API server deletes Events after an hour, so create a new one.
+        // NotFound means that the Event has expired, because the API server deletes Events after an hour. Continue and
+        // create a new one.
         if (!isApiError(error, 'NotFound')) throw error;
         this.#series.delete(key);
       }

@@ -6,8 +6,8 @@ import type { ReconcileContext } from './context.ts';
 import type { ReconcileResult } from './reconcile-state.ts';
 
 /**
- * Sets the InvalidSpec conditions on a custom resource whose spec was admitted but fails the current validation rules.
- * Managed resources are not changed.
+ * Sets the InvalidSpec conditions on a custom resource whose spec the API server accepted but the operator's current
+ * validation rejects. The objects that the operator manages for the resource are not changed.
  */
 export async function reportInvalidSpec(
   context: ReconcileContext,

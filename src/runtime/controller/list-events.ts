@@ -3,14 +3,14 @@ import type { KubeClient } from '../../kube/client.ts';
 import { Builtin, type KubeObject, type ObjectRef, type Wire } from '../../kube/object.ts';
 
 /**
- * An Event with only the `retainedFields`. Kubelets and older controllers still write the deprecated fields. The API
- * server sends null for a timestamp that is not set.
+ * A Kubernetes Event that is reduced to the fields that the operator uses. These include deprecated fields, because
+ * kubelets and older controllers write them. An unset timestamp is null.
  */
 export type KubeEvent = KubeObject & Partial<Wire<Omit<EventsV1Event, 'apiVersion' | 'kind' | 'metadata'>>>;
 
 /**
- * The limit that events.k8s.io puts on `note`. An Event that was created through the core API can have a message of a
- * megabyte.
+ * The length to which the strings of an Event are truncated. It equals the events.k8s.io limit for `note`. An Event
+ * created through the core API can have a message of a megabyte.
  */
 const maxStringLength = 1024;
 

@@ -31,9 +31,11 @@ async function isCrdTerminating(
 }
 
 /**
- * Checks with a live read that a terminating custom resource still owns its managed resources. Orphaned workloads must
- * not be stopped, and the `orphan` finalizer can be gone before the cache shows it. Reading one object is enough,
- * because the garbage collector orphans all of them before it removes that finalizer.
+ * Checks on the API server that a terminating custom resource still owns the objects that the operator created for it.
+ * After a deletion with the orphan policy, its workloads must keep running. The cache can be too stale to show that,
+ * because the `orphan` finalizer may already be gone.
+ *
+ * Reading one object is enough, because the garbage collector orphans all of them before it removes that finalizer.
  */
 export async function stillOwnsManagedResources(
   { effectContext, caches }: Pick<ReconcileContext, 'effectContext' | 'caches'>,
@@ -45,7 +47,7 @@ export async function stillOwnsManagedResources(
   if (cr.metadata.deletionTimestamp === undefined) return true;
   const managed = listRecreatableObjects(kind, createRenderContext(kind, cr, snapshot, snapshot.checkpoint));
   const owned = managed.filter((entry) => getControllerRef(entry.object) !== undefined);
-  // The cache was updated after the evaluation and shows that every managed resource was orphaned.
+  // No API request is needed if the cache already shows that the custom resource owns none of its objects.
   if (managed.length > 0 && owned.length === 0) return false;
   for (const { type, object } of owned) {
     try {
@@ -78,7 +80,10 @@ export async function getTerminationState(
   return { namespaceTerminating, crdTerminating: definitionTerminating, parent };
 }
 
-/** Reads the parent of a terminating resource. Whether data is deleted depends on it, so a cached copy is not sufficient. */
+/**
+ * Reads the custom resource that controls a terminating resource from the API server. A cached copy is not safe to use,
+ * because this parent determines whether data is deleted.
+ */
 async function readParent(
   { effectContext, kinds }: Pick<ReconcileContext, 'effectContext' | 'kinds'>,
   cr: KubeObject,
@@ -96,8 +101,9 @@ async function readParent(
 }
 
 /**
- * Reads the Namespace only if the custom resource is terminating or the namespace was reported as terminating. In the
- * second case the namespace may have been recreated since.
+ * Returns true if the namespace of `cr` is being deleted. The Namespace is read only if `cr` is terminating, or if the
+ * API server earlier reported the namespace as terminating. An earlier report needs confirmation, because the namespace
+ * may have been recreated since.
  */
 async function isNamespaceTerminating(
   { effectContext, terminatingNamespaces }: Pick<ReconcileContext, 'effectContext' | 'terminatingNamespaces'>,
@@ -113,16 +119,19 @@ async function isNamespaceTerminating(
     return false;
   } catch (error) {
     if (isApiError(error, 'NotFound')) return true;
-    // Without permission to read Namespaces, rely on recent rejections from the API server.
+    // If the operator may not read Namespaces, treat the namespace as terminating if the API server recently rejected a
+    // request for that reason.
     if (isApiError(error, 'Forbidden')) return terminatingNamespaces.wasRecentlyReported(name);
     throw error;
   }
 }
 
 /**
- * Returns true if the cached custom resource matches the API server. Otherwise updates the cache and returns false. A
- * broken watch can go unnoticed for a minute, and a new leader has no write response yet that would reveal a stale
- * cache.
+ * Re-reads a custom resource from the API server and returns true if the cached copy is current. If the copy is stale,
+ * updates the cache and returns false.
+ *
+ * The cache can be stale because a broken watch can go unnoticed for a minute. A new leader has also made no write yet
+ * whose response would reveal that.
  */
 export async function isCachedResourceCurrent(
   { effectContext, caches }: ReconcileContext,
@@ -135,8 +144,8 @@ export async function isCachedResourceCurrent(
     if (live.metadata.uid === cr.metadata.uid && live.metadata.resourceVersion === cr.metadata.resourceVersion) {
       return true;
     }
-    // Update the cache directly, not as an own write. Another client made this change, so it must trigger a reconcile
-    // regardless of backoff.
+    // Store the live object in the cache without recording it as one of the operator's own writes. Another client made
+    // this change, so it must trigger a reconcile regardless of backoff.
     caches.upsert(kind.type, live);
     return false;
   } catch (error) {

@@ -50,7 +50,10 @@ describe('a log that may contain a replaced Secret value', () => {
     'edited by a user': { managedFields: [{ manager: 'kubectl', time: timeAt(10), fieldsV1: { 'f:data': {} } }] },
   };
 
-  /** Returns the quoted log of a Pod. Times are minutes, and the Secret changes at minute 10. */
+  /**
+   * Returns the log of a failed Pod as a status would quote it. `podCreated` and `started` are times in minutes. The
+   * Secret changes at minute 10.
+   */
   async function quote(change: object, message: string, podCreated: number, started: number): Promise<string> {
     const live = { metadata: { creationTimestamp: timeAt(0), ...change }, data: { a: base64('new-value') } };
     const client = { get: () => Promise.resolve(live) } as unknown as KubeClient;
@@ -67,7 +70,8 @@ describe('a log that may contain a replaced Secret value', () => {
   }
 
   it.each(Object.entries(changes))('does not reach the status after the Secret was %s', async (_, change) => {
-    // The second container starts after the change, but before the kubelet has updated its volume.
+    // The Secret changes at minute 10. A container that starts at minute 11 can read the old value too, because the
+    // kubelet has not yet updated its volume.
     for (const started of [9, 11]) {
       const text = await quote(change, 'denied: replaced-password', 1, started);
       expect(text).not.toContain('replaced-password');

@@ -16,8 +16,8 @@ import { secretSearchTerms, redactSecrets } from './redact-secrets.ts';
  */
 const maxQuotedLength = 800;
 /**
- * The number of trailing characters that are scanned. A value that is cut at this boundary lies outside the quoted
- * tail.
+ * The number of characters at the end of a log that are searched for Secret values. It exceeds the quoted length, so a
+ * value that is cut at this boundary is not quoted.
  */
 const scannedLength = 2048;
 
@@ -28,18 +28,21 @@ function logTail(log: string): string {
 }
 
 /**
- * Limits per Secret. The operator's Secrets have about 12 values of a few thousand characters. Values beyond the limits
- * are not redacted.
+ * Limits on the number and length of the values that are redacted per Secret. Values beyond the limits are not
+ * redacted. The operator's Secrets have about 12 values of a few thousand characters.
  */
 const maxValuesPerSecret = 64;
 const maxValueLength = 32_768;
-/** Limits across all Secrets of a custom resource. The largest kind has 70,000 characters and 36 search terms. */
+/**
+ * Limits on the total length of the values to redact and on the number of search terms, across all Secrets of a custom
+ * resource. The largest kind needs 70,000 characters and 36 terms.
+ */
 const maxTotalLength = 524_288;
 const maxSearchTerms = 500;
 
 /**
- * Identifies the custom resource that owns the Pods and the Secrets that they can read. The Secrets come from the
- * kind's definition, not from the Pod specs.
+ * Specifies which Secrets to redact from the Pod logs of one custom resource. The Secret names come from the definition
+ * of the resource's kind, not from the Pod specs.
  */
 export interface RedactionScope {
   /** The custom resource key: `Kind/namespace/name`. */
@@ -95,7 +98,8 @@ export class PodLogRedactor {
     const redactMessage = (message: string, image?: string): string => {
       if (!isQuotable(image)) return disallowedImageMessage;
       const { text = '', changes = [] } = results.get(message) ?? {};
-      // If any run that could not have read the old value printed this text, the text does not contain that value.
+      // Withhold the log if it may contain a previous Secret value, which cannot be redacted. The log is safe if the
+      // same text was printed by at least one container that could not have read that value.
       const runs = quoted.filter((entry) => entry.message === message);
       const change = changes.find(({ at }) => runs.every((run) => mayHaveReadOldValue(at, run)));
       return change === undefined
@@ -106,7 +110,8 @@ export class PodLogRedactor {
   }
 
   /**
-   * Reads the values to redact. Returns undefined if searching for all of them would block the event loop for too long.
+   * Reads the Secret values to redact. Returns undefined if there are so many that searching for them would block the
+   * event loop for too long.
    */
   async #readSecretValues(
     { secrets, namespace }: RedactionScope,
@@ -157,7 +162,10 @@ function changedAt(secret: KubeObject): number {
 /** Upper estimate of the time that the kubelet needs to update a Secret volume. Its default sync period is one minute. */
 const VOLUME_UPDATE_MS = 120_000;
 
-/** Whether a container may have read a Secret value that was replaced at `time`. Messages of the kubelet have no image. */
+/**
+ * Returns true if a container may have read a Secret value that was replaced at `time`. Returns false for a message
+ * without an image, because the kubelet wrote it.
+ */
 function mayHaveReadOldValue(time: number, { image, podCreatedAt = '', startedAt = '' }: ContainerMessage): boolean {
   return image !== undefined && Date.parse(podCreatedAt) < time && !(Date.parse(startedAt) >= time + VOLUME_UPDATE_MS);
 }

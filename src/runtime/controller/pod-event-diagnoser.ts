@@ -5,12 +5,12 @@ import type { PendingDiagnosis } from '../../machines/engine/managed-resource.ts
 import { listEventsForObject, type KubeEvent } from './list-events.ts';
 
 /**
- * Pods are normally created immediately. A Pod that is still missing after this time was probably rejected by
- * admission.
+ * How long to wait for a workload's Pods before reading Events. Pods are normally created immediately, so a Pod that is
+ * missing after this time was probably rejected by admission.
  */
 const gracePeriodMs = 5_000;
 const pollIntervalMs = 30_000;
-/** A new operator process has reconciled every resource within this time. */
+/** The length of the operator's startup period. A new process reconciles every resource once within this time. */
 const startupWindowMs = 30_000;
 
 /** The Event reasons for Pod creation by a workload and for a failed probe. */
@@ -30,7 +30,7 @@ interface Diagnosis {
 export class PodEventDiagnoser {
   readonly #client: Pick<KubeClient, 'list'>;
   readonly #clock: Clock;
-  /** The open diagnoses, by custom resource key. */
+  /** The workloads and Pods whose Events are being polled, with the latest result for each, by custom resource key. */
   readonly #diagnoses = new Map<string, readonly Diagnosis[]>();
   readonly #startedAt: number;
 
@@ -50,8 +50,8 @@ export class PodEventDiagnoser {
   }
 
   /**
-   * Replaces the open diagnoses of `key` with `pending` and polls those that are due. Returns true if a message
-   * changed.
+   * Sets the workloads and Pods to diagnose for the custom resource `key`, and reads the Events of those whose poll is
+   * due. Returns true if a diagnostic message changed.
    */
   async refresh(key: string, pending: readonly PendingDiagnosis[], signal: AbortSignal): Promise<boolean> {
     const previous = this.#diagnoses.get(key) ?? [];
@@ -78,12 +78,15 @@ export class PodEventDiagnoser {
     );
   }
 
-  /** Drops the open diagnoses of `key`. */
+  /** Stops polling Events for the custom resource `key` and discards the results. */
   forget(key: string): void {
     this.#diagnoses.delete(key);
   }
 
-  /** Returns the milliseconds until the next poll for `key`, or undefined if it has no open diagnosis. */
+  /**
+   * Returns the milliseconds until the next Event poll for the custom resource `key`, or undefined if it has nothing to
+   * diagnose.
+   */
   waitMs(key: string): number | undefined {
     const times = (this.#diagnoses.get(key) ?? []).map(({ nextPollAt }) => nextPollAt);
     return times.length === 0 ? undefined : Math.max(0, Math.min(...times) - this.#clock.now());
@@ -96,7 +99,7 @@ export class PodEventDiagnoser {
       const [last] = relevant.sort((a, b) => lastObservedAt(b) - lastObservedAt(a));
       return last?.reason === 'SuccessfulCreate' ? undefined : last?.note?.trim();
     } catch (error) {
-      // The diagnosis is optional. The rest of the status is correct without it.
+      // Ignore API errors. Events only add detail to the status, which is correct without them.
       if (isApiError(error)) return undefined;
       throw error;
     }

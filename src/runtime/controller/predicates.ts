@@ -47,7 +47,8 @@ function classifyJobChange(
   if (isDeepStrictEqual(jobFingerprint(old), jobFingerprint(updated))) return 'none';
   const fingerprintWithoutStatus = (job: KubeObject): unknown => jobFingerprint({ ...job, status: {} });
   const isDone = jobPhase(updated, []) === 'succeeded';
-  // The Pod's success usually arrives before the Job's, so the owner has already acted on it.
+  // Check whether the Job's Pod had already shown success. That usually happens before the Job's status changes, and
+  // the owning custom resource has then already acted on it.
   const wasKnownDone = jobPhase(old, podsOf(old)) === 'succeeded';
   return isDone && wasKnownDone && isDeepStrictEqual(fingerprintWithoutStatus(old), fingerprintWithoutStatus(updated))
     ? 'messageOnly'
@@ -118,8 +119,9 @@ export function classifyChangeForDependents(
 const healthConditions = ['Ready', 'Available', 'Stalled'];
 
 /**
- * Serializes the fields that owners and dependents base decisions on. Generic status messages, finalizers and the
- * operator annotation are excluded.
+ * Serializes the fields of a custom resource that affect the decisions of its owner and dependents, so that two
+ * versions can be compared. Generic status messages, finalizers and the annotation that names the managing operator are
+ * excluded.
  */
 function dependencyFingerprint(kind: KindDefinition, cr: StoredResource): string {
   const { uid, generation = 0, deletionTimestamp, labels, ownerReferences } = cr.metadata;
@@ -131,10 +133,12 @@ function dependencyFingerprint(kind: KindDefinition, cr: StoredResource): string
         type === name && conditionStatus === 'True' && observedGeneration >= generation,
     ),
   );
-  // An owner may copy any condition that is specific to the kind, including its message.
+  // Select the kind-specific conditions. They are compared in full, because an owner may copy them, including their
+  // messages, into its own status.
   const generic = [...healthConditions, 'Reconciling', ...kind.stepNames];
   const specific = (status.conditions ?? []).filter(({ type }) => !generic.includes(type));
-  // Owners and dependents report a spec change as pending until `observedGeneration` catches up.
+  // Include whether `observedGeneration` has caught up, because owners and dependents report a spec change as pending
+  // until then.
   const isObserved = generation <= 1 || (status.observedGeneration ?? 0) >= generation;
   return JSON.stringify([
     uid,

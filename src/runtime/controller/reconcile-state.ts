@@ -42,22 +42,25 @@ export class ReconcileState {
   /** The deduplication keys of actions and name conflicts that this reconcile has already handled. */
   readonly executedKeys = new Set<string>();
   /**
-   * Events from all passes, by message. They are accumulated because an observation may produce its Event in only one
-   * pass.
+   * The Kubernetes Events to record, keyed by message. They are collected across all passes of the reconcile, because
+   * an Event may be produced in only one pass.
    */
   readonly events = new Map<string, EventSpec>();
 
   termination: TerminationState;
   machineState: PersistedState | undefined;
   progress: ReconcileProgress | undefined;
-  /** The checkpoint at the start of the reconcile. */
+  /** The checkpoint (the operator's persisted record of progress) as it was at the start of the reconcile. */
   initialCheckpoint: Checkpoint | undefined;
   /**
-   * Set to `initialCheckpoint` if saving the checkpoint failed, because the status must not be ahead of the checkpoint
-   * Secret.
+   * The checkpoint (persisted record of progress) to write to the status if saving the new one to its Secret failed. It
+   * is then set to `initialCheckpoint`, because the status must not show progress that the Secret lacks.
    */
   fallbackCheckpoint: Checkpoint | undefined;
-  /** True if a trusted checkpoint existed at the start of the reconcile, or if this reconcile wrote one. */
+  /**
+   * True if a trusted checkpoint (the operator's persisted record of progress) was in its Secret at the start of the
+   * reconcile, or if this reconcile wrote one.
+   */
   hasTrustedCheckpoint = false;
   /** True after the API server has confirmed that the cached custom resource is current. */
   liveReadDone = false;

@@ -12,8 +12,8 @@ import { ReconcileState, type ReconcileResult } from './reconcile-state.ts';
 import { planActions } from './actions.ts';
 
 /**
- * The upper bound on evaluate/execute passes per reconcile. It is enough for every plan, and remaining work is
- * requeued.
+ * The maximum number of passes per reconcile. Each pass evaluates the state machine and executes its actions. The limit
+ * is enough for every kind, and any remaining work is requeued.
  */
 const maxPasses = 16;
 
@@ -53,7 +53,8 @@ export async function reconcile(
       ({ dedupeKey }) => dedupeKey === undefined || !state.executedKeys.has(dedupeKey),
     );
     const hasPassesLeft = pass < maxPasses;
-    // Without a checkpoint Secret, new entries are kept in memory. Evaluate again if an action or workflow needs them.
+    // Run another pass if this one produced checkpoint entries (records of progress) that an action or workflow needs.
+    // If there is no Secret to save them to, they are kept in memory and no save action triggers that pass.
     const needsNewCheckpoint = evaluation.writeAhead.length > 0 || evaluation.observed.hasWorkflowProgress === true;
     if (needsNewCheckpoint && actions.length === 0 && hasPassesLeft) continue;
     const hasPendingWork = actions.length > 0 && state.lastError === undefined;

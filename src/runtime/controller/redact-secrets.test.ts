@@ -152,7 +152,8 @@ describe('redactSecrets', () => {
       vi.restoreAllMocks();
       return count;
     };
-    // The input is 16 times as long. A quadratic search would read 256 times as many characters.
+    // Check that the search takes linear time. With an input 16 times as long, a quadratic search would read 256 times
+    // as many characters.
     expect(charactersRead(3200)).toBeLessThan(20 * charactersRead(200));
   });
 

@@ -19,13 +19,14 @@ export function redactSecrets(text: string, values: readonly string[]): string {
   return (
     maskSpans(text, spans)
       .replaceAll(/:\/\/[^\s/@]+@/g, '://***@')
-      // The second and later hosts of rabbit://user:password@one,user:password@two.
+      // Mask the credentials of each additional host in a multi-host URL such as
+      // rabbit://user:password@one,user:password@two.
       .replaceAll(/,[^\s/@,:]+:[^\s/@,]+@/g, ',***@')
   );
 }
 
 const maxEscapeLayers = 2;
-/** Shorter strings would match in almost any text. */
+/** The minimum number of characters in a match for a secret value. Shorter strings would match in almost any text. */
 const minMatchLength = 3;
 
 /**
@@ -47,14 +48,18 @@ interface SearchPattern {
   readonly text: string;
   /** The shortest partial match that counts at the start or end of the text. */
   readonly minLength: number;
-  /** The number of adjacent characters that also contain bits of the value and must be masked. */
+  /**
+   * The number of characters before and after a match that must be masked with it, because they encode some bits of the
+   * secret value.
+   */
   readonly before?: number;
   readonly after?: number;
 }
 
 function searchPatterns(value: string): SearchPattern[] {
   const bytes = Buffer.from(value);
-  // The base64 encoding of a value depends on its byte offset modulo 3 in the encoded data.
+  // Build three base64 patterns, because the encoding of a value depends on its byte offset modulo 3 in the encoded
+  // data.
   const inBase64 = [0, 1, 2].map((offset): SearchPattern => {
     const whole = Buffer.concat([Buffer.alloc(offset), bytes]);
     const bits = whole.length * 8;
@@ -192,7 +197,10 @@ function mapToAlphabet(alphabet: readonly string[], { bytes, from, to }: Decoded
   return builder;
 }
 
-/** The length of the longest escape sequence without its first character: `#128512;`. */
+/**
+ * The maximum length of what remains of an escape sequence that is cut off. The longest is the HTML entity `&#128512;`
+ * without its first character.
+ */
 const maxEscapeLength = 8;
 
 type Span = readonly [number, number];
@@ -214,7 +222,8 @@ function findSpans(
     if (prefixLengths[end - 1] === text.length) add(end - text.length, end);
   const prefix = reversed(bytes.slice(0, text.length + maxEscapeLength));
   const suffixLengths = prefixMatchLengths(reversed(text.slice(-bytes.length)), prefix, minLength);
-  // A truncated escape sequence may lie between a partial match and the edge of the text.
+  // Try each offset near the edges of the text, because a truncated escape sequence may lie between a partial match and
+  // the edge.
   for (let partialEscape = 0; partialEscape <= maxEscapeLength; partialEscape += 1) {
     const [head = 0, tail = 0] = [suffixLengths.at(-1 - partialEscape), prefixLengths.at(-1 - partialEscape)];
     if (head >= minLength) add(partialEscape, partialEscape + head);

@@ -43,23 +43,39 @@ export interface ReconcileProgress {
 }
 
 /**
- * The Secret that stores a custom resource's checkpoint outside its status, and whether that checkpoint can be trusted.
+ * The Secret that stores a custom resource's checkpoint (its persisted record of progress), and whether the stored
+ * checkpoint can be trusted.
  */
 export interface CheckpointSource {
-  /** The checkpoint Secret. Undefined if it does not exist or its ownership cannot be verified. */
+  /**
+   * The Secret that stores the checkpoint (the persisted record of progress). Undefined if the Secret does not exist or
+   * its ownership cannot be verified.
+   */
   readonly secret: CachedSecret | undefined;
-  /** The serialized checkpoint from the Secret, if it is trusted. */
+  /**
+   * The serialized checkpoint (the persisted record of progress) from the Secret. Undefined if it is missing or not
+   * trusted.
+   */
   readonly durable: string | undefined;
-  /** True if the Secret has a checkpoint that cannot be trusted. */
+  /**
+   * True if the Secret holds a checkpoint (a persisted record of progress) that cannot be verified as the operator's
+   * own.
+   */
   readonly isUntrusted: boolean;
-  /** True if the checkpoint has no valid signature and must be rewritten even if its content is unchanged. */
+  /**
+   * True if the stored checkpoint (the persisted record of progress) has no valid signature. It must then be rewritten
+   * even if its content is unchanged.
+   */
   readonly needsSigning: boolean;
   readonly sign: (text: string) => string;
 }
 
 /**
- * Reads the checkpoint Secret from the cache. A checkpoint is trusted if it has a valid signature, if the status
- * already tracks the Secret (the operator's key may have been lost), or if a user has explicitly adopted the Secret.
+ * Reads the Secret that stores a resource's checkpoint (its persisted record of progress) from the cache. The
+ * checkpoint is trusted in any of these cases:
+ * - It has a valid signature.
+ * - The status already tracks the Secret. This covers the loss of the operator's signing key.
+ * - A user has explicitly adopted the Secret.
  */
 export function readCheckpointSource(
   { caches, effectContext }: Pick<ReconcileContext, 'caches' | 'effectContext'>,
@@ -162,15 +178,19 @@ export async function buildClusterSnapshot(
     checkpoint:
       progress?.checkpoint ??
       readCheckpoint(durable, { ...stored?.checkpoint, completed: trustedCompletedImages(kind, cr, inputs) }),
-    // Referrers matter only during deletion, which waits for them.
+    // Find a resource that refers to this one. That is needed only during deletion, which waits until no such resource
+    // remains.
     referrer: cr.metadata.deletionTimestamp === undefined ? undefined : findReferrer(caches, kinds, kind, cr),
     dependents: () => dependentsOf(caches, kinds, cr),
   };
 }
 
 /**
- * Returns true if the checkpoint Secret was restored over one that the status already tracks. The restored checkpoint would
- * roll back the recorded release and volumes. A new resource has not tracked the Secret yet, so it needs that checkpoint.
+ * Returns true if the checkpoint (the persisted record of progress) in the status takes precedence over the one in the
+ * Secret. That is the case if the Secret was restored from a backup while the status already tracked it. The restored
+ * checkpoint would roll back the recorded OpenStack release and volumes.
+ *
+ * Returns false for a newly created resource, which needs the restored checkpoint.
  */
 function isSupersededByStatus(kind: KindDefinition, cr: KubeObject, { secret }: CheckpointSource): boolean {
   if (secret?.hasRestoredCheckpoint !== true) return false;
@@ -221,8 +241,8 @@ export function reachableSecretNames(
 }
 
 /**
- * Returns the names of the Secrets that a custom resource declares, ignoring Secrets that only have its labels. `verb`
- * restricts the result to generated (`generate`) or user-provided (`require`) Secrets.
+ * Returns the names of the Secrets that a custom resource declares. A Secret that merely carries the resource's labels
+ * is not included. `verb` restricts the result to generated (`generate`) or user-provided (`require`) Secrets.
  */
 export function declaredSecretNames(
   kind: KindDefinition,
@@ -258,7 +278,10 @@ export function dependentsOf(
   });
 }
 
-/** Returns a resource that refers to this one, or to a Secret that is deleted with it. Prefers one that is not terminating. */
+/**
+ * Returns a custom resource that refers to `cr`, or to a Secret that would be deleted with `cr`. If there are several,
+ * prefers one that is not terminating.
+ */
 function findReferrer(
   caches: Caches,
   kinds: readonly KindDefinition[],

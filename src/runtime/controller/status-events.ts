@@ -6,8 +6,8 @@ import type { TransitionRecord, CustomResourceStatus, Outage } from '../../machi
 /** The transitions and Kubernetes Events to report after one status update. */
 export interface StatusEvents {
   /**
-   * Transitions for logs and metrics. Ready/Degraded transitions are included only for an outage that lasted long
-   * enough to be recorded.
+   * The state transitions to report in logs and metrics. Transitions between Ready and Degraded are included only if
+   * the outage lasted long enough to be recorded in `status.outages`.
    */
   readonly transitions: readonly TransitionRecord[];
   readonly events: readonly EventSpec[];
@@ -32,7 +32,7 @@ export function eventsForStatusChange(
   };
 }
 
-/** Summarizes consecutive transitions of one region as one Event. */
+/** Summarizes consecutive transitions within one parallel region of the state machine as a single Kubernetes Event. */
 function transitionEvent(
   kind: KindDefinition,
   { cause, state }: CustomResourceStatus,
@@ -77,7 +77,8 @@ function outageEvents(
 }
 
 /**
- * Returns true if the outage finished during the current Degraded period. Its recovery has then not been reported yet.
+ * Returns true if the previous status is Degraded and the outage ended after that state was entered. The recovery from
+ * such an outage has not been reported yet.
  */
 function endedWhileDegraded(before: CustomResourceStatus | undefined, { endTime }: Outage): boolean {
   if (before?.state !== 'Degraded' || endTime === undefined) return false;
@@ -90,7 +91,7 @@ function endedWhileDegraded(before: CustomResourceStatus | undefined, { endTime 
  */
 function failureEvents(before: CustomResourceStatus | undefined, after: CustomResourceStatus): readonly EventSpec[] {
   const [blocker, outage] = [findBlocker(after), before?.outages?.at(-1)];
-  // The ongoing outage was already reported with this reason.
+  // Emit no Warning if the ongoing outage was already reported with the same reason.
   if (outage !== undefined && outage.endTime === undefined && outage.reason === blocker?.reason) return [];
   if (blocker !== undefined && findBlocker(before)?.reason !== blocker.reason) return [{ type: 'Warning', ...blocker }];
   const previousAttempts = before?.machine.attempts ?? {};

@@ -3,8 +3,8 @@ import type { Clock } from '../../kube/clock.ts';
 import type { CustomResourceStatus } from '../../machines/engine/status/stored-status.ts';
 
 /**
- * The minimum interval between status writes that change only messages. Owners and dependents that copy a message wait
- * equally long. Without this limit, every Pod that starts would cause a write.
+ * The minimum interval between status writes that change only messages. Without it, every Pod that starts would cause a
+ * write. The reconciles of owners and dependents that copy a changed message are delayed by the same interval.
  */
 export const statusMessageIntervalMs = 2000;
 
@@ -37,9 +37,10 @@ export class StatusRateLimiter {
 }
 
 /**
- * Returns true if two statuses differ only in ways that can be written later: messages and reasons, fields that
- * summarize other resources (`aggregatedFields`), and managed resources that completed for the first time, which the
- * next reconcile detects again.
+ * Returns true if the change between two statuses can be written later. Such a change affects only:
+ * - messages and reasons
+ * - fields that summarize other resources (`aggregatedFields`)
+ * - the first completion entry of a managed object such as a Job, which the next reconcile detects again
  */
 export function isMessageOnlyChange(
   before: unknown,
@@ -54,11 +55,15 @@ export function isMessageOnlyChange(
   );
 }
 
-/** `signature` is included because it signs the completion entries, which the next reconcile recomputes. */
+/**
+ * The status fields whose changes can be written later. `signature` is among them because it signs the list of
+ * completed work, which the next reconcile recomputes.
+ */
 const messageFields: readonly string[] = ['message', 'reason', 'waitingFor', 'cause', 'signature'];
 
 /**
- * Removes the fields whose changes can be delayed. The JSON round trip makes undefined and absent fields compare equal.
+ * Returns a copy of a status without the fields whose changes can be written later. The JSON round trip makes undefined
+ * and absent fields compare equal.
  */
 function stripMessages(status: unknown, aggregatedFields: readonly string[], previouslyCompleted: object): unknown {
   const stripped = JSON.parse(

@@ -55,7 +55,8 @@ describe('a terminating namespace', () => {
     expect(cr('Keystone')?.metadata.deletionTimestamp).toBeUndefined();
     const rejectedCreates = rejected.filter((name) => !name.startsWith('Event/'));
     expect(rejectedCreates.length).toBeGreaterThan(0);
-    // The three resources may have sent requests concurrently, but none of them retries.
+    // Each rejected create request must occur only once. The three custom resources may send requests concurrently, but
+    // must not retry them.
     expect(new Set(rejectedCreates).size).toBe(rejectedCreates.length);
     for (const kind of resources)
       expect(conditionOf(cr(kind), 'Ready')).toMatchObject({
@@ -70,8 +71,8 @@ describe('a terminating namespace', () => {
     expect(
       logEntries.filter(({ namespace: name, reason }) => name === namespace && reason === 'NamespaceTerminating'),
     ).toHaveLength(1);
-    // SecretLost is expected, because the password is deleted before the operator learns that the namespace is
-    // terminating.
+    // Allow the SecretLost log entry, because the password Secret is deleted before the operator detects that the
+    // namespace is terminating.
     const unexpected = logEntries.filter(
       ({ level, reason, err }) => (level !== 'info' && reason !== 'SecretLost') || err !== undefined,
     );

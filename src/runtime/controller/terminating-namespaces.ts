@@ -33,7 +33,7 @@ export class TerminatingNamespaces {
     return this.#options.clock.monotonic() - (this.#reportedAt.get(namespace) ?? -Infinity) < RECENT_MS;
   }
 
-  /** Records that the namespace which currently has this name is not terminating. */
+  /** Clears the terminating mark of a namespace, for example after it was recreated with the same name. */
   remove(namespace: string): void {
     this.#reportedAt.delete(namespace);
   }

@@ -1,7 +1,10 @@
 import type { ReconcileTrigger } from '../../machines/engine/status/stored-status.ts';
 import type { StoreChange } from '../cache/store.ts';
 
-/** Describes a cache change for the transition history. Without a change, the trigger is the first read of an object. */
+/**
+ * Converts a cache change to a trigger, which is the cause of a reconcile as shown in the transition history. The first
+ * read of an object, for which `change` may be undefined, counts as a resync.
+ */
 export function triggerFor(change: StoreChange | undefined): ReconcileTrigger {
   const changed = change?.new ?? change?.old;
   if (change === undefined || changed === undefined || (change.origin === 'list' && change.old === undefined))

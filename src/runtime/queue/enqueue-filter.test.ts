@@ -15,7 +15,7 @@ type Reconcile = (
   recordWrite: (object: KubeObject) => void,
 ) => void;
 
-/** Runs `reconcile` for the key `own` and returns the number of queued keys afterwards. */
+/** Runs `reconcile` for the test's queue key, `own`, and returns the number of queued keys afterwards. */
 async function queueLengthAfter(reconcile: Reconcile): Promise<number> {
   const queue = new WorkQueue({ clock: new VirtualClock() });
   const filter = new EnqueueFilter(queue);

@@ -13,10 +13,11 @@ export interface EnqueueOptions {
 const maxBufferedPerKey = 200;
 
 /**
- * Enqueues keys for watch events, except for events that a reconcile's own writes caused.
+ * Enqueues keys for watch events, and drops the events that a reconcile's own writes caused.
  *
- * The watch event often arrives before the response to the write. Events for a key are therefore buffered during its
- * reconcile, until the written versions are known. If a response is lost, the event counts as an external change.
+ * A watch event often arrives before the response to the write that caused it. Events for a key are therefore buffered
+ * during its reconcile, and then compared with the resourceVersions that the reconcile wrote. If a write response is
+ * lost, its event counts as an external change.
  */
 export class EnqueueFilter {
   readonly #queue: WorkQueue;
@@ -27,7 +28,10 @@ export class EnqueueFilter {
     this.#queue = queue;
   }
 
-  /** Enqueues `key` or buffers the event. `changed` is the current object, or undefined if it was deleted. */
+  /**
+   * Enqueues `key` for a watch event, or buffers the event if that key is being reconciled. `changed` is the current
+   * object, or undefined if it was deleted.
+   */
   add(key: string, changed: KubeObject | undefined, options: EnqueueOptions): void {
     const buffered = this.#buffered.get(key);
     if (changed === undefined || buffered === undefined || buffered.length >= maxBufferedPerKey)
@@ -35,20 +39,24 @@ export class EnqueueFilter {
     else buffered.push({ ...options, version: versionOf(changed) });
   }
 
-  /** Returns and forgets the trigger of a dequeued key. A key without one was requeued by an earlier reconcile. */
+  /**
+   * Returns and clears the trigger (the recorded cause of the reconcile) of a dequeued key. The default is `Timer`,
+   * because a key without a trigger was requeued by an earlier reconcile.
+   */
   takeTrigger(key: string): ReconcileTrigger {
     const trigger = this.#triggers.get(key) ?? { type: 'Timer' };
     this.#triggers.delete(key);
     return trigger;
   }
 
-  /** Records the trigger for the next reconcile of `key`, unless it already has one. */
+  /** Records `trigger` as the cause of the next reconcile of `key`, unless a cause is already recorded. */
   setDefaultTrigger(key: string, trigger: ReconcileTrigger): void {
     if (!this.#triggers.has(key)) this.#triggers.set(key, trigger);
   }
 
   #enqueue(key: string, { priority, afterMs, trigger }: EnqueueOptions): void {
-    // A resync or a delayed event does not replace the change that the key is already queued for.
+    // Record why the key is enqueued. An immediate watch event overwrites an earlier cause, but a resync or a delayed
+    // event does not.
     if (trigger.type === 'Watch' && afterMs === 0) this.#triggers.set(key, trigger);
     else this.setDefaultTrigger(key, trigger);
     this.#queue.addAfter(key, afterMs, priority);

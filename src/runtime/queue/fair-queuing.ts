@@ -1,23 +1,34 @@
 import type { Clock } from '../../kube/clock.ts';
 
-/** The number of workers that any group may keep busy indefinitely. */
+/**
+ * The number of workers that one group of keys, such as a namespace, may keep busy indefinitely without being
+ * throttled.
+ */
 const sustainedWorkers = 1;
 /**
- * The worker time that a group may use beyond its sustained share. It is enough to bring up one complete control plane.
+ * The extra worker time that a group of keys, such as a namespace, may use beyond `sustainedWorkers` before it is
+ * throttled. It is enough to deploy one complete control plane.
  */
 const burstMs = 4_000;
-/** A group that has not started a key for this long counts as idle. */
+/** A group of keys, such as a namespace, counts as idle if no worker has started one of its keys for this long. */
 const activityWindowMs = 10_000;
 
 /**
- * Tracks each group's recent use of worker time and throttles heavy users. All workers share the API server, so a
- * constantly busy group slows down the others even if they have idle workers available.
+ * Tracks how much worker time each group of keys (such as a namespace) has used recently, and throttles the heaviest
+ * groups. All workers share the API server, so a constantly busy group slows down the others even when some workers are
+ * idle.
  */
 export class FairQueuing {
   readonly #clock: Clock;
-  /** Each group's usage beyond its sustained share, and the time of that measurement. Ordered by that time. */
+  /**
+   * For each group, the worker time (`ms`) that it has used beyond what `sustainedWorkers` allows, and when that was
+   * measured (`at`). Entries are ordered by `at`.
+   */
   readonly #excessUsage = new Map<string, { readonly ms: number; readonly at: number }>();
-  /** The most recent start. The next field holds the most recent start by a different group. */
+  /**
+   * The group and time of the key that a worker started most recently. `#lastStartOfOtherGroup` holds the latest start
+   * in any other group.
+   */
   #lastStart: GroupStart | undefined;
   #lastStartOfOtherGroup: GroupStart | undefined;
 

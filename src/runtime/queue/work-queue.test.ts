@@ -247,7 +247,8 @@ describe('WorkQueue, per-group limits', () => {
         for (const [index, { group, count }] of adds.entries()) {
           const before = groups();
           for (let i = 0; i < count; i++) queue.add(`${group}${index}-${i}`);
-          // Groups get at most 4, 2, 1 and 1 of the 8 workers, so three busy groups always leave one worker idle.
+          // If fewer than four groups were busy, the group that just added keys must get a worker. Successive groups
+          // get at most 4, 2, 1 and 1 of the 8 workers, so three busy groups leave one idle.
           if (before.size < 4) expect(groups()).toContain(group);
           for (const one of groups())
             expect(busy().filter((key) => groupOf(key) === one).length).toBeLessThanOrEqual(workers / 2);
@@ -342,7 +343,8 @@ describe('WorkQueue, model-based', () => {
           } else {
             await clock.advance(operation.ms);
           }
-          // An idle worker starts a key immediately, so a key can be overdue only while work is in progress.
+          // A delayed key may be past its due time only while some key is being processed, because an idle worker would
+          // start it immediately.
           if (workers > 2 && operation.do === 'wait') {
             for (const due of delayed.values()) expect(due > clock.monotonic() || working.size > 0).toBe(true);
           }

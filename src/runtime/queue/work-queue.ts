@@ -2,7 +2,10 @@ import type { Clock } from '../../kube/clock.ts';
 import { DelayHeap } from './delay-heap.ts';
 import { FairQueuing } from './fair-queuing.ts';
 
-/** `low` is for keys from the initial list, which must not delay keys that have just changed. */
+/**
+ * The priority of a queued key. Keys from the initial list are `low`, so that they do not delay keys whose objects have
+ * just changed.
+ */
 export type QueuePriority = 'normal' | 'low';
 
 /**
@@ -33,7 +36,7 @@ export class WorkQueue {
   readonly #groupOf: (key: string) => string;
   readonly #workers: number;
   readonly #fairQueuing: FairQueuing;
-  /** The number of keys in progress for each group. */
+  /** The number of keys that are being processed, for each fairness group (such as a namespace). */
   readonly #activeByGroup = new Map<string, number>();
   /** The monotonic start time of each key in progress. */
   readonly #processing = new Map<string, number>();
@@ -116,8 +119,8 @@ export class WorkQueue {
    * Adds `key` after its back-off and returns that back-off in milliseconds. The back-off doubles with each failure
    * until `forget` is called.
    *
-   * A failed attempt that an event triggered before the back-off expired does not double it. Otherwise, many events
-   * during an outage would delay the recovery by minutes.
+   * A watch event can trigger an attempt before the back-off expires. The failure of such an early attempt does not
+   * double the back-off, because many events during an outage would then delay the recovery by minutes.
    */
   addRateLimited(key: string, priority: QueuePriority = 'normal'): number {
     const previousFailures = this.#failures.get(key) ?? 0;
@@ -156,7 +159,8 @@ export class WorkQueue {
 
   #enqueue(key: string, priority: QueuePriority): void {
     const entry = { key, priority, since: this.#waiting.get(key)?.since ?? this.#clock.monotonic() };
-    // This makes any entry for the same key in the low-priority lane stale. See `#isCurrent`.
+    // Record this entry as the current one for the key. Any older entry for the key in the low-priority queue becomes
+    // stale and is skipped.
     this.#waiting.set(key, entry);
     this.#lanes[priority].push(this.#groupOf(key), entry);
     this.#dispatch();
@@ -234,7 +238,7 @@ export interface WorkQueueOptions {
   readonly hooks?: WorkQueueHooks;
   /** Returns the fairness group of a key, such as its namespace. By default, all keys are in one group. */
   readonly groupOf?: (key: string) => string;
-  /** The number of workers. If set, no single group can occupy all of them. */
+  /** The number of workers. If set, no single group of keys (see `groupOf`) can occupy all of them. */
   readonly workers?: number;
 }
 
@@ -267,7 +271,8 @@ class RoundRobinQueue {
   }
 
   /**
-   * Removes and returns the first current entry of the next group that can start. Stale entries before it are dropped.
+   * Removes and returns the next entry in round-robin order. Skips groups for which `canStart` is false, and discards
+   * entries for which `isCurrent` is false.
    */
   take(isCurrent: (entry: Entry) => boolean, canStart: (group: string) => boolean): Entry | undefined {
     for (const [group, fifo] of this.#groups) {
@@ -291,7 +296,7 @@ class FifoQueue {
     this.#entries.push(entry);
   }
 
-  /** Removes and returns the first current entry. Stale entries before it are dropped. */
+  /** Removes and returns the first entry for which `isCurrent` is true. Discards the entries before it. */
   take(isCurrent: (entry: Entry) => boolean): Entry | undefined {
     while (this.#head < this.#entries.length) {
       const entry = this.#entries[this.#head++]!;

@@ -4,14 +4,20 @@ import type { Socket } from 'node:net';
 /** Limits on the number and duration of an HTTP server's connections. */
 export interface ConnectionLimits {
   /**
-   * Above this limit, the oldest connection of the client with the most connections is closed. Infrequent clients, such
-   * as the kubelet, can therefore always connect.
+   * The maximum number of open connections. When it is exceeded, the server closes the oldest connection of the client
+   * that has the most. Infrequent clients, such as the kubelet, can therefore always connect.
    */
   readonly maxConnections: number;
-  /** The time allowed for receiving the request headers. The next field limits the complete request. */
+  /**
+   * The time allowed for receiving the request headers. `requestTimeoutMs` is the time allowed for the complete
+   * request.
+   */
   readonly headerTimeoutMs: number;
   readonly requestTimeoutMs: number;
-  /** Closes a connection without traffic, for example if the client stops reading. Active streams send heartbeats. */
+  /**
+   * How long a connection may have no traffic before it is closed, for example when the client stops reading. Streaming
+   * responses send heartbeats to stay open.
+   */
   readonly idleTimeoutMs: number;
 }
 

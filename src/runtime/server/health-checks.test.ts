@@ -52,7 +52,7 @@ describe('the health checks', () => {
   it('detect a blocked event loop, and recover after ten samples', async () => {
     const virtualClock = new VirtualClock();
     let stalledMs = 0;
-    // A stalled loop runs its timers late.
+    // This clock simulates a blocked event loop by firing each timer `stalledMs` late.
     const clock: Clock = {
       now: () => 0,
       monotonic: () => virtualClock.monotonic(),

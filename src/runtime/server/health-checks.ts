@@ -11,7 +11,8 @@ export type HealthCheck = () => string | undefined;
  */
 export function watchActivityCheck(reflectors: () => readonly WatchState[], limitMs = 300_000): HealthCheck {
   return () => {
-    // A reflector that never synced fails the readiness check instead, because a restart would not fix it.
+    // Ignore reflectors that have never synced, because restarting the operator would not fix them. The readiness check
+    // reports them.
     const stale = reflectors().filter((reflector) => reflector.isSynced && reflector.lastActivityMs() > limitMs);
     return stale.length === 0 ? undefined : `no watch activity for ${limitMs / 1_000} s: ${resourceNames(stale)}`;
   };
@@ -45,8 +46,8 @@ export function leaseRenewalCheck(elector: { sinceRenewalMs(): number | undefine
 }
 
 /**
- * Liveness check that fails from the detection of an etcd restore until all objects are relisted. That takes one or two
- * seconds, unless the API servers must be restarted manually.
+ * Liveness check that fails while the operator recovers from an etcd restore by relisting all objects. The recovery
+ * takes one or two seconds, unless the API servers must be restarted manually.
  */
 export function etcdRestoreCheck({
   restoreDetector,

@@ -27,7 +27,10 @@ export async function startHealthAndMetricsServer(options: HealthServerOptions):
 /** How long a /metrics response is reused. */
 const metricsCacheMs = 1_000;
 
-/** Serves only the mounted routes. Resolves when the server is listening. */
+/**
+ * Starts an HTTP server with only the routes that `mount` adds, without health or metrics endpoints. Resolves when the
+ * server is listening.
+ */
 export async function startWebServer(
   options: ListenOptions & { readonly mount: (app: Express) => void },
 ): Promise<HttpServer> {
@@ -43,7 +46,8 @@ function createApp(): Express {
     helmet({
       contentSecurityPolicy: { useDefaults: false, directives: cspDirectives },
       strictTransportSecurity: false,
-      // With `no-referrer`, browsers send `Origin: null` even for the UI's own forms.
+      // Use `same-origin` rather than `no-referrer`, which makes browsers send `Origin: null` even for the web UI's own
+      // forms.
       referrerPolicy: { policy: 'same-origin' },
     }),
   );
@@ -66,7 +70,7 @@ async function serve(
 
 export interface ListenOptions {
   readonly clock: Clock;
-  /** Defaults to the loopback address. */
+  /** The address to listen on. Defaults to the loopback address. */
   readonly host?: string;
   /** Defaults to 8080. Use 0 for any free port. */
   readonly port?: number;
@@ -139,7 +143,7 @@ async function close(server: Server, clock: Clock, graceMs: number): Promise<voi
   const closed = new AbortController();
   const done = new Promise<void>((resolve) => server.close(() => resolve()));
   void done.then(() => closed.abort());
-  // The grace timer is canceled if all connections close first.
+  // Wait until all connections have closed or `graceMs` has passed, then close any that remain.
   await Promise.race([done, sleep(clock, graceMs, closed.signal)]);
   server.closeAllConnections();
   await done;

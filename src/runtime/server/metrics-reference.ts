@@ -12,10 +12,11 @@ interface MetricDefinition {
 /** Returns the metrics reference page in Markdown. */
 export function renderMetricsReference(clock: Clock): string {
   const metrics = createMetrics({ clock });
-  // These two gauges are registered only when they get a source.
+  // Pass dummy callbacks so that the leader and event loop gauges appear in the reference. These gauges are registered
+  // only when they get a callback.
   metrics.watchLeader('', () => false);
   metrics.watchEventLoop(() => 0);
-  // The types of @prometheus-io/client omit `labelNames`.
+  // The cast is needed because the type definitions of @prometheus-io/client omit `labelNames`.
   const registered = metrics.registry.getMetricsAsArray() as unknown as MetricDefinition[];
   const isOperatorMetric = ({ name }: MetricDefinition): boolean => name.startsWith('openstack_operator_');
   const page = [

@@ -26,14 +26,17 @@ export interface OperatorView {
   /** Returns all cached custom resources of a kind. */
   all(kind: KindDefinition): readonly KubeObject[];
   find(kind: KindDefinition, ref: ObjectRef): KubeObject | undefined;
-  /** Returns the objects that have the labels of a custom resource, including Pods. Secrets have no data. */
+  /**
+   * Returns the cached objects, including Pods, whose labels assign them to a custom resource. Secrets are returned
+   * without their data.
+   */
   managedResources(kind: KindDefinition, cr: KubeObject): readonly KubeObject[];
   /**
-   * Returns the unredacted Events of a custom resource and its managed resources. Show them only to users with
-   * permission to list Events in that namespace.
+   * Returns the unredacted Events of a custom resource and of the objects that it manages. Show them only to users with
+   * permission to list Events in that namespace, who can already read them.
    *
-   * Those users can already read the Events. Redaction would let a user write guesses of a Secret value into an Event
-   * and see which one is removed.
+   * Redacting the Events would leak Secrets: a user could write guesses of a Secret value into an Event and see which
+   * guess is masked.
    */
   events(kind: KindDefinition, cr: KubeObject, signal: AbortSignal): Promise<readonly KubeEvent[]>;
   /** Returns the decision that the state machine would make now, or an error message if the spec is invalid. */
@@ -63,8 +66,8 @@ type ViewContext = Pick<
 };
 
 /**
- * The kinds for which Kubernetes records useful Events. The limit below restricts the lookup to as many objects as a
- * page can show.
+ * The kinds for which Kubernetes records useful Events. Events are fetched for at most `maxEventSubjects` objects,
+ * which is as many as a page of the web UI can show.
  */
 const kindsWithEvents = new Set(['Pod', 'Job', 'Deployment', 'StatefulSet', 'DaemonSet', 'PersistentVolumeClaim']);
 const maxEventSubjects = 24;
@@ -94,7 +97,8 @@ export function createOperatorView(context: ViewContext): {
         ...view.managedResources(kind, cr).filter((child) => kindsWithEvents.has(child.kind)),
       ].slice(0, maxEventSubjects);
       const events: KubeEvent[] = [];
-      // Fetch in small batches to limit memory, because Events can be large and each list buffers one complete Event.
+      // Fetch the Events of four objects at a time to limit memory use. Events can be large, and each list request
+      // buffers one complete Event.
       for (let offset = 0; offset < subjects.length; offset += 4) {
         const batch = subjects.slice(offset, offset + 4).map(({ metadata: { uid = '' } }) => ({ uid, namespace }));
         events.push(

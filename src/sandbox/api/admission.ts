@@ -6,8 +6,8 @@ import { TEMPLATE_GENERATION_ANNOTATION, withServerDefaults } from './defaults.t
 import { updateListItems, fillMissingFields, updateRecordField } from './record-updates.ts';
 
 /**
- * Runs mutating admission for a new built-in object. Applies the static defaults and the values that depend on other
- * objects or counters.
+ * Runs mutating admission for a new built-in object. Applies fixed defaults, and allocates values that depend on the
+ * cluster's state, such as a Service's cluster IP.
  */
 export function admitCreate(
   store: ObjectStore,
@@ -89,7 +89,10 @@ export function admitUpdate(type: ResourceType, old: KubeObject, object: KubeObj
 export const PVC_PROTECTION_FINALIZER = 'kubernetes.io/pvc-protection';
 export const DEFAULT_STORAGE_CLASS_ANNOTATION = 'storageclass.kubernetes.io/is-default-class';
 
-/** Increments the template generation annotation when the Pod template changes. A client's value is ignored. */
+/**
+ * Increments a DaemonSet's template generation annotation when its Pod template changes. Any value that the client sent
+ * for the annotation is ignored.
+ */
 function withTemplateGeneration(old: KubeObject, daemonSet: KubeObject): KubeObject {
   const isTemplateChanged = !isJsonEqual(recordAt(old, 'spec')['template'], recordAt(daemonSet, 'spec')['template']);
   const before = Number(old.metadata.annotations?.[TEMPLATE_GENERATION_ANNOTATION] ?? 1);

@@ -129,9 +129,9 @@ export class SandboxApi {
   }
 
   /**
-   * Simulates an etcd restore. Resource versions continue from the snapshot, watches close, and the controllers
-   * reconcile every object. A watch from a later version receives nothing until that version is reached. Containers
-   * keep running.
+   * Simulates an etcd restore to a snapshot. Resource versions continue from the snapshot's version, open watches
+   * close, and the controllers reconcile every object. A new watch from a version newer than the snapshot receives
+   * nothing until the server reaches that version. Containers keep running.
    */
   restore({ store, ownership, serial }: ApiServerSnapshot): void {
     this.#serial = Math.max(this.#serial, serial);
@@ -294,7 +294,7 @@ export class SandboxApi {
     const ownership = new ManagedFieldsTracker(served.topology);
     const writer = writerOf(type, write, config === undefined ? 'Update' : 'Apply');
     const time = formatTimestamp(this.clock.now());
-    // No field manager owns the default status.
+    // Leave the server's default status out of the owned fields, because no field manager owns it.
     const ownedFields = served.hasStatus ? withStatus(defaulted, served.emptyObject['status']) : defaulted;
     if (config === undefined) ownership.recordUpdate(writer, served.emptyObject, ownedFields, time);
     else ownership.recordApply(writer, config, served.emptyObject, ownedFields, time);
@@ -306,14 +306,17 @@ export class SandboxApi {
     return stored;
   }
 
-  /** Admits the name and namespace of a new object, and returns its metadata with the fields that the server sets. */
+  /**
+   * Validates the name and namespace of a new object, and returns its metadata with the fields that the server sets.
+   */
   #newObjectMetadata(served: ServedResourceType, object: KubeObject, isApply: boolean): KubeObject['metadata'] {
     const { type } = served;
     const { generateName, ...meta } = object.metadata as KubeObject['metadata'] & { generateName?: string };
     const isNamed = Boolean(meta.name) || !generateName;
     const name = isNamed ? meta.name : generateName + this.generateNameSuffix();
     this.#checkNamespace(type, name, meta.namespace);
-    // The real API server checks only the `create` verb, so a server-side apply can still create the object.
+    // Reject the creation of a custom resource whose CRD is being deleted. A server-side apply is exempt, because the
+    // real API server checks only the `create` verb.
     if (served.custom && !isApply && this.#isCrdTerminating(type)) throw crdTerminatingError();
     if (meta.resourceVersion && !isApply) {
       throw internalServerError('resourceVersion should not be set on objects to be created');
@@ -423,8 +426,8 @@ export class SandboxApi {
   }
 
   /**
-   * Returns the field ownership that an update starts from. This is the stored ownership (copied for a dry run), unless
-   * the request supplies different `managedFields`.
+   * Returns the field ownership (`managedFields`) that an update is applied to. If the request supplies different
+   * `managedFields`, they are used. If not, the stored ownership is used, or a copy of it for a dry run.
    */
   #ownershipBeforeUpdate(
     served: ServedResourceType,
@@ -470,7 +473,10 @@ function withManagedFields(object: KubeObject, { entries }: ManagedFieldsTracker
   return { ...object, metadata: { ...rest, managedFields: entries as object[] } };
 }
 
-/** Validates and admits an update. A write to the status changes only the status, and any other write leaves it alone. */
+/**
+ * Runs validation and admission for an update. A write to the status subresource changes only the status, and any other
+ * write leaves the status unchanged.
+ */
 function prepareUpdate(
   served: ServedResourceType,
   live: KubeObject,

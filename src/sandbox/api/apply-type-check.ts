@@ -66,7 +66,7 @@ function* fieldErrors(
   const isRoot = path === '';
   if (isRoot && (key === 'apiVersion' || key === 'kind')) return;
   const fieldSchema = node === undefined ? undefined : (node.properties.get(key) ?? node.values);
-  // All objects share the same metadata type, regardless of what their schema declares for it.
+  // Always accept the top-level `metadata` field. Every object has it, regardless of what its schema declares.
   const isKnown =
     fieldSchema !== undefined || node === undefined || node.preservesUnknownFields || (isRoot && key === 'metadata');
   if (!isKnown) yield `${path}.${key}: field not declared in schema`;
@@ -104,7 +104,10 @@ function* listItemErrors(
     yield* valueErrors(item, topology.items ?? {}, node, `${path}${formatFieldPathElement(key)}`);
 }
 
-/** Owner references with a missing key are reported later, by metadata validation. */
+/**
+ * The path of the owner references. The type check does not report missing keys in this list, because metadata
+ * validation reports them afterwards.
+ */
 const OWNER_REFERENCES_PATH = '.metadata.ownerReferences';
 
 function describeTypeMismatch(value: unknown, expectedType: SchemaType): string | undefined {

@@ -10,7 +10,10 @@ export interface RequestDecodeOptions {
   readonly fieldValidation?: FieldValidation | undefined;
   /** Receives each warning about input that is valid but questionable. */
   readonly warn?: ((warning: string) => void) | undefined;
-  /** True if the object is the result of a server-side apply merge. A null in it is not treated as an omitted field. */
+  /**
+   * True if the object is the result of a server-side apply merge. Null values in such an object are not treated as
+   * omitted fields.
+   */
   readonly isApplied?: boolean;
 }
 
@@ -41,7 +44,7 @@ export function decodeRequestObject(
 }
 
 /**
- * Validates a decoded custom resource and discards changes to fields that this write cannot set.
+ * Validates a decoded custom resource, and discards changes to fields that the request may not write.
  * @throws StatusError with reason `Invalid` if the object violates its schema.
  */
 export function validateDecodedCustomResource(

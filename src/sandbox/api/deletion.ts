@@ -62,7 +62,7 @@ let timestampCache = { second: Number.NaN, text: '' };
 
 function checkPreconditions(type: ResourceType, object: KubeObject, { preconditions }: DeleteOptions): void {
   const { name, uid, resourceVersion } = object.metadata;
-  // The real API server names the kind in this error, not the resource.
+  // Use the kind rather than the plural resource name in the error messages below, as the real API server does.
   const groupKind = type.group === '' ? type.kind : `${type.kind}.${type.group}`;
   if (preconditions?.uid !== undefined && preconditions.uid !== uid) {
     const detail = `the UID in the precondition (${preconditions.uid}) does not match the UID in record (${uid ?? ''}). The object might have been deleted and then recreated`;
@@ -90,15 +90,17 @@ function deletionFinalizers(
       : effectivePolicy === 'Orphan'
         ? [...rest, ORPHAN_FINALIZER]
         : rest;
-  // A CRD's custom resources are deleted first, regardless of the propagation policy.
+  // Add the cleanup finalizer to a CRD, so that its custom resources are deleted first. The propagation policy is
+  // ignored for a CRD.
   if (type.kind === 'CustomResourceDefinition' && deletionTimestamp === undefined)
     return [...present, CRD_CLEANUP_FINALIZER];
   return isJsonEqual(present, next) ? present : next;
 }
 
 /**
- * Returns the policy for a request that specifies none. Existing finalizers take precedence. Otherwise batch/v1 Jobs
- * orphan their Pods, and all other kinds use background deletion.
+ * Returns the propagation policy for a delete request that specifies none. An existing `orphan` or `foregroundDeletion`
+ * finalizer determines the policy. Without one, batch/v1 Jobs orphan their Pods, and all other kinds use background
+ * deletion.
  */
 function defaultPropagationPolicy(
   type: ResourceType,

@@ -74,7 +74,7 @@ export function assertHasResourceVersion(
 ): void {
   if (!requiresResourceVersion || (object.metadata.resourceVersion ?? '') !== '') return;
   const message = 'Invalid value: 0: must be specified for an update';
-  // The real API server names the resource in this error, not the kind.
+  // Use the plural resource name rather than the kind in this error, as the real API server does.
   const typeWithPluralAsKind = { ...type, kind: type.plural };
   throw invalidFieldsError(typeWithPluralAsKind, object.metadata.name, [
     { field: 'metadata.resourceVersion', message },
@@ -82,8 +82,8 @@ export function assertHasResourceVersion(
 }
 
 /**
- * Returns the error for a change to an immutable metadata field. The real API server validates metadata twice, so the
- * cause is listed twice.
+ * Returns the error for a change to an immutable metadata field. The error lists its cause twice to match the real API
+ * server, which validates metadata twice.
  */
 export function immutableMetadataError(
   type: ResourceType,

@@ -8,7 +8,8 @@ export function withPodTemplateDefaults(template: JsonObject): JsonObject {
 }
 
 /**
- * Applies the API server's defaults to the spec of a Pod. Unlike in a template, missing requests default to the limits.
+ * Applies the API server's defaults to the spec of a Pod. Missing resource requests default to the resource limits,
+ * which does not happen in a Pod template.
  */
 export function withPodDefaults(spec: JsonObject): JsonObject {
   const withRequests = (record: JsonObject): JsonObject => updateRecordField(record, 'resources', requestsFromLimits);

@@ -1,4 +1,6 @@
-/** Immutable record updates for defaulting. Unchanged subtrees keep their identity. */
+/**
+ * Helpers that apply defaults to JSON objects without mutating them. Unchanged subtrees are reused rather than copied.
+ */
 
 import { isRecord, type JsonObject } from '../json.ts';
 

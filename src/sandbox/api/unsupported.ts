@@ -113,8 +113,8 @@ function rejectUnsupportedPodFeatures(spec: JsonObject): void {
 }
 
 /**
- * Returns true if every anti-affinity term uses only a label selector and a topology key, so it applies to the Pod's
- * own namespace.
+ * Returns true if every Pod anti-affinity term has only a label selector and a topology key. Such terms apply only to
+ * the Pod's own namespace.
  */
 function hasOnlyLabelTerms(required: unknown): boolean {
   return (required as readonly JsonObject[]).every((term) =>

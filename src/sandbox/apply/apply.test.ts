@@ -37,8 +37,8 @@ function createApiWithWidgets() {
 
 const name = fc.constantFrom('a', 'b', 'c', 'd');
 const scalar = fc.constantFrom(1, 2, 'x', true);
-// The generator never produces an empty map, because the real API server turns an emptied map into null and then
-// rejects it.
+// Generates a random spec. It never contains an empty map, because the real API server turns an emptied map into null
+// and then rejects it.
 const spec = fc.record(
   {
     size: scalar,
@@ -106,7 +106,8 @@ describe('server-side apply', () => {
         const result = api.get(widgets, ref);
         const itemNames = (widget: KubeObject) => recordsAt(widget, 'spec', 'items').map((item) => item['name']);
         expect(itemNames(result)).toEqual(expect.arrayContaining(itemNames(otherConfig)));
-        // Labels are scalars, so the other manager keeps only the labels that the first manager never set.
+        // The other manager must keep each label that our manager never applied. Labels that both applied are not
+        // checked, because our manager can take over a scalar value and then remove it.
         const contested = new Set(ourConfigs.flatMap((desired) => Object.keys(desired.metadata.labels ?? {})));
         const kept = Object.keys(otherConfig.metadata.labels ?? {}).filter((label) => !contested.has(label));
         expect(Object.keys(result.metadata.labels ?? {})).toEqual(expect.arrayContaining(kept));

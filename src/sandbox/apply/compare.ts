@@ -56,7 +56,7 @@ function collectDiff(
   }
 }
 
-/** Compares two associative lists by the keys of their items. */
+/** Compares two associative lists (lists that server-side apply merges item by item), matching their items by key. */
 function collectListDiff(
   before: unknown[],
   after: unknown[],

@@ -28,7 +28,7 @@ export function collectAppliedFields(value: unknown, topology: MergeTopology, in
       const inner = mergeTopologyOfField(topology, key);
       collectAppliedFields(value[key], inner, field);
       if (topology.values !== undefined && topology.fields?.[key] === undefined) field.owned = true;
-      // An empty associative list adds no path to the set.
+      // Drop a field without owned paths. An empty list that is merged item by item, for example, owns nothing.
       else if (isEmptyFieldSet(field)) into.children.delete(`f:${key}`);
     }
   } else if (Array.isArray(value) && isAssociativeList(topology)) {
@@ -104,7 +104,7 @@ export function parseFieldsV1(serialized: JsonObject, isRoot = false): FieldSet 
   };
 }
 
-/** Maps each item of an associative list by its FieldsV1 key. */
+/** Returns a map from each list item's FieldsV1 key (its identifier in `managedFields`) to the item. */
 export function indexListItemsByKey(list: readonly unknown[], topology: MergeTopology): Map<string, unknown> {
   return new Map(list.map((item) => [listItemKey(item, topology), item]));
 }

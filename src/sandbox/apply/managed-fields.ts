@@ -42,9 +42,7 @@ interface ManagedFieldsEntry {
 interface FieldOwner {
   readonly writer: FieldManager;
   readonly fields: FieldSet;
-  /**
-   * Time of this manager's last change to the object. Undefined if it has only applied values that were already set.
-   */
+  /** The time of this field manager's last change to the object. Undefined if its applies never changed a value. */
   readonly time: string | undefined;
   /** Cached serialized entry. Undefined if the fields have changed since it was built. */
   entry: ManagedFieldsEntry | undefined;
@@ -68,7 +66,10 @@ export class ManagedFieldsTracker {
     return this.#entries;
   }
 
-  /** True if no manager owns a field. Ownership of such an object is not tracked until the next apply. */
+  /**
+   * True if no field manager owns any field of the object. In that case, updates record no ownership until the next
+   * server-side apply.
+   */
   get isEmpty(): boolean {
     return this.#owners.size === 0;
   }
@@ -140,9 +141,9 @@ export class ManagedFieldsTracker {
   }
 
   /**
-   * Records an apply. The writer now owns the fields in `config`, and other managers lose the fields that the apply
-   * changed or removed. `isChange` is true if the merge produced a different object, even if it differs only in null or
-   * empty values that are not stored.
+   * Records the field ownership after a server-side apply. `writer` now owns the fields in `config`, and other managers
+   * lose the fields that the apply changed or removed. `isChange` is true if the merge changed the object, even if only
+   * in null or empty values that are not stored.
    */
   recordApply(
     writer: FieldManager,
@@ -235,7 +236,10 @@ export function toApplyConfiguration(
 
 const BEFORE_FIRST_APPLY_MANAGER = { manager: 'before-first-apply', operation: 'Update' } as const;
 
-/** Fields that the API server owns. This prevents an apply from pruning `metadata` as a whole. */
+/**
+ * The fields that the API server itself owns. `metadata` is listed so that a server-side apply never removes it as a
+ * whole.
+ */
 const SYSTEM_FIELDS: FieldSet = {
   owned: false,
   children: new Map([['f:metadata', { owned: true, children: new Map() }]]),

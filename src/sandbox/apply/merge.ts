@@ -20,8 +20,8 @@ export function mergeAppliedConfig(live: unknown, config: unknown, topology: Mer
 }
 
 /**
- * Merges two associative lists. Items in the configuration keep their relative order, and so do items that exist only
- * in the live list. If both orders allow a choice, the live item comes first.
+ * Merges the live and applied versions of a list item by item. Applied items keep their relative order, and so do items
+ * that exist only in the live list. Where either item could come next, the live-only item comes first.
  */
 function mergeLists(live: readonly unknown[], config: readonly unknown[], topology: MergeTopology): unknown[] {
   const liveKeys = live.map((item) => listItemKey(item, topology));
@@ -51,7 +51,8 @@ function mergeLists(live: readonly unknown[], config: readonly unknown[], topolo
       sharedKeys[0] !== undefined &&
       sharedKeys[0] !== liveKey
     ) {
-      // Both lists contain this item. Skip it here, because it is merged at its position in the configuration.
+      // Skip this live item, because the applied configuration contains it too. It is merged at its position in the
+      // configuration.
       l++;
     } else if (liveKey !== undefined && !configItems.has(liveKey)) {
       merged.push(live[l]);

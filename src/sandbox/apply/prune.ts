@@ -3,8 +3,8 @@ import { type FieldSet, isEmptyFieldSet } from './field-set.ts';
 import { mergeTopologyOfField, isAssociativeList, listItemKey, type MergeTopology } from './topology.ts';
 
 /**
- * Returns `value` without the fields that a manager stopped applying. These are the paths in `lastApplied` that no set
- * in `owners` contains.
+ * Returns `value` without the fields that a field manager has stopped applying. A field is removed if the manager's
+ * previous apply (`lastApplied`) contained it and no field set in `owners` does.
  */
 export function pruneReleasedFields(
   value: unknown,

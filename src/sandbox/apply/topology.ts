@@ -11,7 +11,7 @@ export interface MergeTopology {
   readonly set?: true;
   readonly items?: MergeTopology;
   readonly fields?: Readonly<Record<string, MergeTopology>>;
-  /** Topology of the values of a map with arbitrary keys. */
+  /** How server-side apply merges the values of a map with arbitrary keys. */
   readonly values?: MergeTopology;
 }
 
@@ -22,7 +22,7 @@ export function builtInMergeTopology(type: ResourceType): MergeTopology {
   return BUILT_IN_TOPOLOGIES[`${type.kind}.${type.group}`] ?? DEFAULT_TOPOLOGY;
 }
 
-/** Derives the merge topology from the structural schema of a CustomResourceDefinition. */
+/** Derives the server-side apply merge rules of a custom resource from the structural schema of its CRD. */
 export function mergeTopologyFromSchema(schema: unknown): MergeTopology {
   const { metadata: _, ...fields } = (schemaTopology(schema).fields ?? {}) as Record<string, MergeTopology>;
   return { fields: { ...fields, metadata: METADATA } };
@@ -45,7 +45,9 @@ function schemaTopology(schema: unknown): MergeTopology {
   };
 }
 
-/** Topology of a value without a schema: maps merge by key and lists are atomic. */
+/**
+ * The server-side apply merge rules for a value without a schema: maps merge by key, and lists are replaced as a whole.
+ */
 const DEDUCED: { values: MergeTopology } = { values: {} };
 DEDUCED.values = DEDUCED;
 

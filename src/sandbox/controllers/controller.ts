@@ -11,7 +11,10 @@ import { objectStoreKey, type StoreEvent } from '../store/store.ts';
 
 /** The work queue of a simulated controller. */
 export interface RequeueHandle {
-  /** Enqueues `key` after the controller's delay. Repeated calls result in one reconcile. */
+  /**
+   * Schedules a reconcile of `key` after the controller's reaction delay. Repeated calls during that delay result in
+   * one reconcile.
+   */
   add(key: string): void;
   /** Enqueues `key` after `ms` milliseconds, unless it is already scheduled to run earlier. */
   addAfter(key: string, ms: number): void;
@@ -88,7 +91,10 @@ export function enqueueObject(event: StoreEvent): readonly string[] {
   return [objectStoreKey(event.object)];
 }
 
-/** Returns a function that maps an event to the keys of the object's old and new controller owner of the given kind. */
+/**
+ * Returns an event handler that enqueues the changed object's controller owner if it is of the given kind. If the owner
+ * changed, both the old and the new owner are enqueued.
+ */
 export function enqueueOwner(kind: string): (event: StoreEvent) => readonly string[] {
   return ({ object, previous }) =>
     [object, previous].flatMap((version) => {
@@ -108,8 +114,8 @@ export function newControllerRef(type: ResourceType, owner: KubeObject): OwnerRe
 }
 
 /**
- * Returns the objects of `type` that `owner` controls, oldest first. Unless the owner is being deleted, it first adopts
- * the orphans that `shouldAdopt` accepts.
+ * Returns the objects of `type` that `owner` controls, oldest first. Objects that have no controller and that
+ * `shouldAdopt` accepts are adopted first. An owner that is being deleted adopts nothing.
  */
 export function claimObjects(
   api: SandboxApi,

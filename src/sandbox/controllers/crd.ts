@@ -35,7 +35,10 @@ function reconcile(api: SandboxApi, name: string): void {
     removeObjectFinalizer(api, Builtin.CustomResourceDefinition, crd, CRD_CLEANUP_FINALIZER);
 }
 
-/** Sets the conditions of a new CRD. The sandbox already serves the resource as soon as the CRD is created. */
+/**
+ * Marks a new CRD as established. This only updates its conditions, because the sandbox serves the resource type as
+ * soon as the CRD is created.
+ */
 function markEstablished(api: SandboxApi, crd: KubeObject): void {
   const status = recordAt(crd, 'status');
   if (isRecord(status) && Array.isArray(status['conditions'])) return;

@@ -11,7 +11,7 @@ export interface DaemonSetPlacement {
   readonly shouldRun: boolean;
 }
 
-/** Returns the revision label value for Pods of the DaemonSet's current template. */
+/** Returns the hash of the DaemonSet's current Pod template. Pods carry this hash in their revision label. */
 export function daemonSetRevisionHash(daemonSet: KubeObject): string {
   return hashPodTemplate(recordAt(daemonSet, 'spec', 'template'));
 }

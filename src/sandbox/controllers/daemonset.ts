@@ -46,7 +46,7 @@ function reconcile(api: SandboxApi, key: string): void {
     for (const placement of placements) syncNodePods(api, daemonSet, placement);
     const nodeNames = new Set(placements.map(({ node }) => node.metadata.name));
     for (const pod of pods) {
-      // A Pod that targets a deleted node would stay unschedulable forever.
+      // Delete an unscheduled Pod whose target node no longer exists, because it can never be scheduled.
       const targetsMissingNode = recordAt(pod, 'spec')['nodeName'] === undefined && !nodeNames.has(nodeNameOf(pod));
       if (targetsMissingNode && !isTerminating(pod)) api.delete(Builtin.Pod, pod.metadata);
     }
@@ -80,7 +80,8 @@ function syncNodePods(api: SandboxApi, daemonSet: KubeObject, { node, pods, shou
     return;
   }
   const nonTerminating = pods.filter((pod) => !isTerminating(pod));
-  // An untolerated NoSchedule taint does not remove an existing Pod, so only the node selector is checked.
+  // Delete all of the node's Pods if the node no longer matches the node selection, and otherwise only finished and
+  // duplicate Pods. Taints are not checked, because a NoSchedule taint does not remove an existing Pod.
   const podSpec = recordAt(daemonSet, 'spec', 'template', 'spec');
   const toDelete = matchesNodeSelection(podSpec, node)
     ? [...nonTerminating.filter(isPodFinished), ...nonTerminating.filter((pod) => !isPodFinished(pod)).slice(1)]

@@ -108,7 +108,10 @@ function hasProgressed(old: JsonObject, current: JsonObject): boolean {
   );
 }
 
-/** Returns true if the progress deadline has passed. Otherwise requeues the Deployment for just after the deadline. */
+/**
+ * Returns true if the Deployment's progress deadline has passed. If the deadline is still ahead, this also requeues the
+ * Deployment for just after it.
+ */
 function hasTimedOut(
   api: SandboxApi,
   condition: JsonObject | undefined,

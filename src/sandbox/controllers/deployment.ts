@@ -82,7 +82,8 @@ function stepRollingUpdate(
     current === undefined ? createReplicaSet(api, deployment, old, target) : setReplicas(api, current, target);
   const available = sumBy([...old, next], availableReplicasOf);
   const minimum = desired - maxUnavailable;
-  // Unavailable Pods of the new ReplicaSet reduce how far the old ReplicaSets can be scaled down.
+  // Compute how many old Pods can be removed without dropping below the minimum availability. New Pods that are not yet
+  // available do not count toward that minimum.
   let scaleDownBudget =
     sumBy([...old, next], desiredReplicasOf) - minimum - (desiredReplicasOf(next) - availableReplicasOf(next));
   for (const replicaSet of active) {
@@ -142,7 +143,8 @@ function setReplicas(api: SandboxApi, replicaSet: KubeObject, replicas: number):
 }
 
 /**
- * Gives the current ReplicaSet the highest revision, even after a rollback, and copies that revision to the Deployment.
+ * Gives the ReplicaSet of the current Pod template the highest revision number, and copies that number to the
+ * Deployment. A rollback therefore gives an old ReplicaSet a new revision.
  */
 function syncRevision(
   api: SandboxApi,

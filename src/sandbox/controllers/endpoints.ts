@@ -39,7 +39,8 @@ function serviceKeysForSlice({ object: { metadata } }: StoreEvent): string[] {
 
 function reconcile(api: SandboxApi, key: string): void {
   const service = api.find(Builtin.Service, objectRefFromKey(key));
-  // The Service owns its slices, so the garbage collector deletes them.
+  // Skip a Service that is deleted or has no selector. The garbage collector removes the EndpointSlices of a deleted
+  // Service.
   if (service === undefined || isTerminating(service) || !hasSelector(service)) return;
   const slices = api.store
     .dependents(service.metadata.uid ?? '')

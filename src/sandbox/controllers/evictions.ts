@@ -39,7 +39,10 @@ function hasNodeChanged({ object, previous }: { object: KubeObject; previous?: K
   return recordAt(object, 'spec')['nodeName'] !== recordAt(previous, 'spec')['nodeName'];
 }
 
-/** Returns the total time that the Pod can stay on its node, or undefined if the node has no `NoExecute` taint. */
+/**
+ * Returns how many seconds the Pod tolerates its node's `NoExecute` taints before it is evicted. Returns undefined if
+ * the node has no such taint.
+ */
 function evictionDelaySeconds(api: SandboxApi, pod: KubeObject): number | undefined {
   const node = api.find(Builtin.Node, { name: String(recordAt(pod, 'spec')['nodeName']) });
   const taints = recordsAt(node, 'spec', 'taints').filter(({ effect }) => effect === 'NoExecute');
@@ -49,7 +52,8 @@ function evictionDelaySeconds(api: SandboxApi, pod: KubeObject): number | undefi
 
 function toleratedSeconds(tolerations: readonly JsonObject[], taint: JsonObject): number {
   const matching = tolerations.filter((toleration) => toleratesTaint(toleration, taint));
-  // In a real cluster, admission gives every Pod a 300-second toleration for these taints.
+  // Without a matching toleration, a Pod is evicted immediately. The exception is `DEFAULT_TOLERATED_TAINTS`, for which
+  // a real cluster gives every Pod a 300-second toleration.
   if (matching.length === 0) return DEFAULT_TOLERATED_TAINTS.has(String(taint['key'])) ? 300 : 0;
   return Math.min(...matching.map(({ tolerationSeconds }) => Number(tolerationSeconds ?? Number.POSITIVE_INFINITY)));
 }

@@ -37,7 +37,7 @@ export function startGarbageCollector(api: SandboxApi, delayMs: () => number): S
   );
 }
 
-/** The UIDs of recently deleted objects. The cache has the same size as in the real garbage collector. */
+/** Remembers the UIDs of the 500 most recently deleted objects, like the cache of the real garbage collector. */
 class AbsentOwnerCache {
   readonly #uids = new Set<string>();
 
@@ -77,7 +77,8 @@ function collect(api: SandboxApi, absentOwners: AbsentOwnerCache, uid: string): 
   }
   const preconditions = { uid };
   if (states.includes('waiting') && api.store.dependents(uid).length > 0) {
-    // Break a possible ownership cycle by making this object's owner references non-blocking.
+    // A dependent that is already in foreground deletion may indicate an ownership cycle. Clear `blockOwnerDeletion` on
+    // this object's owner references, so that the deletions do not wait for each other forever.
     if (api.store.dependents(uid).some((dependent) => isBeingDeleted(dependent) && hasForegroundFinalizer(dependent))) {
       setOwnerReferences(
         api,
@@ -104,8 +105,8 @@ function classifyOwner(
   owner: OwnerReference,
 ): 'solid' | 'waiting' | 'absent' {
   const type = api.registry.byKind(owner.apiVersion, owner.kind);
-  // An owner of an unknown kind cannot be fetched. The real collector keeps the dependent and retries, unless it
-  // observed the owner's deletion. That happens when a CRD is deleted together with its custom resources.
+  // An owner of an unknown kind cannot be fetched, for example after its CRD was deleted. Like the real garbage
+  // collector, assume that such an owner exists unless its deletion was observed.
   if (type === undefined) return absentOwners.has(owner.uid) ? 'absent' : 'solid';
   const { namespace } = object.metadata;
   const liveOwner = api.find(
@@ -168,7 +169,10 @@ function blocksOwnerDeletion(dependent: KubeObject, uid: string): boolean {
   );
 }
 
-/** Returns the UIDs of owners that are being deleted, because they may be waiting for the dependent that changed. */
+/**
+ * Returns the UIDs of those `owners` that are being deleted. Their deletion may be waiting for a dependent, so they
+ * must be checked again when the dependent changes.
+ */
 function terminatingOwnerUids(api: SandboxApi, owners: readonly OwnerReference[] = []): string[] {
   return owners.flatMap(({ uid }) => (isBeingDeleted(api.store.byUid(uid)) ? [uid] : []));
 }

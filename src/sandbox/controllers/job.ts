@@ -28,7 +28,8 @@ const INITIAL_BACK_OFF_MS = 10_000;
 const MAX_BACK_OFF_MS = 600_000;
 
 /**
- * Starts the Job controllers. A tracking finalizer keeps each Pod until it is counted, so deleted Pods are counted too.
+ * Starts the Job controllers. Each Pod gets a finalizer that is removed once the Job's status has counted the Pod, so a
+ * deleted Pod is still counted.
  */
 export function startJobControllers(api: SandboxApi, delayMs: () => number): SimulatedController[] {
   const failures = new Map<string, { count: number; at: number }>();

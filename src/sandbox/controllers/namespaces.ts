@@ -32,7 +32,7 @@ function reconcile(api: SandboxApi, name: string): void {
   }
   for (const { resource, object } of api.store.listNamespace(name)) {
     if (object.metadata.deletionTimestamp !== undefined) continue;
-    // An earlier deletion in this loop may have removed this object too.
+    // Skip an object that no longer exists. An earlier deletion in this loop may have removed it.
     if (api.find(resource, object.metadata) === undefined) continue;
     api.delete(resource, object.metadata, { propagationPolicy: 'Background' });
   }

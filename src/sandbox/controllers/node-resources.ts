@@ -18,7 +18,10 @@ export function requestedResourcesByNode(api: SandboxApi): ReadonlyMap<string, R
   return requested;
 }
 
-/** Returns a scheduler message for each resource that the node has too little of to fit the Pod. */
+/**
+ * Returns one scheduler message for each resource, such as memory, that the Pod requests more of than the node has
+ * free.
+ */
 export function findInsufficientResources(
   pod: KubeObject,
   node: KubeObject,

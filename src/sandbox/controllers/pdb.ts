@@ -82,7 +82,10 @@ function selectsPod(budget: KubeObject, pod: KubeObject): boolean {
   return selector !== undefined && matchesLabelSelector(pod, selector);
 }
 
-/** Returns the workloads that define the expected number of Pods. A ReplicaSet is resolved to its Deployment. */
+/**
+ * Returns the workloads that control the given Pods. Their replica counts determine how many Pods the
+ * PodDisruptionBudget expects. For a Pod of a Deployment, the result is the Deployment and not the ReplicaSet.
+ */
 function workloadsOf(api: SandboxApi, pods: readonly KubeObject[]): KubeObject[] {
   const getController = ({ metadata }: KubeObject): KubeObject | undefined =>
     api.store.byUid(metadata.ownerReferences?.find(({ controller }) => controller === true)?.uid ?? '');

@@ -5,7 +5,7 @@ import { type JsonObject, recordAt, recordsAt } from '../json.ts';
 import { newControllerRef } from './controller.ts';
 import { nameSafeHash, recordWarningEvent } from './events.ts';
 
-/** Pod helpers shared by the simulated controllers. */
+/** Returns the Pod's phase, or `Pending` if it has no phase yet. */
 
 export function getPodPhase(pod: KubeObject): string {
   return String(recordAt(pod, 'status')['phase'] ?? 'Pending');
@@ -89,7 +89,7 @@ export function upsertCondition(conditions: readonly JsonObject[], next: JsonObj
     : conditions.map((condition) => (condition === old ? merged : condition));
 }
 
-/** Returns `record` without zero or undefined values, which the real API server omits. */
+/** Returns `record` without its zero and undefined values, because the real API server omits such fields. */
 export function omitZeroValues(record: JsonObject): JsonObject {
   const result: JsonObject = {};
   for (const key in record) if (record[key] !== 0 && record[key] !== undefined) result[key] = record[key];

@@ -36,7 +36,10 @@ function reconcile(api: SandboxApi, key: string): void {
   }
 }
 
-/** Returns the `ReplicaFailure` condition for a rejected Pod. The first error is kept until a reconcile succeeds. */
+/**
+ * Returns the `ReplicaFailure` condition to report when the API server rejects a Pod. An existing condition is kept, so
+ * it shows the first error until a reconcile succeeds.
+ */
 function failureConditions(error: unknown, existing: readonly JsonObject[], now: number): readonly JsonObject[] {
   if (!(error instanceof ApiError)) return [];
   if (existing.length > 0) return existing;

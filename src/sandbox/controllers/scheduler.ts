@@ -44,7 +44,8 @@ function schedulePod(api: SandboxApi, key: string): boolean {
   const pod = api.find(Builtin.Pod, objectRefFromKey(key));
   if (pod === undefined || recordAt(pod, 'spec')['nodeName'] !== undefined) return true;
   if (isTerminating(pod)) {
-    // No kubelet handles an unscheduled Pod, so mark it as failed here, like the real Pod garbage collector.
+    // Mark a Pod that is deleted before it is scheduled as failed, like the real Pod garbage collector. No kubelet
+    // would update its status.
     if (!isPodFinished(pod)) setStatus(api, pod, { ...recordAt(pod, 'status'), phase: 'Failed' });
     return true;
   }
@@ -94,7 +95,8 @@ function findPvcProblem(api: SandboxApi, pod: KubeObject): string | undefined {
 }
 
 /**
- * Returns the reasons from the first scheduler filter that rejects the node, or an empty list if the node is feasible.
+ * Returns the reasons why the Pod cannot run on the node, or an empty list if it can. Only the first failing scheduler
+ * filter is reported.
  */
 function filterNode(
   pod: KubeObject,
@@ -114,8 +116,8 @@ function filterNode(
 }
 
 /**
- * Returns the names of nodes whose topology domain already contains a Pod that matches this Pod's required
- * anti-affinity.
+ * Returns the names of the nodes that the Pod's required anti-affinity excludes, because a matching Pod is already in
+ * the same topology domain.
  */
 function nodesExcludedByAntiAffinity(api: SandboxApi, pod: KubeObject): ReadonlySet<unknown> {
   const rule = recordAt(pod, 'spec', 'affinity', 'podAntiAffinity');
@@ -142,7 +144,10 @@ function leastLoadedNode(nodes: readonly KubeObject[], requested: RequestedByNod
   return nodes.toSorted((a, b) => podCount(a) - podCount(b))[0];
 }
 
-/** Counts the rejection reasons, for example `1 node(s) were unschedulable, 2 Insufficient memory`. */
+/**
+ * Summarizes why nodes were rejected, with a count per reason, such as `1 node(s) were unschedulable, 2 Insufficient
+ * memory`.
+ */
 function summarizeReasons(reasons: readonly string[]): string {
   const counts = new Map<string, number>();
   for (const reason of reasons) counts.set(reason, (counts.get(reason) ?? 0) + 1);

@@ -115,7 +115,8 @@ function createStatefulPod(api: SandboxApi, statefulSet: KubeObject, ordinal: nu
 }
 
 /**
- * Creates the missing PVCs for an ordinal. Returns false if a PVC is being deleted, in which case the Pod must wait.
+ * Creates the missing PVCs for the StatefulSet's Pod with the given ordinal. Returns false if one of them is being
+ * deleted, in which case the Pod must not be created yet.
  */
 function ensureClaims(api: SandboxApi, statefulSet: KubeObject, ordinal: number): boolean {
   const { namespace = '' } = statefulSet.metadata;

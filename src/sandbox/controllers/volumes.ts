@@ -50,7 +50,10 @@ function reconcile(api: SandboxApi, key: string): void {
   else if (storageBytes(recordAt(status, 'capacity')) < storageBytes(storageRequestsOf(claim))) markBound(api, claim);
 }
 
-/** A Pod uses its PVCs from the time it is scheduled until it is removed, even after it has finished. */
+/**
+ * Returns true if the Pod uses the PVC. A Pod uses its PVCs from the time it is scheduled until it is removed, even
+ * after it has finished.
+ */
 function usesClaim(pod: KubeObject, claim: string): boolean {
   return recordAt(pod, 'spec')['nodeName'] !== undefined && pvcNamesOf(pod).includes(claim);
 }

@@ -3,8 +3,9 @@ import type { SandboxApi } from '../api/api.ts';
 import { recordAt } from '../json.ts';
 
 /**
- * Returns the names by which a fault can target a component, such as `api` (in every instance) and `keystone-api`.
- * Returns an empty list if the component label is missing.
+ * Returns the two names by which a fault can target the component with these labels. The short name, such as `api`,
+ * matches that component of every service. The long name, such as `keystone-api`, matches only one. Returns an empty
+ * list if the component label is missing.
  */
 export function componentNamesFromLabels(labels: KubeObject['metadata']['labels'] = {}): readonly string[] {
   const { 'app.kubernetes.io/component': name, 'app.kubernetes.io/instance': instance } = labels;

@@ -11,7 +11,7 @@ export interface SandboxFaultSpec {
 export type FaultName = keyof typeof faultDefinitions;
 
 interface FaultDefinition {
-  /** The kind of the required argument. */
+  /** What the fault's required argument names: a component, a node or a PVC. Undefined if no argument is required. */
   readonly target?: 'COMPONENT' | 'NODE' | 'PVC';
   /** The syntax of the optional arguments, for the help text. */
   readonly options?: string;

@@ -31,7 +31,7 @@ export class SandboxFaultInjector {
     return [...this.#active.keys()];
   }
 
-  /** A warning for each active fault that has no effect because its target component does not exist. */
+  /** One warning for each active fault whose target component does not exist. Such a fault has no effect. */
   get warnings(): readonly string[] {
     const components = listComponentNames(this.#api);
     const names = formatNames(new Set(components.map((aliases) => aliases.at(-1) ?? '')));
@@ -101,7 +101,8 @@ export class SandboxFaultInjector {
         return this.#rejectCreates(target, () => internalServerError(WEBHOOK_UNREACHABLE_MESSAGE));
       case 'api-410':
         return this.#compactPeriodically();
-      // The HTTP request and watch handlers implement these faults by calling `rateOf`.
+      // The API faults below need no setup. The HTTP request and watch handlers call `rateOf` to decide when to inject
+      // them.
       case 'api-409':
       case 'api-429':
       case 'api-500':
@@ -114,7 +115,7 @@ export class SandboxFaultInjector {
     }
   }
 
-  /** Overrides the behavior of at most `times` Pods of a component. */
+  /** Applies `behavior` to at most `times` Pods of a component. Returns a function that removes the override. */
   #overridePods(component: string, behavior: PodBehavior, times = Number.POSITIVE_INFINITY): () => void {
     const affected = new Set<string>();
     return this.#kubelet.overridePodBehavior((pod) => {
@@ -163,7 +164,7 @@ export class SandboxFaultInjector {
     };
   }
 
-  /** Rejects the creation of objects of a resource type. Defaults to Pods. */
+  /** Makes the API server reject every create of the resource type `plural`, or of Pods if `plural` is empty. */
   #rejectCreates(plural: string, buildError: (type: ResourceType, name: string) => Error): () => void {
     const resource = plural === '' ? 'pods' : plural;
     const validTypes = this.#api.registry.all().map(({ type }) => qualifiedResourceName(type));

@@ -92,7 +92,7 @@ function resourceList(types: readonly DiscoverableType[], group: string, version
   if (first === undefined) return undefined;
   return {
     kind: 'APIResourceList',
-    // The real API server also omits `apiVersion` from the core group's list.
+    // Omit `apiVersion` from the core group's resource list, as the real API server does.
     ...(group === '' ? {} : { apiVersion: 'v1' }),
     groupVersion: apiVersionOf(first.type),
     resources: found.flatMap(legacyDiscoveryResources),

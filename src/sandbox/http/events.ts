@@ -104,8 +104,8 @@ export function eventSelectableFields(event: KubeObject): Readonly<Record<string
 }
 
 /**
- * Throws the API server's error if the selector uses a field that this Event API group does not support. Each of the
- * two groups has its own field names.
+ * Throws the API server's error if a field selector uses a field that the given Event API group does not support. The
+ * core group and events.k8s.io have different field names.
  */
 export function validateEventFieldSelector(group: string, fieldSelector: string): void {
   for (const term of fieldSelector.split(',')) {

@@ -56,7 +56,8 @@ async function* injectWatchFaults(
     for (;;) {
       const next = await Promise.race([iterator.next(), dropped]);
       if (next === 'dropped' || next.done === true) return;
-      // Send nothing until the client disconnects. The missed events are never delivered.
+      // The `watch-stop` fault silences the watch: it stays open until the client disconnects, but delivers no more
+      // events.
       if (faults.rateOf('watch-stop') > 0) return void (await hangUntilDisconnect({ signal }));
       yield next.value as object;
       if (faults.rateOf('watch-repeat') > 0) yield next.value as object;

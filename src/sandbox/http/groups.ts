@@ -3,7 +3,10 @@ import { CoreV1EventType } from './events.ts';
 
 type HasResourceType = Pick<ServedResourceType, 'type'>;
 
-/** Adds the core/v1 alias for Events, which two API groups serve, and sorts the types by plural name. */
+/**
+ * Returns the served types plus the core/v1 Event type, sorted by plural name. Events are served by both the core group
+ * and events.k8s.io.
+ */
 export function withCoreEvents<T extends HasResourceType>(served: readonly T[]): T[] {
   const event = served.find(({ type }) => type.kind === 'Event' && type.group === 'events.k8s.io');
   const hasCoreEvents = served.some(({ type }) => type.group === '' && type.plural === CoreV1EventType.plural);
@@ -30,7 +33,10 @@ export function filterByGroupVersion<T extends HasResourceType>(
   return types.filter(({ type }) => type.group === group && type.version === version);
 }
 
-/** The order matters: if two groups have a kind with the same name, kubectl uses the group that is listed first. */
+/**
+ * The order in which discovery lists the API groups. If two groups have a kind with the same name, kubectl uses the
+ * group that is listed first.
+ */
 const GROUP_PRIORITY = [
   'apps',
   'events.k8s.io',

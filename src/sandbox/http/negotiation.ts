@@ -29,8 +29,8 @@ function notAcceptable(): StatusError {
 }
 
 /**
- * The 406 error for built-in kinds. Their router checks the Accept header before the handler does and uses a different
- * message.
+ * Returns the 406 error for a request to a built-in kind with an unsupported Accept header. The real API server words
+ * this error differently for custom resources.
  */
 function builtInNotAcceptable(isList: boolean): StatusError {
   const streams = isList ? ', application/json;stream=watch, application/vnd.kubernetes.protobuf;stream=watch' : '';

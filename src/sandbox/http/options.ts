@@ -78,7 +78,7 @@ export function parseDeleteParameters(body: JsonObject, query: URLSearchParams):
 export interface ListParameters {
   readonly limit: number;
   readonly continue: string | undefined;
-  /** Undefined means the latest version. */
+  /** The resourceVersion that the client requested, or undefined for the latest version. */
   readonly resourceVersion: string | undefined;
   /** True if the list must show the state at exactly `resourceVersion`. */
   readonly isExact: boolean;
@@ -119,8 +119,8 @@ export function parseListParameters(query: URLSearchParams, isWatch: boolean): L
 }
 
 /**
- * Throws if `version` is not an unsigned integer. The error is a 500 if `isInternalError` is true (get and watch), and
- * a 400 otherwise (list).
+ * Throws if the resourceVersion is not an unsigned integer. Get and watch requests set `isInternalError` and fail with
+ * a 500. List requests fail with a 400.
  */
 export function validateResourceVersion(version: string, isInternalError: boolean): void {
   if (/^\d+$/.test(version)) return;

@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { StatusError } from '../status-errors.ts';
 import { decodeProtobufObject, PROTOBUF_MEDIA_TYPE } from './body/protobuf.ts';
 
-/** The parts of a resource URL. The type and the object that it refers to may not exist. */
+/** The parsed parts of a resource URL. Parsing does not check that the resource type or the object exists. */
 export interface ResourcePath {
   readonly group: string;
   readonly version: string;

@@ -49,17 +49,20 @@ export interface ResourceRequest {
 export interface ResourceResponse {
   readonly code: number;
   readonly body: object;
-  /** The event stream of a watch. Replaces `body`. */
+  /** The event stream of a watch response. If set, it is sent instead of `body`. */
   readonly events?: AsyncIterable<object>;
-  /** The plain text of a container log. Replaces `body`. */
+  /** The plain text of a container log. If set, it is sent instead of `body`. */
   readonly text?: string;
 }
 
-/** A request whose resource type has been resolved to a served type. */
+/** A resource request together with the registered resource type that its URL refers to. */
 interface RequestContext {
   readonly api: SandboxApi;
   readonly served: ServedResourceType;
-  /** The type in the request URL. It differs from `served.type` for core/v1 Events. */
+  /**
+   * The resource type in the request URL. It differs from `served.type` only for core/v1 Events, which are stored as
+   * events.k8s.io Events.
+   */
   readonly requestedType: ResourceType;
   readonly call: ResourceRequest;
   readonly form: ResponseFormat;
@@ -292,7 +295,7 @@ function handleDeleteCollection(context: RequestContext): ResourceResponse {
   const { api, served, requestedType, call } = context;
   const options = parseDeleteParameters(parseDeleteOptionsBody(requestBodyOf(call)), call.query);
   const list = api.list(served.type, listOptionsFromQuery(call.query, call.target));
-  // The API server returns the objects as they were before the deletion.
+  // Delete the listed objects. The response shows them as they were before the deletion, as on the real API server.
   if (!options.dryRun) for (const { metadata } of list.items) api.delete(served.type, metadata, options);
   return {
     code: 200,

@@ -6,11 +6,16 @@ import type { ServedResourceType } from '../store/registry.ts';
 export interface ScaleFieldPaths {
   readonly spec: readonly string[];
   readonly status: readonly string[];
-  /** Path of a serialized label selector. Undefined for built-in workloads, which use `spec.selector`. */
+  /**
+   * The path of the field that holds the Pod selector as a string. Undefined for built-in workloads, which use
+   * `spec.selector`.
+   */
   readonly selector: readonly string[] | undefined;
 }
 
-/** Returns undefined if the type has no scale subresource. */
+/**
+ * Returns the field paths that the type's scale subresource uses, or undefined if the type has no scale subresource.
+ */
 export function getScaleFieldPaths({ type, definition }: ServedResourceType): ScaleFieldPaths | undefined {
   if (definition === undefined) return WORKLOAD_KINDS.has(type.kind) ? WORKLOAD_SCALE_PATHS : undefined;
   const version = recordsAt(definition, 'spec', 'versions').find(({ name }) => name === type.version);

@@ -10,8 +10,8 @@ export type DiscoverableType = Pick<ServedResourceType, 'type' | 'names' | 'cust
 };
 
 /**
- * Adds the standard kinds that the sandbox does not implement. If discovery omitted them, applying a CronJob would fail
- * with kubectl's misleading advice to install CRDs first.
+ * Returns the served types plus the standard kinds that the sandbox does not implement, such as CronJob. Discovery must
+ * list these kinds, or kubectl would misleadingly advise the user to install CRDs first.
  */
 export function withUnsupportedKinds(served: readonly DiscoverableType[]): DiscoverableType[] {
   const names = new Set(served.map(({ type }) => qualifiedResourceName(type)));

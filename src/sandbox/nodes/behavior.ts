@@ -11,8 +11,8 @@ export interface PodBehavior {
   pullMs?: number;
   readyAfterMs?: number;
   /**
-   * The time until the container exits. By default, a Job's container uses the `run` delay and other containers run
-   * forever.
+   * The time until the container exits. By default, a Job's container exits after the cluster's `run` delay, and other
+   * containers run forever.
    */
   runMs?: number;
   exitCode?: number;
@@ -21,7 +21,7 @@ export interface PodBehavior {
   terminationMessage?: string;
   /** The container exits with an error shortly after each start. */
   crash?: boolean;
-  /** A non-zero exit is reported with the reason `OOMKilled`. */
+  /** If true, a non-zero exit of the container is reported with the reason `OOMKilled`. */
   outOfMemory?: boolean;
   /** The node evicts the Pod shortly after it starts. */
   evicted?: boolean;
@@ -33,9 +33,9 @@ export interface PodBehavior {
 }
 
 /**
- * Reads a Pod's behavior from the `sim/…` annotations on the Pod and its namespace. On a namespace, `sim/hang` applies
- * to every Pod, `db-sync.sim/hang` to a component, and `keystone-db-sync.sim/hang` to the component of one instance.
- * The most specific annotation takes precedence.
+ * Reads a Pod's simulated behavior from the `sim/…` annotations on the Pod and its namespace. A prefix limits a
+ * namespace annotation to some Pods: `sim/hang` applies to every Pod, `db-sync.sim/hang` to all db-sync Pods, and
+ * `keystone-db-sync.sim/hang` to Keystone's db-sync Pods. The most specific annotation takes precedence.
  */
 export function behaviorFromAnnotations(pod: KubeObject, namespaceAnnotations: Annotations = {}): PodBehavior {
   const { labels = {}, annotations: podAnnotations = {} } = pod.metadata;

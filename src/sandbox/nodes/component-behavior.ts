@@ -3,30 +3,37 @@ import { recordAt } from '../json.ts';
 import type { PodBehavior } from './behavior.ts';
 
 /**
- * The termination messages of successful containers, by component. The sandbox does not run images, so their output is
- * emulated.
+ * The termination message that a container writes when it succeeds, keyed by the Pod's component label. The sandbox
+ * does not run images, so it emulates their output.
  */
 const terminationMessages: Readonly<Record<string, (pod: KubeObject) => string>> = {
   'cell-setup': ({ metadata: { uid = '' } }) => uid,
   'deregister-hosts': () => 'none',
 };
 
-/** The name suffix of the Secret that holds the desired member count of a StatefulSet. */
+/** The name suffix of the Secret that holds the desired number of members (Pods) of a clustered StatefulSet. */
 const membersSecretSuffix = '-members';
 
-/** Returns true if the Secret holds a member count, which affects the behavior of running Pods. */
+/**
+ * Returns true if the Secret holds the desired number of members (Pods) of a clustered StatefulSet. Simulated Pods
+ * beyond that number stop being ready.
+ */
 export function isMemberCountSecret({ metadata }: KubeObject): boolean {
   return metadata.name.endsWith(membersSecretSuffix);
 }
 
-/** Returns the behavior that emulates the process in a Pod. `getSecret` reads a Secret from the Pod's namespace. */
+/**
+ * Returns the simulated behavior that imitates the real program in the Pod, such as its termination message.
+ * `getSecret` reads a Secret from the Pod's namespace.
+ */
 export function emulateComponentBehavior(
   pod: KubeObject,
   getSecret: (name: string) => KubeObject | undefined,
 ): PodBehavior {
   const [, statefulSetName = '', ordinal] = /^(.*)-(\d+)$/.exec(pod.metadata.name) ?? [];
   const count = recordAt(getSecret(`${statefulSetName}${membersSecretSuffix}`), 'data')['count'];
-  // A member whose ordinal is outside the desired count leaves its cluster and stops being ready.
+  // Emulate the scale-down of a clustered StatefulSet: a Pod beyond the desired member count leaves the cluster and
+  // stops being ready.
   if (count !== undefined && Number(ordinal) >= Number(atob(String(count)))) return { neverReady: true };
   const component = pod.metadata.labels?.['app.kubernetes.io/component'] ?? '';
   const terminationMessage = Object.hasOwn(terminationMessages, component)

@@ -84,8 +84,8 @@ export function upcomingTransitionTimes(container: SimulatedContainer): number[]
 }
 
 /**
- * Stops a container. A running container exits with 143 (SIGTERM). Any other gets 137, which the kubelet uses for an
- * unknown status.
+ * Stops a container. A running container exits with code 143 (SIGTERM). A container that is not running gets code 137,
+ * which the kubelet reports for an unknown status.
  */
 export function stopContainer(container: SimulatedContainer, now: number): void {
   if (container.state === 'terminated') return;

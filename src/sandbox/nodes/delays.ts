@@ -24,7 +24,7 @@ type DelayName =
   | 'backOff'
   /** The time from SIGTERM until the container exits. */
   | 'stop'
-  /** The simulated length of one second of `tolerationSeconds`. */
+  /** How many milliseconds one second of a Pod's `tolerationSeconds` lasts in the simulation. */
   | 'tolerationSecond';
 
 /** Returns a random duration in milliseconds for the named operation. */
@@ -61,7 +61,7 @@ export const REALISTIC_DELAYS: SimulationDelays = {
   crash: [500, 1_500],
   backOff: [10_000, 10_000],
   stop: [200, 800],
-  // Shortens the five-minute wait before eviction from a lost node to 30 seconds.
+  // One toleration second lasts 100 ms, so Pods are evicted from a lost node after 30 seconds instead of five minutes.
   tolerationSecond: [100, 100],
 };
 

@@ -283,8 +283,8 @@ export class Kubelet {
   }
 
   #backOff(pod: KubeObject, container: SimulatedContainer, now: number): void {
-    // The first restart is immediate. The delay then doubles from 10 seconds up to 5 minutes, scaled by the cluster's
-    // speed.
+    // Compute the restart back-off. The first restart is immediate. Later delays double from 1 to 30 times the
+    // `backOff` delay, like the real kubelet's 10 seconds to 5 minutes.
     const backOffMs =
       container.restarts === 0 ? 0 : Math.min(2 ** (container.restarts - 1), 30) * this.#delay('backOff');
     container.state = 'backOff';
@@ -324,8 +324,8 @@ export class Kubelet {
   }
 
   /**
-   * Applies changed behaviors to existing containers immediately. Containers whose behavior is unchanged are not
-   * affected.
+   * Recomputes the simulated behavior of existing containers and applies any change immediately. Containers whose
+   * behavior is unchanged are not affected.
    */
   #refreshBehaviors(): void {
     const now = this.#api.clock.now();

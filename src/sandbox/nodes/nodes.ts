@@ -36,7 +36,7 @@ export function startNodeController(
       metadata: { name, labels: { ...defaultLabels, ...labels } },
       spec: taints === undefined ? {} : { taints },
     });
-    // The initial nodes are ready from the start.
+    // Mark each initial node as ready immediately, without waiting for the node controller.
     markNodeReady(api, created);
   }
   return controller;

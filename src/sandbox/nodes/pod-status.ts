@@ -61,7 +61,7 @@ export function buildPodStatus(
   };
 }
 
-/** Mirrors the kubelet's `getPhase` function. */
+/** Computes the Pod's phase from its containers, following the real kubelet's `getPhase` function. */
 function computePhase(
   pod: KubeObject,
   init: readonly SimulatedContainer[],

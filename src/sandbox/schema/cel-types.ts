@@ -19,7 +19,8 @@ export function celTypeOf(node: SchemaNode, isRoot = false): CelType {
   switch (type) {
     case 'object':
       if (node.values === undefined) return { kind: 'object', node, isRoot };
-      // Throws if the map's values are untyped. The API server has no CEL type for such a map and rejects rules on it.
+      // Called only as a check: it throws if the map's values are untyped. The API server rejects CEL rules on such a
+      // map.
       celTypeOf(node.values);
       return { kind: 'map', values: node.values };
     case 'array':
@@ -31,7 +32,7 @@ export function celTypeOf(node: SchemaNode, isRoot = false): CelType {
     case 'boolean':
       return { kind: 'bool' };
     case 'string':
-      // CEL represents dates as timestamps, which the sandbox does not implement.
+      // Reject strings with a date format. CEL treats them as timestamps, which the sandbox does not implement.
       if (/date/.test(node.format)) throw notEmulatedError(`CEL rules on strings with the format ${node.format}`);
       return { kind: 'string' };
   }

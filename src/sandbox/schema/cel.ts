@@ -14,7 +14,9 @@ import type { SchemaNode } from './schema-node.ts';
 import { parseQuantity, type QuantityParseError } from './quantity.ts';
 import { compileGoRegExp } from './re2.ts';
 
-/** A compiled CEL validation rule. `run` throws `CelError` if the evaluation would fail on the API server. */
+/**
+ * A compiled CEL validation rule. `run` throws `CelError` where the real API server would report an evaluation error.
+ */
 export interface CelProgram {
   /** True for a transition rule, which references `oldSelf` and runs only on updates. */
   readonly usesOldSelf: boolean;
@@ -37,8 +39,8 @@ export function compileCelRule(rule: string, node: SchemaNode, isRoot: boolean):
 }
 
 /**
- * Compiles a `messageExpression`. The returned function yields undefined if the API server would fall back to
- * `message`.
+ * Compiles the `messageExpression` of a CEL rule. The returned function yields undefined if the result is unusable, for
+ * example empty or multi-line. The rule's static `message` applies in that case.
  */
 export function compileCelMessageExpression(
   expression: string,
@@ -372,8 +374,8 @@ function logicalOperator(decisive: boolean, runs: readonly Evaluator[]): Evaluat
 }
 
 /**
- * Evaluates `||` (`decisive` is true) or `&&` (`decisive` is false) over all operands. As in CEL, an operand that
- * determines the result overrides errors in other operands.
+ * Evaluates CEL's `||` or `&&` over all operands. `decisive` is the operand value that determines the result: true for
+ * `||` and false for `&&`. If any operand has that value, errors in the other operands are ignored, as in CEL.
  */
 function evaluateShortCircuit<T>(
   decisive: boolean,
@@ -393,13 +395,19 @@ function evaluateShortCircuit<T>(
   return !decisive;
 }
 
-/** A null field of an object counts as absent, but a null map entry counts as present. */
+/**
+ * Returns true if a field is present according to CEL. A null field of an object counts as absent, but a null map entry
+ * counts as present.
+ */
 function hasField(container: unknown, field: string, type: CelType): container is JsonObject {
   if (!isRecord(container) || !Object.hasOwn(container, field)) return false;
   return type.kind === 'map' || container[field] !== null;
 }
 
-/** Throws `CelError` if the value does not match its schema type. Validation ratcheting can admit such values. */
+/**
+ * Throws `CelError` if the value does not match its schema type. A stored object can hold such a value, because
+ * validation ratcheting ignores errors in unchanged fields.
+ */
 function assertType(value: unknown, type: CelType): unknown {
   const mismatch = describeCelTypeMismatch(value, type);
   if (mismatch !== undefined) throw new CelError(`invalid data, ${mismatch}`);

@@ -3,7 +3,7 @@ import { childSchemaNode } from './decoding.ts';
 import { formatGoNumber, quoteGoString } from './go-format.ts';
 import type { SchemaNode } from './schema-node.ts';
 
-/** Marks a new object, field or list item, which has no previous value to compare with. */
+/** A placeholder for the previous value of an object, field or list item that did not exist before the write. */
 export const NO_OLD_VALUE = Symbol('no old value');
 
 /** Returns the previous value of a field, or `NO_OLD_VALUE`. */
@@ -12,8 +12,8 @@ export function correlateOldField(old: unknown, key: string): unknown {
 }
 
 /**
- * Returns the item of the old list that has the same keys, or `NO_OLD_VALUE`. Only list maps can be correlated by item.
- * Other lists are compared as a whole.
+ * Returns the previous version of a list item, matched by the list's map keys, or `NO_OLD_VALUE` if there is none.
+ * Items can be matched only in lists with `x-kubernetes-list-type: map`.
  */
 export function correlateOldListItem(old: unknown, item: unknown, node: SchemaNode): unknown {
   if (node.listType !== 'map' || !Array.isArray(old)) return NO_OLD_VALUE;
@@ -23,9 +23,9 @@ export function correlateOldListItem(old: unknown, item: unknown, node: SchemaNo
 }
 
 /**
- * Returns true if a value is unchanged, so that validation ratcheting ignores its errors. This differs from deep
- * equality: the items of a list map may be reordered, and an object with a field that has no schema always counts as
- * changed.
+ * Returns true if a value counts as unchanged for validation ratcheting, which ignores errors in unchanged values.
+ * Unlike deep equality, this ignores the item order of a list of type map. Also, an object with a field that has no
+ * schema always counts as changed.
  */
 export function isUnchangedForRatcheting(value: unknown, old: unknown, node: SchemaNode): boolean {
   if (old === NO_OLD_VALUE) return false;

@@ -96,7 +96,8 @@ export function validateCustomResource(
   const finalizerMessages =
     subresource === undefined ? finalizerWarnings(next.metadata.finalizers, old?.metadata.finalizers) : [];
   return {
-    // A create drops the status. Decode again to apply the status defaults, as a read would.
+    // On create, the submitted status was dropped. Apply the schema defaults again to restore the default status, as
+    // the real API server does on a read.
     object: old === undefined ? (pruneAndApplyDefaults(next, undefined, schema.root, []) as KubeObject) : next,
     warnings: [...finalizerMessages, ...ratcheted.map(({ field, message }) => `${field}: ${message}`)],
   };
@@ -133,8 +134,8 @@ function knownMetadata(metadata: KubeObject['metadata']): KubeObject['metadata']
 }
 
 /**
- * A write to the status subresource changes only the status. Any other write keeps the old status if the type has that
- * subresource.
+ * Discards the changes that this write may not make. A write to the status subresource can change only the status.
+ * Other writes cannot change the status if the type has a status subresource.
  */
 function keepWritableFields(
   object: KubeObject,
@@ -162,7 +163,8 @@ function collectValidationErrors(
   const errors: FieldError[] = [];
   if (subresource === 'status') {
     const node = root.properties.get('status');
-    // If the old object had no status, there is no old value for ratcheting.
+    // Get the old status for validation ratcheting, which ignores errors in unchanged values. `NO_OLD_VALUE` means that
+    // there was no status.
     const oldStatus = old !== undefined && Object.hasOwn(old, 'status') ? old['status'] : NO_OLD_VALUE;
     if (node !== undefined && next['status'] !== undefined) {
       errors.push(...validateStructuralSchema(next['status'], oldStatus, node, 'status'));
@@ -189,8 +191,7 @@ function collectValidationErrors(
 }
 
 /**
- * CEL rules are skipped after an error with one of these reasons, because the rules assume that the value matches the
- * schema.
+ * The validation error reasons that prevent CEL rules from running. The rules assume that the value matches the schema.
  */
 const BLOCKING_REASONS = new Set<string>([
   'FieldValueNotSupported',

@@ -120,7 +120,7 @@ class CopyOnWriteRecord {
     this.result = origin;
   }
 
-  /** Uses `defineProperty`, so that `__proto__` is treated as an ordinary key. */
+  /** Sets a key in the copy of the record. Uses `defineProperty`, so that `__proto__` is treated as an ordinary key. */
   set(key: string, value: unknown): void {
     Object.defineProperty(this.#copy(), key, { value, writable: true, enumerable: true, configurable: true });
   }
@@ -135,7 +135,10 @@ class CopyOnWriteRecord {
   }
 }
 
-/** Used for the items of an array whose schema is not an array. All of their fields are unknown. */
+/**
+ * A schema with no fields. It is used to prune the items of an array in a place where the schema does not expect an
+ * array.
+ */
 const EMPTY_NODE: SchemaNode = {
   types: [],
   nullable: false,

@@ -11,10 +11,7 @@ export class FieldErrorCollector {
     this.#prefix = prefix;
   }
 
-  /**
-   * Adds an error for the path `name`. `text` is the schema validator's own message, which is used to detect
-   * duplicates.
-   */
+  /** Adds an error for the field path `name`, unless an error with the same message `text` was already added. */
   add(name: string, text: string, buildError: (field: string) => FieldError): void {
     if (this.#seenMessages.has(text)) return;
     this.#seenMessages.add(text);

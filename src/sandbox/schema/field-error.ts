@@ -7,7 +7,7 @@ export interface FieldError extends StatusCause {
   readonly reason: `FieldValue${'Invalid' | 'Required' | 'NotSupported' | 'TooLong' | 'TooMany' | 'TypeInvalid' | 'Duplicate' | 'Forbidden'}`;
 }
 
-/** Pass this as the value to leave it out of the error message. */
+/** Pass this symbol as the `value` of a field error to omit the value from the error message. */
 export const OMITTED_ERROR_VALUE = Symbol('omitted');
 
 export function invalidValueError(field: string, value: unknown, detail: string): FieldError {

@@ -3,8 +3,8 @@ import { notEmulatedError } from '../status-errors.ts';
 export type SchemaType = 'object' | 'array' | 'string' | 'integer' | 'number' | 'boolean';
 
 /**
- * Returns true if the API server validates this format for the type. The API server ignores unknown formats. Throws
- * `Unsupported` for a format that only the real API server validates.
+ * Returns true if the API server validates this `format` for the type, and false if it ignores the format. Throws
+ * `Unsupported` if the API server validates the format but the sandbox does not implement it.
  */
 export function isValidatedSchemaFormat(format: string, type: SchemaType, path: string): boolean {
   if (type === 'integer') return format === 'int32' || format === 'int64';
@@ -34,7 +34,10 @@ const UNSUPPORTED_FORMATS = new Set(
   rgbcolor byte duration k8sshortname k8slongname`.split(/\s+/),
 );
 
-/** More lenient than RFC 3339, like the API server: the time is the text between the first T and a second T, if any. */
+/**
+ * Returns true if the API server accepts the text as a `date-time`. Its check is more lenient than RFC 3339. For
+ * example, it ignores everything from a second `T` onward.
+ */
 function isDateTime(text: string): boolean {
   const [date = '', time] = text.toLowerCase().split('t');
   if (text.length < 4 || time === undefined || !isDate(date)) return false;

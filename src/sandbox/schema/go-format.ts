@@ -28,7 +28,8 @@ export function quoteGoString(text: string): string {
 }
 
 /**
- * Implements Go's `%v` for a JSON number. A number without a fraction is an int64 if it fits, and a float64 otherwise.
+ * Formats a JSON number like Go's `%v`. An integer in the int64 range is printed as an int64, and any other number as a
+ * float64.
  */
 export function formatGoNumber(value: number): string {
   return isGoInt64(value) ? BigInt(value).toString() : formatGoFloat(value);

@@ -40,7 +40,7 @@ function checkList(list: readonly unknown[], node: SchemaNode, path: string): Fi
   return duplicateIndexes(keys).map((i) => duplicateValueError(`${path}[${i}]`, keys[i]));
 }
 
-/** Returns the index of the second occurrence of each item. Later occurrences are not reported. */
+/** Returns the index of the second occurrence of each repeated item. Third and later occurrences are not reported. */
 function duplicateIndexes(list: readonly unknown[]): number[] {
   const counts = new Map<string, number>();
   return list.flatMap((item, i) => {

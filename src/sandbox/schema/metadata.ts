@@ -2,7 +2,10 @@ import type { KubeObject } from '../../kube/object.ts';
 import { isRecord } from '../json.ts';
 import { type FieldError, invalidValueError } from './field-error.ts';
 
-/** Validates the metadata of a new custom resource. The namespace is checked separately, when it is looked up. */
+/**
+ * Validates the metadata of a new custom resource, except for its namespace. The namespace is checked when the sandbox
+ * looks it up.
+ */
 export function validateMetadataOnCreate(metadata: KubeObject['metadata']): FieldError[] {
   const { name, generateName } = metadata as KubeObject['metadata'] & { generateName?: string };
   return [
@@ -16,8 +19,8 @@ export function validateMetadataOnCreate(metadata: KubeObject['metadata']): Fiel
 }
 
 /**
- * Validates the metadata of a built-in kind, whose finalizers must be standard or fully qualified. On update the errors
- * repeat, because the API server validates the metadata several times.
+ * Validates the metadata of a built-in object. Its finalizers must be standard or fully qualified names. On update,
+ * errors are deliberately repeated, because the real API server validates the metadata several times.
  */
 export function validateBuiltInMetadata(metadata: KubeObject['metadata'], old?: KubeObject['metadata']): FieldError[] {
   if (metadata === old) return [];
@@ -46,7 +49,8 @@ export function validateBuiltInMetadata(metadata: KubeObject['metadata'], old?: 
 export function validateMetadataOnUpdate(metadata: KubeObject['metadata'], old: KubeObject['metadata']): FieldError[] {
   if (metadata === old) return [];
   const common = checkCommon(metadata);
-  // The API server runs these checks three times and reports the errors each time.
+  // Repeat the `common` errors on purpose. The real API server runs those checks three times and reports the errors
+  // each time.
   return [...common, ...checkFinalizers(metadata), ...common, ...common];
 }
 
@@ -68,7 +72,10 @@ export function findMetadataDecodeError({ labels, annotations }: KubeObject['met
   return undefined;
 }
 
-/** Returns the API server's warnings for newly added finalizers. They do not block the write. */
+/**
+ * Returns the warnings that the API server sends about the names of newly added finalizers. A warning does not block
+ * the write.
+ */
 export function finalizerWarnings(current: readonly string[] = [], previous: readonly string[] = []): string[] {
   const added = [...new Set(current)].filter((text) => !previous.includes(text)).sort();
   return added.flatMap((text) => {
@@ -115,7 +122,8 @@ function multipleControllerErrors(owners: NonNullable<KubeObject['metadata']['ow
   if (first === undefined || second === undefined) return [];
   const [a, b] = [first, second].map(({ kind, name }) => `${kind}/${name}`);
   const detail = `Only one reference can have Controller set to true. Found "true" in references for ${a} and ${b}`;
-  // The keys follow the field order of the API server's OwnerReference struct.
+  // Rebuild the owner references with their keys in the order of Go's OwnerReference struct, so that the error message
+  // matches the real one.
   const reportedValue = owners.map(({ apiVersion, kind, name, uid, controller, blockOwnerDeletion }) => {
     return { apiVersion, kind, name, uid, controller, blockOwnerDeletion };
   });

@@ -3,7 +3,8 @@ import { formatGoFloat, formatGoNumber, isGoInt64 } from './go-format.ts';
 import type { SchemaNode } from './schema-node.ts';
 
 /**
- * Validates a number against its format and bounds. For an integer value, the bounds are truncated to integers first.
+ * Validates a number against the format and the bounds (minimum and maximum) of its schema. If the number is an
+ * integer, fractional bounds are truncated before the comparison.
  */
 export function validateSchemaNumber(
   value: number,
@@ -54,10 +55,10 @@ function validateBounds(value: number, bounds: SchemaNode['bounds'], name: strin
   }
 }
 
-/** A value of each format must satisfy `-limit <= value < limit`. */
+/** The range limit of each number format. A valid value satisfies `-limit <= value < limit`. */
 const FORMAT_LIMITS: Readonly<Record<string, number>> = {
   int32: 2 ** 31,
-  // Values at or above this limit round to more than the largest float32.
+  // The smallest value that overflows when it is rounded to a float32.
   float: 3.4028235677973366e38,
 };
 
@@ -66,7 +67,9 @@ function isMultiple(value: number, factor: number): boolean {
   return isApproximatelyInteger(factor < 1 ? (1 / factor) * value : value / factor);
 }
 
-/** Returns true if the API server accepts the value as an integer, which allows a relative error of 1e-9. */
+/**
+ * Returns true if the API server accepts the number as an integer. The API server tolerates a relative error of 1e-9.
+ */
 export function isApproximatelyInteger(value: number): boolean {
   if (!(Math.abs(value) <= Number.MAX_SAFE_INTEGER)) return false;
   const integerPart = Math.trunc(value);

@@ -20,8 +20,9 @@ export function parseQuantity(text: string): bigint | QuantityParseError {
 }
 
 /**
- * Returns a quantity of a resource list as the API server stores it: rounded up to 1m, with the largest suffix of the same
- * family that needs no fraction. Returns an invalid quantity unchanged. Source: `Quantity.CanonicalizeBytes` in
+ * Returns a resource quantity in the canonical form that the API server stores. The value is rounded up to a multiple
+ * of 0.001 (`1m`). It is written with the largest suffix that needs no fraction, and a binary or decimal suffix stays
+ * in its family. An invalid quantity is returned unchanged. Source: `Quantity.CanonicalizeBytes` in
  * k8s.io/apimachinery.
  */
 export function canonicalQuantity(text: string): string {

@@ -31,7 +31,8 @@ function translate(source: string): RegExp {
     const opening = consume(/^\[\^?\]?/);
     const repeat = consume(/^\{\d+(,\d*)?\}/);
     inClass = opening !== undefined;
-    // A `]` directly after the opening bracket is a literal in Go, but closes the class in JavaScript.
+    // Escape a `]` that directly follows the opening bracket of a character class. Go reads it as a literal, but
+    // JavaScript would close the class.
     if (opening !== undefined) return opening.replace(']', '\\]');
     if (repeat !== undefined)
       return (repeat.match(/\d+/g) ?? []).some((count) => Number(count) > 1000) ? throwUnsupported(repeat) : repeat;
@@ -74,7 +75,8 @@ function translateEscape(escape: string, inClass: boolean): string | undefined {
   if (!inClass && (char === 'b' || char === 'B')) return escape;
   if (!inClass && char === 'z') return '$';
   if (!inClass && char === 'A') return '^';
-  // Go allows escaping any ASCII punctuation. A code point escape is a literal in every JavaScript context.
+  // Translate escaped ASCII punctuation, which Go always allows, to a `\u{…}` escape. JavaScript reads that form as a
+  // literal both inside and outside a character class.
   if (/^[!-/:-@[-`{-~]$/.test(char)) return `\\u{${char.charCodeAt(0).toString(16)}}`;
   return undefined;
 }

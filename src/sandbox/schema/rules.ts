@@ -20,7 +20,10 @@ export interface CelRuleTree {
   readonly properties: ReadonlyMap<string, CelRuleTree>;
   readonly values: CelRuleTree | undefined;
   readonly items: CelRuleTree | undefined;
-  /** Values that passed all rules with `oldSelf` equal to `self`. They are skipped while they stay unchanged. */
+  /**
+   * A cache of values that passed all rules in a write that did not change them. Later writes that leave such a value
+   * unchanged skip its rules.
+   */
   readonly knownValid: WeakSet<object>;
 }
 
@@ -37,8 +40,8 @@ export interface CelValidationResult {
 }
 
 /**
- * Compiles the rules of a schema node and its descendants. Returns undefined if there are none. `canCorrelate` is false
- * inside a list without map keys, whose items have no `oldSelf`.
+ * Compiles the CEL rules of a schema node and its descendants. Returns undefined if there are none. `canCorrelate` is
+ * true if values can be matched to their previous version (`oldSelf`). It is false inside a list without map keys.
  */
 export function compileCelRuleTree(node: SchemaNode, isRoot = true, canCorrelate = true): CelRuleTree | undefined {
   if (!node.hasRules) return undefined;
@@ -74,7 +77,11 @@ export function evaluateCelRules(value: unknown, old: unknown, tree: CelRuleTree
   return result;
 }
 
-/** `isAncestorUnchanged` returns true if the nearest enclosing value that has an old value is unchanged. */
+/**
+ * Evaluates the CEL rules of a value and its descendants, and adds the failures to `result`. A failure on an unchanged
+ * value is only a warning (validation ratcheting). For a value that has no old version, `isAncestorUnchanged` decides
+ * whether it counts as unchanged.
+ */
 function evaluateTree(
   value: unknown,
   old: unknown,

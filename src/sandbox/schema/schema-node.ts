@@ -6,7 +6,8 @@ import { compileGoRegExp } from './re2.ts';
 /** One node of a CRD's structural schema, parsed for validation. */
 export interface SchemaNode {
   /**
-   * The allowed types, named as in the API server's messages. Two for int-or-string, and empty if any value is allowed.
+   * The allowed JSON types, named as in the API server's messages. The list has two entries for int-or-string, and is
+   * empty if any value is allowed.
    */
   readonly types: readonly SchemaType[];
   readonly nullable: boolean;
@@ -22,7 +23,7 @@ export interface SchemaNode {
   readonly bounds: SchemaBounds;
   readonly enum: readonly unknown[];
   readonly pattern: { readonly source: string; readonly regExp: RegExp } | undefined;
-  /** Empty unless the API server validates the format. */
+  /** The schema's `format`. Empty if there is none or if the API server ignores it. */
   readonly format: string;
   readonly rules: readonly CelValidationRule[];
   /** True if this node or a descendant is a list that requires unique items. */
@@ -30,8 +31,8 @@ export interface SchemaNode {
   /** True if this node or a descendant has a CEL rule. */
   readonly hasRules: boolean;
   /**
-   * True if neither this node nor a descendant preserves unknown fields. An unchanged value then always passes
-   * validation.
+   * True if neither this node nor a descendant preserves unknown fields. For such a node, validation can skip a value
+   * that is unchanged.
    */
   readonly isClosed: boolean;
 }

@@ -17,8 +17,8 @@ import { validateSchemaNumber, isApproximatelyInteger } from './numbers.ts';
 
 /**
  * Returns all schema violations of a value, except for CEL rules and list uniqueness. Errors in values that are
- * unchanged from `old` are ignored (validation ratcheting). `prefix` is the path of `value` in the object. It is added
- * to each error's field, but not to the path inside the message.
+ * unchanged from `old` are ignored (validation ratcheting). `prefix` is the path of `value` in the object, such as
+ * `status`. It is prepended to each error's `field`, but does not appear in the message text.
  */
 export function validateStructuralSchema(value: unknown, old: unknown, node: SchemaNode, prefix: string): FieldError[] {
   const errors = new FieldErrorCollector(prefix);
@@ -58,7 +58,8 @@ function checkType(value: unknown, node: SchemaNode, name: string, errors: Field
       fail(format, valueFormat);
       return;
     }
-    // The API server does not report a type error for an array in place of a string that has a format.
+    // Skip the type check if a string with a `format` is expected and the value is a string or an array. The real API
+    // server reports no type error for an array in that place.
     if (!isNumber && (typeof value === 'string' || Array.isArray(value))) return;
   }
   if (!matchesType) fail(types.join(','), type);
@@ -71,7 +72,10 @@ function typeOf(value: unknown): [type: string, format: string] {
   return [typeof value, ''];
 }
 
-/** Reports only the first length or pattern violation. The format is checked independently. */
+/**
+ * Validates the length, pattern and format of a string. At most one length or pattern error is reported, and a format
+ * error can be reported in addition.
+ */
 function checkString(
   value: string,
   { bounds, pattern, format }: SchemaNode,
@@ -124,7 +128,10 @@ function checkEnum(value: unknown, node: SchemaNode, name: string, errors: Field
   errors.add(name, text, (field) => unsupportedValueError(field, value, allowed));
 }
 
-/** The API server truncates a fractional number before comparing it with an integer enum value. */
+/**
+ * Returns true if the value equals the enum entry `allowed`. Like the API server, this truncates a fractional number
+ * before comparing it with an integer entry.
+ */
 function matchesEnumValue(value: unknown, allowed: unknown): boolean {
   if (typeof value === 'number' && typeof allowed === 'number' && isGoInt64(allowed)) {
     return Math.trunc(value) === allowed;
@@ -151,7 +158,8 @@ function checkFields(
   for (const key of keys) {
     const inner = childSchemaNode(node, key);
     if (inner === undefined) continue;
-    // Do not ratchet `apiVersion` and `kind`, because the old and the new object were both converted to this type.
+    // Always validate the root's `apiVersion` and `kind`, instead of ignoring their errors when they are unchanged
+    // (ratcheting). They always look unchanged, because the old and the new object are converted to the same type.
     const oldValue =
       name === '' && (key === 'apiVersion' || key === 'kind') ? NO_OLD_VALUE : correlateOldField(old, key);
     const isProperty = node.properties.has(key);

@@ -7,10 +7,13 @@ import type { SchemaType } from '../schema/formats.ts';
 export interface BuiltInTypeShape {
   /** The Go type name in the API server's messages, such as `int32`, `map[string]string` or `v1.PodSpec`. */
   readonly name: string;
-  /** Empty if the JSON type is not checked, as for quantities, times and int-or-string ports. */
+  /**
+   * The JSON types that the value may have. Empty if the type is not checked, as for quantities, times and
+   * int-or-string ports.
+   */
   readonly types: readonly SchemaType[];
   readonly properties: ReadonlyMap<string, BuiltInTypeShape>;
-  /** Shape of the values of a map. */
+  /** For a map type, the shape of its values. */
   readonly values: BuiltInTypeShape | undefined;
   readonly items: BuiltInTypeShape | undefined;
   /** True if any field is allowed. */
@@ -42,8 +45,8 @@ class Decoder {
   }
 
   /**
-   * The result shares subtrees with `value`. Subtrees that are identical in `old` are skipped, because `old` is already
-   * decoded.
+   * Decodes a JSON object according to `shape`. The result shares subtrees with `value`. Subtrees that are identical in
+   * the stored object `old` are skipped, because they are already decoded.
    */
   decodeRecord(value: JsonObject, old: unknown, shape: BuiltInTypeShape, path: string): JsonObject {
     const before = isRecord(old) ? old : {};
@@ -94,7 +97,7 @@ class Decoder {
   }
 }
 
-/** Values of this Go type are base64-encoded in JSON. */
+/** The Go type name of a byte slice. Its values are base64-encoded in JSON. */
 const GO_BYTES_TYPE = '[]uint8';
 const TYPE_META_FIELDS = new Set(['apiVersion', 'kind']);
 

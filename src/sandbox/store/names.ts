@@ -12,7 +12,7 @@ export function builtInTypeNames({ kind }: ResourceType): ResourceTypeNames {
   return { singular: kind.toLowerCase(), shortNames: SHORT_NAMES[kind] ?? [], categories: CATEGORIES[kind] ?? [] };
 }
 
-/** Reads the names from the CRD's `spec.names`. */
+/** Returns the names that kubectl accepts for a custom resource type, from the CRD's `spec.names`. */
 export function crdTypeNames(definition: object): ResourceTypeNames {
   const names = recordAt(definition, 'spec', 'names');
   return {

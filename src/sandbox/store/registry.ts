@@ -9,7 +9,7 @@ import { type ResourceTypeNames, crdTypeNames, builtInTypeNames } from './names.
 export interface ServedResourceType {
   readonly type: ResourceType;
   readonly custom: boolean;
-  /** True if the type has a status subresource, so that other writes do not change the status. */
+  /** True if the type has a status subresource. Writes to the main resource then leave the status unchanged. */
   readonly hasStatus: boolean;
   readonly hasGeneration: boolean;
   /** True if a PUT must specify `metadata.resourceVersion`. */
@@ -19,11 +19,11 @@ export interface ServedResourceType {
   readonly topology: MergeTopology;
   readonly names: ResourceTypeNames;
   /**
-   * The API server's representation of an object with no fields set. These parts always exist, so a write does not
-   * count as setting them.
+   * The object as the API server serializes it when no field is set. Field ownership (`managedFields`) of a new object
+   * is computed against this baseline, so no writer owns the parts that always exist.
    */
   readonly emptyObject: JsonObject;
-  /** The field types of a built-in kind. Set only after the HTTP server has loaded them. */
+  /** The field types that are used to decode a built-in kind. Undefined until the HTTP server has loaded them. */
   readonly shape?: BuiltInTypeShape;
   /** The CustomResourceDefinition that adds the type. */
   readonly definition?: KubeObject;
@@ -57,7 +57,7 @@ export class ResourceTypeRegistry {
     }
   }
 
-  /** Throws `NotFound` if the type is not served. */
+  /** Returns the registry entry of a resource type. Throws `NotFound` if the type is not served. */
   find(type: ResourceType): ServedResourceType {
     const cached = this.#byType.get(type);
     if (cached !== undefined) return cached;
@@ -74,7 +74,10 @@ export class ResourceTypeRegistry {
     return [...this.#served.values()];
   }
 
-  /** Registers the shapes of built-in kinds. From then on, their objects are decoded as on the real API server. */
+  /**
+   * Registers the shape (field names and Go types) of each built-in kind. Objects that are written afterward are
+   * decoded as on the real API server.
+   */
   setBuiltInShapes(shapes: ReadonlyMap<ResourceType, BuiltInTypeShape>): void {
     this.#byType = new WeakMap();
     for (const [type, shape] of shapes) {

@@ -136,8 +136,8 @@ function unknownFieldMessage(kind: string, field: string): string {
 }
 
 /**
- * Kinds that support field selectors only on name and namespace. The API server uses a different error message for
- * them.
+ * Kinds whose field selectors support only the name and namespace. For these kinds, the API server reports an
+ * unsupported field with a different message than for other kinds.
  */
 const METADATA_ONLY_KINDS = new Set([
   'ConfigMap',

@@ -40,7 +40,10 @@ export class ObjectStore {
   #compactedVersion = 0;
   readonly #history: StoreEvent[] = [];
   readonly #tables = new Map<string, Table>();
-  /** Caches `#tables` by type object, because building the resource name on every call showed up in CPU profiles. */
+  /**
+   * Maps a `ResourceType` object directly to its entry in `#tables`. This avoids building the resource name on every
+   * call, which was visible in CPU profiles.
+   */
   readonly #tablesByType = new WeakMap<ResourceType, Table>();
   readonly #globalListeners = new Set<(event: StoreEvent) => void>();
   readonly #restoreListeners = new Set<() => void>();
@@ -137,7 +140,7 @@ export class ObjectStore {
     return stored;
   }
 
-  /** Removes `previous`. Watches receive `finalState` in the DELETED event. */
+  /** Removes the object `previous` from the store. Watches receive a DELETED event that contains `finalState`. */
   remove(resource: ResourceType, previous: KubeObject, finalState = previous): void {
     const table = this.#table(resource);
     if (!table.objects.delete(objectStoreKey(previous))) return;
@@ -176,7 +179,7 @@ export class ObjectStore {
     for (const listener of this.#restoreListeners) listener();
   }
 
-  /** Sends an ADDED event for every object to its listeners, like the initial list of an informer. */
+  /** Sends the listeners an ADDED event for every stored object, like the initial list of an informer. */
   replayAllObjects(): void {
     for (const { resource, object } of this.snapshot().objects) {
       const event: StoreEvent = { version: Number(object.metadata.resourceVersion), type: 'ADDED', resource, object };

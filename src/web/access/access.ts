@@ -12,8 +12,8 @@ export interface Authorizer {
   /** Returns true if the user may list custom resources of this kind in the namespace. */
   canView(kind: string, namespace: string): boolean;
   /**
-   * Returns true if the user may list a built-in type, such as Pods, Secrets or Events. Responses name the built-in
-   * kinds that they omit.
+   * Returns true if the user may list a built-in type, such as Pods, Secrets or Events. If not, a response omits those
+   * objects and reports which kinds it omitted.
    */
   canList(type: ResourceType, namespace: string): Promise<boolean>;
   /** The username. Undefined if authentication is disabled. */
@@ -22,7 +22,10 @@ export interface Authorizer {
   readonly validForMs?: number;
 }
 
-/** Returns the bearer token of a request. For a browser session, the sign-in middleware has already set the header. */
+/**
+ * Returns the bearer token from the request's Authorization header. For a browser session, the sign-in middleware has
+ * already set that header from the session cookie.
+ */
 export function getBearerToken(request: Request): string | undefined {
   return /^Bearer +(\S+)$/i.exec(request.get('Authorization') ?? '')?.[1];
 }
@@ -61,10 +64,10 @@ export const loopbackAuthenticator: RequestAuthenticator = (request) => {
     : Promise.reject(new HttpProblemError(403, 'Forbidden', rejection));
 };
 
-/** The core/v1 Event type. `kubectl get events` and most Roles use this API group instead of events.k8s.io. */
+/** The core/v1 Event type. `kubectl get events` and most Roles use the core API group instead of events.k8s.io. */
 const coreEvent: ResourceType = { ...Builtin.Event, group: '', version: 'v1' };
 
-/** Returns those of the given built-in kinds that the user may not list in the namespace, sorted by name. */
+/** Returns the built-in kinds in `kinds` that the user may not list in the namespace, sorted by name. */
 export async function findForbiddenKinds(
   authorizer: Authorizer,
   kinds: Iterable<string>,

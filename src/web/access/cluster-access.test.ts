@@ -10,7 +10,10 @@ import { createClusterAuthenticator } from './cluster-access.ts';
 let clock: VirtualClock;
 let reviewRequests: { kind: string; spec: Record<string, never> }[];
 let isDown: boolean;
-/** List permissions by user. An entry is `resource` for all namespaces, or `resource in namespace`. */
+/**
+ * The resources that each user may list, keyed by user. An entry is `resource` for all namespaces, or `resource in
+ * namespace` for one.
+ */
 let permissions: Record<string, string[]>;
 let authenticate: ReturnType<typeof createClusterAuthenticator>;
 

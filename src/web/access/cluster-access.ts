@@ -7,10 +7,14 @@ import type { OperatorView } from '../../runtime/server/operator-view.ts';
 import { HttpProblemError } from '../api/problem.ts';
 import { getBearerToken, type RequestAuthenticator, type Authorizer } from './access.ts';
 
-/** How long review results are cached. controller-runtime uses the same values for its metrics endpoint. */
+/**
+ * How long TokenReview and SubjectAccessReview results are cached. controller-runtime uses the same values for its
+ * metrics endpoint.
+ */
 const cacheTtlMs = { identity: 60_000, allowed: 300_000, denied: 30_000 } as const;
 /**
- * An event stream is closed before its cached permissions expire. The browser then resumes it and is authorized again.
+ * The maximum lifetime of an event stream, which is shorter than the cache lifetime of granted permissions. When the
+ * stream closes, the browser reconnects and is authorized again.
  */
 const maxStreamDurationMs = 240_000;
 const maxCacheEntries = 10_000;
@@ -133,7 +137,10 @@ const SubjectAccessReview: ResourceType<ApiObject<'SubjectAccessReview', V1Subje
   namespaced: false,
 };
 
-/** Builds a review object. Reviews have no name because the API server does not store them. */
+/**
+ * Builds the request object for a TokenReview or SubjectAccessReview. It has no name, because the API server does not
+ * store reviews.
+ */
 function buildReview({ group, version, kind }: ResourceType, spec: object): KubeObject {
   return { apiVersion: `${group}/${version}`, kind, metadata: {} as KubeObject['metadata'], spec };
 }

@@ -10,7 +10,7 @@ const maxQueuedPerUser = 10;
  * queued, and rejected with 429 when the queue is full. Requests without a username are not limited.
  */
 export class ConcurrencyLimiter {
-  /** The running count and the queued requests of each user who has a request in progress. */
+  /** For each user with a request in progress, the number of running requests and the queue of waiting ones. */
   readonly #queuesByUser = new Map<string, { running: number; readonly waiting: (() => void)[] }>();
 
   async run<T>({ name }: Authorizer, handler: () => T | Promise<T>): Promise<T> {
@@ -28,7 +28,8 @@ export class ConcurrencyLimiter {
     try {
       return await handler();
     } finally {
-      // Pass the slot to the next queued request, or release it.
+      // This request has finished. Start the user's next queued request in its place, or lower the running count if
+      // none is queued.
       const next = queue.waiting.shift();
       if (next !== undefined) next();
       else if (--queue.running === 0) this.#queuesByUser.delete(name);

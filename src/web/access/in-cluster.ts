@@ -8,7 +8,10 @@ import { mountWebUiAndApi } from '../web.ts';
 import { createDryRunPatch, getBearerToken, type DryRunPatch } from './access.ts';
 import { createClusterAuthenticator } from './cluster-access.ts';
 
-/** Returns a factory for dry runs that use the request's bearer token and never the operator's credentials. */
+/**
+ * Returns a function that creates a dry-run patch function for an HTTP request. The dry run authenticates with that
+ * request's bearer token, never with the operator's credentials.
+ */
 export function dryRunAsRequestUser(client: HttpKubeClient): (request: Request) => DryRunPatch {
   return (request) =>
     async (...args) => {

@@ -13,8 +13,8 @@ interface Session {
 }
 
 /**
- * In-memory store of browser sessions. Browsers send cookies to every port of a host, so the cookie must not contain
- * the token. It holds a random session ID that is valid only in this process.
+ * In-memory store that maps session IDs to the bearer tokens of signed-in users. The cookie holds only a random session
+ * ID that is valid in this process. It must not hold the token, because browsers send cookies to every port of a host.
  */
 export class SessionStore {
   readonly #clock: Clock;

@@ -65,7 +65,7 @@ async function get(path: string, cookie: string) {
   return { status: response.status, text: await response.text(), headers: response.headers };
 }
 
-/** The class of the paragraph in which a page reports an error. */
+/** The `class` attribute of the HTML paragraph that shows an error message. */
 const errorClass = 'class="message failed"';
 
 describe('sign-in', () => {

@@ -79,8 +79,8 @@ async function isUnauthorized(authenticate: RequestAuthenticator, request: Reque
 }
 
 /**
- * The name includes the port because cookies are shared across ports. Otherwise, two web UIs on one host would
- * overwrite each other's session.
+ * Returns the name of the session cookie. The name includes the port, because browsers share cookies across ports and
+ * two web UIs on one host would overwrite each other's session.
  */
 function sessionCookieName(request: Request): string {
   const [, port = ''] = /:([0-9]+)$/.exec(request.get('Host') ?? '') ?? [];

@@ -14,7 +14,10 @@ export interface ApiRoute {
   /** The schema of a JSON response, or the media types of any other response. */
   readonly responseSchema: z.ZodType | readonly string[];
   readonly handle: (apiRequest: ApiRequest) => unknown;
-  /** True if the response depends only on the watch cache. The event stream's version then serves as its ETag. */
+  /**
+   * True if the response depends only on the operator's watch cache. Such a response gets an ETag from the change
+   * stream's version, which changes whenever a cached resource changes.
+   */
   readonly readsOnlyCache?: boolean;
 }
 

@@ -313,7 +313,8 @@ function sendDiagram(
 ): void {
   switch (format) {
     case 'svg':
-      // A standalone SVG embeds its style sheet. The CSP allows that and blocks everything else.
+      // Allow inline styles, because the downloaded SVG embeds its style sheet. The Content Security Policy blocks
+      // everything else.
       response
         .set('Content-Security-Policy', "default-src 'none'; style-src 'unsafe-inline'")
         .type('image/svg+xml')
@@ -370,11 +371,11 @@ async function handleRoute(
       ? undefined
       : validateInput(route.body, await readJsonBody(request, response), 'request body');
   const params = request.params as Record<string, string>;
-  // A response that depends only on the cache changes only with the stream version. Other responses can change at any
-  // time.
+  // Use the change stream's version as the ETag if the route reads only the watch cache. Other routes get no such ETag,
+  // because their responses can change while the version stays the same.
   if (route.readsOnlyCache === true) {
     response.set('Cache-Control', 'private, no-cache').set('ETag', `W/"${context.stream.version}"`);
-    // The response depends on the user's permissions.
+    // Make caches keep one response per credential, because the content depends on the user's permissions.
     response.vary('Cookie').vary('Authorization');
     if (request.fresh) return void response.status(304).end();
   }
@@ -394,7 +395,10 @@ async function handleRoute(
 
 const readJson = json({ limit: '64kb' });
 
-/** Parses the JSON body. This is not middleware, so that the body is read only after authentication. */
+/**
+ * Reads and parses the JSON request body. It is called explicitly instead of as Express middleware, so that the body is
+ * read only after authentication.
+ */
 async function readJsonBody(request: Request, response: Response): Promise<unknown> {
   await new Promise<void>((resolve, reject) =>
     readJson(request, response, (error?: unknown) => (error === undefined ? resolve() : reject(error as Error))),

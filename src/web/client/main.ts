@@ -3,7 +3,7 @@ import { formatDuration } from '../duration.ts';
 import { renderResourceRow } from '../pages/components.ts';
 import { morphElement, getSelectedBlocks } from './morph.ts';
 
-/** The browser script that adds live updates. All pages are readable without it. */
+/** This file is the browser script that adds live updates to the web UI. All pages are readable without it. */
 
 const liveIndicator = document.querySelector('#live');
 const staleBanner = document.querySelector('#stale');
@@ -15,8 +15,8 @@ setUpKeyboardShortcuts();
 setUpPngDownload();
 
 /**
- * Subscribes to the event stream. A changed table row is updated immediately. Other content is updated by fetching the
- * page again, batched over several changes.
+ * Subscribes to the server's stream of resource changes. A changed table row is updated immediately. Other content is
+ * updated by fetching the page again, and one fetch can cover several changes.
  */
 function subscribeToChanges(): void {
   const { streamQuery } = document.body.dataset;
@@ -33,7 +33,8 @@ function subscribeToChanges(): void {
     source.addEventListener('resource', ({ data }: MessageEvent<string>) => {
       lastEventAt = Date.now();
       const { key, summary } = JSON.parse(data) as { key: string; summary?: ResourceSummary };
-      // If the row was updated in place, the refresh of the rest of the page can be delayed.
+      // If the resource's table row can be updated in place, refresh the rest of the page within 2 seconds. If not,
+      // refresh the page now.
       if (summary !== undefined && updateRow(key, summary)) scheduleRefresh(2_000);
       else scheduleRefresh(0);
     });
@@ -44,7 +45,7 @@ function subscribeToChanges(): void {
     source.addEventListener('error', () => {
       document.body.classList.add('stale');
       if (liveIndicator !== null) liveIndicator.textContent = '○ Disconnected';
-      // EventSource reconnects after a network failure, but closes permanently after an HTTP error.
+      // Reconnect manually after an HTTP error. EventSource reconnects by itself only after a network failure.
       if (source?.readyState === EventSource.CLOSED) setTimeout(connect, 2000);
     });
   };
@@ -54,7 +55,8 @@ function subscribeToChanges(): void {
     if (staleBanner !== null && document.body.classList.contains('stale'))
       staleBanner.textContent = `The connection to the operator was lost. This page was last updated ${seconds} s ago. Reconnecting…`;
   }, 1000);
-  // Updates skip selected text, so refresh when the selection is cleared.
+  // Refresh the page when the user clears a text selection, because live updates skip the blocks that contain selected
+  // text.
   let wasSelecting = false;
   document.addEventListener('selectionchange', () => {
     const isSelecting = getSelectedBlocks().length > 0;

@@ -1,6 +1,6 @@
 import { Idiomorph } from 'idiomorph';
 
-/** Block elements in which a user may select text. */
+/** The block elements that a live update leaves unchanged while the user has text selected in them. */
 const textBlockSelector = 'pre, li, td, p, h1, h2, h3, summary';
 
 /**
@@ -33,7 +33,8 @@ export function morphElement(old: Element, next: Element | string): void {
 }
 
 /**
- * Returns the element if it is still in the document. Otherwise, returns the element with the same ID or link target.
+ * Finds an element again after a page update. Returns the element itself if it is still in the document, or else the
+ * element with the same ID or link target.
  */
 function findReplacement(element: HTMLElement): HTMLElement | null {
   if (element.isConnected) return element;
@@ -53,8 +54,8 @@ export function getSelectedBlocks(): Node[] {
 }
 
 /**
- * Returns true for `<time>` elements with the same timestamp. The browser script updates their text, so morphing must
- * skip them.
+ * Returns true if both nodes are `<time>` elements with the same timestamp. A page update skips such elements, because
+ * the browser script maintains their text.
  */
 function isSameTime(old: Node, next: Node): boolean {
   return (

@@ -102,7 +102,8 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
           ),
           id,
         ).toBe(true);
-        // An edge ends at either a frame or a state.
+        // Check that the edge's last point touches a node, which is either a state or the frame around a group of
+        // states.
         const targets = geometry.nodes.filter((node) => touches(points.at(-1)!, node));
         expect(targets.length, id).toBeGreaterThan(0);
       }

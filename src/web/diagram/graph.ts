@@ -8,7 +8,7 @@ import { descendantStates, effectsOf, statePath, transitionsOf } from '../../mac
  * bundled into one edge.
  */
 export interface StateMachineGraph {
-  /** Name of the kind. */
+  /** The resource kind that the state machine belongs to, such as `Keystone`. */
   readonly id: string;
   readonly version: number;
   /** The first 12 hexadecimal digits of the SHA-256 of the version, nodes and edges. */
@@ -18,13 +18,16 @@ export interface StateMachineGraph {
 }
 
 export interface GraphNode {
-  /** The state path, such as `Deleting.Stopped`. For a frame around states that share a tag, this is the tag. */
+  /**
+   * The state's path, such as `Deleting.Stopped`. A frame node is a box around the states that share an XState tag, and
+   * its ID is that tag.
+   */
   readonly id: string;
   readonly parent?: string;
   readonly type: 'state' | 'compound' | 'frame';
   readonly isInitial: boolean;
   readonly description: string;
-  /** The effects that the state invokes, such as `apply api`. */
+  /** The side effects that the state performs, each as a verb and its target, such as `apply api`. */
   readonly effects: readonly string[];
 }
 
@@ -34,9 +37,15 @@ export interface GraphEdge {
   readonly to: string;
   /** The name of the guard. Empty for an unconditional transition. */
   readonly label: string;
-  /** The label as drawn. It omits a leading state name if the edge starts or ends at that state. */
+  /**
+   * The text that is drawn on the edge. It is `label` without a leading state name that only repeats the edge's source
+   * or target.
+   */
   readonly text: string;
-  /** `forward` leads to a later state, `backward` to an earlier one, and `other` leaves the sequence of steps. */
+  /**
+   * The edge's direction in the ordered sequence of states. `forward` leads to a later state and `backward` to an
+   * earlier one. `other` enters or leaves the sequence, for example on deletion.
+   */
   readonly direction: 'forward' | 'backward' | 'other';
   /** The transitions that this edge represents. */
   readonly transitions: readonly { readonly from: string; readonly to: string }[];
@@ -45,12 +54,16 @@ export interface GraphEdge {
 type StateNode = ReturnType<typeof descendantStates>[number];
 
 const liveFrameId = 'live';
-/** Every state of a workflow can return to the initial state. These transitions are drawn as one edge. */
+/**
+ * The label of the edge that resets a workflow (an operation that runs in parallel with provisioning). Every state of a
+ * workflow can return to its initial state, and one edge stands for all of these transitions.
+ */
 const workflowReturnLabel = 'current state no longer applies';
 
 /** Builds the graph from the kind's compiled XState machine, so the diagram shows exactly what runs. */
 export function buildStateMachineGraph(kind: KindDefinition): StateMachineGraph {
-  // The provisioning region has an empty path and is not drawn. Each workflow is drawn as a compound state beside it.
+  // Skip the state with the empty path. It is the parallel region that contains the provisioning states, and it gets no
+  // box. The other parallel regions (workflows) are drawn as compound states.
   const states = descendantStates(getCompiledMachine(kind).root).filter((state) => pathOf(state) !== '');
   const live = states.filter((state) => state.tags.includes(liveFrameId)).map(pathOf);
   const nodes: GraphNode[] = [
@@ -87,8 +100,9 @@ function toGraphNode(state: StateNode): GraphNode {
 }
 
 /**
- * Merges transitions with the same target and guard into one edge. The edge starts at the frame if all states in the
- * frame have the transition, and otherwise at the state nearest to the target.
+ * Merges transitions with the same target and guard into one edge. `live` lists the states that are drawn together
+ * inside a frame. If all of them have the transition, the edge starts at the frame. If not, it starts at the source
+ * state nearest to the target.
  */
 function bundleTransitions(states: readonly StateNode[], live: readonly string[]): GraphEdge[] {
   const order = states.map(pathOf);
@@ -105,7 +119,8 @@ function bundleTransitions(states: readonly StateNode[], live: readonly string[]
     const sourcesByGroup = Map.groupBy(from, groupOf);
     return [...sourcesByGroup].flatMap(([name, members]) => {
       const coversWholeFrame = name === liveFrameId && members.length === live.length;
-      // Top-level states outside the frame are not bundled.
+      // Give each top-level state outside the `live` frame its own edge. States in the same frame or parent state share
+      // one edge.
       const groups = name === '' ? members.map((state) => [state]) : [members];
       return groups.map((group): GraphEdge => {
         const source = coversWholeFrame

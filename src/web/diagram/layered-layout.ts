@@ -5,13 +5,16 @@ export interface DependencyEdge {
   readonly to: string;
 }
 
-/** An edge with its route from the dependent to the dependency. The route avoids the boxes in between. */
+/**
+ * A dependency edge and the points of the line that is drawn for it, from the dependent to the dependency. The line
+ * avoids the boxes in between.
+ */
 export interface RoutedDependencyEdge extends DependencyEdge {
   readonly points: readonly Point[];
 }
 
 const [width, height, gap, columnGap] = [212, 46, 14, 76];
-/** Height reserved for an edge that passes through a column. */
+/** The height in pixels that a column of the graph reserves for each edge that crosses it. */
 const waypointHeight = 10;
 
 /** Arranges the nodes in columns, so that each node is to the right of all its dependencies and close to them. */

@@ -24,8 +24,8 @@ export interface DiagramOverlay {
   /** The health and note of each state, keyed by state ID. */
   readonly states?: Readonly<Record<string, StateAnnotation>>;
   /**
-   * The marking of each edge, keyed by edge ID: `taken` was recently followed, `enabled` will be followed next, and `blocked`
-   * waits for its guard.
+   * How each edge is highlighted, keyed by edge ID. `taken` is a recent transition, `enabled` is the transition that
+   * happens next, and `blocked` is a transition whose guard is false.
    */
   readonly edges?: Readonly<Record<string, 'taken' | 'enabled' | 'blocked'>>;
   /** Accessible title for screen readers. */
@@ -200,7 +200,10 @@ export const diagramCss = `
 
 type ColorPalette = Readonly<Record<string, string>>;
 
-/** All colors of the light and dark themes. Each text color has a contrast ratio of at least 5.3 against its tint. */
+/**
+ * All colors of the light and dark themes. Each text color has a contrast ratio of at least 5.3:1 against its tinted
+ * background.
+ */
 const themeColors: { readonly light: ColorPalette; readonly dark: ColorPalette } = {
   light: {
     text: '#17202b',

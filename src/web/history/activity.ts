@@ -9,7 +9,7 @@ export interface TimelineEntry extends TransitionRecord {
   readonly namespace: string;
   readonly name: string;
   readonly outage?: Pick<Outage, 'startTime' | 'endTime' | 'count' | 'remainedAvailable'>;
-  /** Resources that this outage also affected, as Kind/name. */
+  /** For an outage entry, the other resources whose outages it caused, each as `Kind/name`. */
   readonly blocked?: readonly string[];
 }
 
@@ -19,11 +19,11 @@ interface ResourceWithKind {
 }
 
 /**
- * Returns the transitions and outages of `entries`, newest first. Transitions with the same timestamp are listed in
- * reverse order of occurrence.
+ * Returns the state transitions and outages of the resources in `entries`, newest first. Transitions with the same
+ * timestamp are also listed newest first.
  *
- * An outage caused by another resource is merged into the entry of its root cause, unless that resource is not in
- * `entries`. Root causes are looked up in `all`.
+ * An outage that another resource caused is merged into that resource's outage if both resources are in `entries`.
+ * `all` holds the resources that are searched for root causes.
  */
 export function buildActivityTimeline(
   entries: readonly ResourceWithKind[],

@@ -4,7 +4,10 @@ import { getRecordedOutages } from './outages.ts';
 
 /** A period during which the availability of a resource did not change. */
 export interface AvailabilitySpan {
-  /** `degraded` means available but degraded. `changing` means being created, updated or deleted. */
+  /**
+   * The availability during the period. `degraded` means that the resource had a problem but remained available.
+   * `changing` means that it was being created, updated or deleted.
+   */
   readonly phase: 'available' | 'degraded' | 'unavailable' | 'changing' | 'paused';
   /** Start of the period, in epoch milliseconds. */
   readonly from: number;
@@ -15,9 +18,9 @@ export interface AvailabilitySpan {
 const dayMs = 86_400_000;
 
 /**
- * Returns the start of the displayed timeline, in epoch milliseconds. The window is one day, or one week if the latest
- * outage ended between one and seven days ago. It is shortened to the age of the oldest resource, but is at least one
- * minute.
+ * Returns the start of the availability timeline, in epoch milliseconds. The timeline covers one day, or one week if
+ * the latest outage ended between one and seven days ago. It does not start before the oldest resource was created,
+ * except that it always covers at least one minute.
  */
 export function getTimelineStartMs(crs: readonly KubeObject[], now: number): number {
   const createdAt = Math.min(...crs.map(({ metadata }) => Date.parse(metadata.creationTimestamp ?? '') || now));
@@ -65,7 +68,7 @@ export function buildAvailabilitySpans(cr: KubeObject, now: number): Availabilit
 
 function withOutage(spans: readonly AvailabilitySpan[], outage: Outage, now: number): AvailabilitySpan[] {
   const until = outage.endTime === undefined ? now : Date.parse(outage.endTime);
-  // If the start of the outage was not observed, show it as the one second before its end.
+  // An outage with an unknown start time is shown as lasting one second.
   const from = outage.startTime === undefined ? until - 1000 : Date.parse(outage.startTime);
   const [phase, description] =
     outage.remainedAvailable === true ? (['degraded', 'degraded'] as const) : (['unavailable', 'unavailable'] as const);

@@ -16,7 +16,10 @@ export function findLastSpecWrite(cr: KubeObject): FieldManagerWrite | undefined
   return findLastWrite(cr, (fields) => 'f:spec' in fields);
 }
 
-/** Returns the latest write by a field manager that owns the annotation that requests a password or key rotation. */
+/**
+ * Returns the latest write by a field manager that owns the `rotate` annotation. Users set that annotation to request a
+ * password or key rotation.
+ */
 export function findLastRotationRequest(cr: KubeObject): FieldManagerWrite | undefined {
   return findLastWrite(cr, (fields) => `f:${Annotation.rotate}` in (fields['f:metadata']?.['f:annotations'] ?? {}));
 }

@@ -19,8 +19,9 @@ export function listResourceOutages(kind: string, cr: KubeObject): ResourceOutag
 }
 
 /**
- * Follows a chain of overlapping outages to the one that caused `start`. Returns `start` if no other outage caused it.
- * `findCauseOutages` returns the outages of the resource that the given outage names as its cause.
+ * Returns the root cause of the outage `start`, by following each outage to the overlapping outage that caused it.
+ * Returns `start` if no other outage caused it. `findCauseOutages` takes an outage and returns all outages of the
+ * resource that is recorded as its cause.
  */
 export function findRootOutage(
   start: ResourceOutage,
@@ -35,7 +36,10 @@ export function findRootOutage(
   }
 }
 
-/** Tolerance for matching outages, because a dependent resource detects an outage later than its dependency does. */
+/**
+ * How far apart in time two outages can be and still count as overlapping. A dependent resource detects an outage later
+ * than its dependency does.
+ */
 const detectionLagMs = 60_000;
 
 function overlapsInTime(a: Outage, b: Outage): boolean {

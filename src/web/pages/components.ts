@@ -65,8 +65,8 @@ export function renderHtmlTable(headers: readonly string[], rows: readonly (read
 }
 
 /**
- * Each cell carries its column name, because narrow screens show a row as a card. The explicit ARIA roles keep it a
- * table row for screen readers.
+ * Renders a table row that also works on narrow screens, where rows are shown as cards. Each cell carries its column
+ * name for that layout. Explicit ARIA roles keep the row a table row for screen readers.
  */
 function renderRow(headers: readonly string[], cells: readonly Cell[], key?: string): Html {
   return html`<tr role="row" ${key === undefined ? '' : html` data-key="${key}"`}>
@@ -88,8 +88,8 @@ function wrapInTable(headers: readonly string[], rows: readonly Html[], id?: str
 }
 
 /**
- * Renders links that download a diagram as `name` plus the format's extension. Place them above the diagram, which can
- * be taller than the window.
+ * Renders one download link per diagram format. The downloaded file is called `name` plus the format's extension.
+ * Callers should place the links above the diagram, because it can be taller than the window.
  */
 export function renderDownloadLinks(path: string, name: string): Html {
   const downloadLink = (extension: string, label: string) =>

@@ -10,7 +10,7 @@ import { healthLabels } from '../health.ts';
 import type { WebPage } from './page.ts';
 import { resourcePagePath } from './components.ts';
 
-/** A graph with more nodes is unreadable. */
+/** The maximum number of resources in the dependency graph. A larger graph is unreadable. */
 const maxGraphNodes = 150;
 
 type DependencyEdge = DependencyGraph['edges'][number];
@@ -32,7 +32,7 @@ function renderNamespacePicker(all: readonly ResourceSummary[]): WebPage {
   return { title: 'Dependencies', path: '/dependencies', body };
 }
 
-/** Renders one dependency graph per namespace and highlights the dependencies that are blocking. */
+/** Renders one dependency graph per namespace and highlights the dependencies that a resource is waiting for. */
 export function renderDependenciesPage(
   context: WebContext,
   authorizer: Authorizer,
@@ -41,7 +41,7 @@ export function renderDependenciesPage(
   const all = listVisibleSummaries(context, authorizer, namespace === undefined ? {} : { namespace });
   if (all.length > maxGraphNodes && namespace === undefined) return renderNamespacePicker(all);
   const { resources: found, edges } = buildDependencyGraph(context, authorizer, namespace);
-  // If the graph is truncated, keep the resources that are not Ready.
+  // Sort the resources that are not Ready first, so that they remain when the graph is cut to `maxGraphNodes`.
   const shownResources = [...found]
     .sort((a, b) => Number(a.health === 'done') - Number(b.health === 'done'))
     .slice(0, maxGraphNodes);

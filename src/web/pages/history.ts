@@ -57,7 +57,10 @@ function renderOutage(context: WebContext, authorizer: Authorizer, cr: KubeObjec
   </li>`;
 }
 
-/** Renders the past transitions, newest first. Each entry links to the resource page at that point in the history. */
+/**
+ * Renders the past state transitions of a resource, newest first. Each entry links to a view of the resource page that
+ * shows the state after that transition.
+ */
 export function renderTransitionHistory(
   resourcePath: string,
   history: ReturnType<typeof getTransitionHistory>,

@@ -9,7 +9,8 @@ import { resourcePagePath } from './components.ts';
 const objectRefPattern = /\b[A-Z][A-Za-z]+\/[a-z0-9](?:[a-z0-9.-]*[a-z0-9])?/g;
 
 /**
- * Renders a status message of `cr`, and turns each `Kind/name` of a visible custom resource into a link to its page.
+ * Renders a status message of `cr` with links. Each `Kind/name` in the message links to that custom resource's page if
+ * the user may view it.
  */
 export function linkifyResourceNames(
   { view }: WebContext,

@@ -210,8 +210,8 @@ function renderKindCard(
 }
 
 /**
- * Renders the activity of the last hour. Older entries are added up to `minActivityEntries`, so the list is not empty
- * for an idle control plane.
+ * Renders the state transitions and outages of the last hour. If there are fewer than `minActivityEntries`, older
+ * entries fill the list, so that it is not empty for an idle control plane.
  */
 function renderRecentActivity(context: WebContext, authorizer: Authorizer): Html {
   const { view } = context;
@@ -240,7 +240,7 @@ function renderActivityEntry(entry: TimelineEntry, now: number): Html {
     outage === undefined
       ? html`${from} → <strong>${to}</strong>: ${reason}`
       : html`<strong class="no">${describeOutageSeverity(outage)}</strong> ${renderOutagePeriod(outage, now)}: ${reason}`;
-  // The stable ID lets DOM morphing match this entry when a newer one is inserted before it.
+  // Give the entry a stable ID, so that a live page update recognizes it after a newer entry is inserted above it.
   return html`<li id="${at}-${formatResourceKey(entry)}-${to}">
     ${renderTimestamp(at)} · <a href="${resourcePagePath(entry)}">${kind}/${name}</a> ${description}
   </li>`;

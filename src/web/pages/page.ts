@@ -4,7 +4,8 @@ export interface WebPage {
   readonly title: string;
   readonly path: string;
   /**
-   * Query string for `/api/v1/stream` that selects the changes that refresh the page. Undefined disables live updates.
+   * The query string for `/api/v1/stream`. It selects which resource changes refresh the page. If undefined, the page
+   * has no live updates.
    */
   readonly streamQuery?: string;
   readonly body: Html;

@@ -9,7 +9,10 @@ import type { ResourcePathParams } from './resource.ts';
 import type { WebPage } from './page.ts';
 import { resourcePagePath, renderHtmlTable } from './components.ts';
 
-/** Renders the preview form and the result of the submitted preview, if any. */
+/**
+ * Renders the page on which a user previews the effect of a change without applying it. It shows the form and, after a
+ * submission, the result.
+ */
 export async function renderPreviewPage(
   context: WebContext,
   authorizer: Authorizer,
@@ -48,15 +51,18 @@ ${text ?? 'replicas: 3\n'}</textarea>
 }
 
 /**
- * Returns the images that the workloads run. If the spec sets no image, this is the only place where the user can see
- * the current one.
+ * Returns the container images of a resource's workloads. The preview page shows them, because a spec that sets no
+ * image does not reveal which one is running.
  */
 function imagesOf(children: readonly WithPodTemplate[]): string[] {
   const containers = children.flatMap(({ spec }) => spec?.template?.spec?.containers ?? []);
   return [...new Set(containers.flatMap(({ image }) => image ?? []))].sort();
 }
 
-/** Describes the state that the resource would move to, and the states that it would pass through afterward. */
+/**
+ * Renders the headline of a change preview: the state that the resource would move to, and the states that it would
+ * pass through afterward.
+ */
 function renderPreviewHeadline({ from, to, steps, transitions }: ChangePreview, order: readonly string[]): Html {
   const onward = transitions.filter(({ direction, workflow }) => direction === 'forward' && workflow === undefined);
   if (from === to) {

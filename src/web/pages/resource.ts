@@ -141,7 +141,7 @@ export async function renderResourcePage(
   };
 }
 
-/** Renders a note that lists the kinds the user may not list. */
+/** Renders a note that names the kinds that the page omits because the user lacks permission to list them. */
 function renderHiddenKindsNote(kinds: readonly string[], namespace: string): Html | '' {
   if (kinds.length === 0) return '';
   return html`<p class="note">
@@ -171,7 +171,7 @@ function describeAvailability({ available, ready, state }: ResourceSummary): str
   return state === 'Degraded' ? 'Unavailable.' : 'Not available.';
 }
 
-/** Returns the summary as it was after the history entry with the index `seq`. */
+/** Returns the resource's summary with its state rewound to just after the transition `history[seq]`. */
 function summaryAfter(
   summary: ResourceSummary,
   history: ReturnType<typeof getTransitionHistory>,

@@ -35,7 +35,8 @@ export function renderOwnedResourcesSection(
   const members = stages.flatMap((stage) => stage.members);
   if (members.length === 0) return '';
   const { phase, release, rollback, services } = cr.status ?? {};
-  // During an upgrade `status.release` names several releases, so it differs from the release of every service.
+  // Detect an upgrade by a service whose release differs from the control plane's `status.release`. During an upgrade,
+  // that field names several releases and so matches no single service.
   const isUpgrading =
     services?.some((service) => service.release !== undefined && service.release !== release) === true;
   const releases = new Map(isUpgrading ? services?.map((service) => [service.name, service.release]) : []);
@@ -99,7 +100,10 @@ function renderServiceCard(
   </div>`;
 }
 
-/** Renders a badge with the worst health in the stage and the number of Ready services. */
+/**
+ * Renders the badge for a stage (the services that one provisioning step creates). It shows their worst health and how
+ * many are Ready.
+ */
 function renderStageBadge({ members }: OwnedResourceStage): Html {
   const healths = members.flatMap((member) => healthOf(member) ?? []);
   if (healths.length === 0) return html`<span class="note">not started</span>`;

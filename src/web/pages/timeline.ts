@@ -29,7 +29,7 @@ function isOutage(phase: AvailabilitySpan['phase']): boolean {
 }
 
 const width = 1000;
-/** Bar height for each phase, so that the timeline does not rely on color alone. */
+/** The bar height for each availability phase. The heights differ so that the timeline does not rely on color alone. */
 const heights: Readonly<Record<AvailabilitySpan['phase'], number>> = {
   available: 6,
   changing: 10,

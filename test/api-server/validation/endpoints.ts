@@ -25,7 +25,10 @@ const viaLoadBalancer = { service: { type: 'LoadBalancer' } };
 const publicSpec = (publicEndpoints: unknown): object => ({ endpoints: { public: publicEndpoints } });
 const publicPath = (path: string): string => `endpoints.public.${path}`;
 
-/** Locates a field inside an otherwise valid exposure configuration. */
+/**
+ * Returns the path of a field of `endpoints.public`, and a function that builds a valid spec around a value of that
+ * field.
+ */
 const nestedField = (path: string, base: object = viaGateway) => ({
   path: publicPath(path),
   toSpec: (value: unknown) => publicSpec(mergePatch(base, nestAtPath(path, value))),

@@ -113,7 +113,9 @@ export function extraConfigCases(file: string, ...otherFiles: readonly string[])
   };
 }
 
-/** The rule that forbids an option, by name or as `section/name`. */
+/**
+ * Returns the expected error for a forbidden config option: the CEL rule that lists `key`, alone or as `section/key`.
+ */
 function ruleAgainst(key: string): ExpectedValidationError {
   return celRuleMatching(new RegExp(`^!\\(.*[ /]${key}[ |)]`));
 }
@@ -124,11 +126,14 @@ interface ForbiddenOption {
   readonly section: string;
   readonly key: string;
   readonly value?: string;
-  /** Defaults to the rule that lists the option. */
+  /** The error that must reject the option. Defaults to the CEL rule that lists the option as forbidden. */
   readonly expectedError?: ExpectedValidationError;
 }
 
-/** One or two examples of each category. test/config-escaping/options.txt lists the result for every option. */
+/**
+ * Config options that `extraConfig` must reject, with one or two examples of each category.
+ * test/config-escaping/options.txt shows for every option whether it is allowed.
+ */
 const forbiddenOptions: readonly ForbiddenOption[] = [
   { section: 'database', key: 'connection' },
   { section: 'nova', key: 'password' },

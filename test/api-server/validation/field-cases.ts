@@ -1,4 +1,7 @@
-/** Part of a message of Kubernetes, or one of the field's CEL rules, identified by part of its expression. */
+/**
+ * The validation error that a test case expects. A string is part of a built-in Kubernetes message. `rule` selects one
+ * of the field's CEL rules by part of its expression.
+ */
 export type ExpectedValidationError = string | { readonly rule: string | RegExp };
 
 export const celRuleMatching = (part: string | RegExp): ExpectedValidationError => ({ rule: part });
@@ -11,7 +14,7 @@ export interface InvalidSpecCase {
   /** Completes the test title "<kind> rejects …". */
   readonly description: string;
   readonly metadata?: object;
-  /** If omitted, the resource has no spec. */
+  /** The spec to send. If omitted, the resource is sent without a spec. */
   readonly spec?: object | null;
   readonly field: string;
   readonly expectedError: ExpectedValidationError;
@@ -51,7 +54,10 @@ interface FieldLocation {
   readonly toSpec: (value: unknown) => object;
 }
 
-/** A plain path, or a `FieldLocation` if the spec needs other fields to be valid. */
+/**
+ * Identifies the field under test. Use a plain path if the field can be set alone, and a `FieldLocation` if a valid
+ * spec needs other fields too.
+ */
 type FieldLocator = string | FieldLocation;
 
 export const oversizedString = 'a'.repeat(65_536);
@@ -232,7 +238,7 @@ export function withInvalidCases(
   return { ...field, invalid: [...field.invalid, ...invalid] };
 }
 
-/** Returns the cases of a field with `values` as its additional valid values. */
+/** Returns the test cases of a field, with `values` as further values that must be accepted. */
 export function withValidValues(
   field: FieldValidationCases,
   path: string,

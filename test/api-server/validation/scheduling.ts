@@ -79,7 +79,10 @@ export const nodeSelectorCases: FieldValidationCases = withValidValues(
   {},
 );
 
-/** Locates a field inside an otherwise valid toleration. */
+/**
+ * Returns the path of a toleration field, and a function that builds a spec with a valid toleration around a value of
+ * that field.
+ */
 const tolerationField = (name: string, rest: object = {}) => ({
   path: `tolerations[0].${name}`,
   toSpec: (value: unknown) => ({ tolerations: [{ operator: 'Exists', ...rest, [name]: value }] }),

@@ -27,7 +27,9 @@ export interface FieldConstraints {
   readonly path: string;
   /** True for a scalar, a list or a map. False for an object with fixed properties. */
   readonly isValueField: boolean;
-  /** Part of the API server's error message for each OpenAPI constraint. */
+  /**
+   * For each OpenAPI constraint of the field, part of the error message with which the API server reports a violation.
+   */
   readonly errorMessages: readonly string[];
   readonly rules: readonly CelRule[];
 }
@@ -78,7 +80,10 @@ function walk(schema: OpenApiSchema, path: string): FieldConstraints[] {
 
 const NO_CONSTRAINTS = { isValueField: false, rules: [] };
 
-/** Omits patterns, because each of them has an equivalent CEL rule. */
+/**
+ * Returns part of the API server's error message for each OpenAPI constraint in a schema. `pattern` constraints are
+ * omitted, because each has an equivalent CEL rule.
+ */
 function errorMessagesOf(schema: OpenApiSchema): string[] {
   const { type, minimum, maximum, maxLength, maxItems, maxProperties } = schema;
   const all: readonly (readonly [unknown, string])[] = [

@@ -137,7 +137,7 @@ const referenceCases = (path: string, defaultName: string): FieldValidationCases
     boundary: 'a'.repeat(32),
   });
 
-/** Adds the cases for an immutable field. Its value also cannot change to or from the default. */
+/** Adds test cases that reject updates of an immutable field, including changes to and from its default value. */
 export function withImmutabilityCases(field: FieldValidationCases, path: string): FieldValidationCases {
   const expectedError = celRuleMatching(`self.${path} == oldSelf.${path}`);
   const invalidUpdate = (description: string, spec: object, patch: object) => ({
@@ -264,7 +264,10 @@ const imageCases: FieldValidationCases = withInvalidCases(
   invalidValueCase('image', oversizedString, 'may not be more than 255'),
 );
 
-/** Returns the cases for an `image` field from which several images are derived. `base` is the name of one of them. */
+/**
+ * Returns the test cases for an `image` field from which the operator derives the names of several images. `base` is
+ * the name of one of those images.
+ */
 export function multiImageFieldCases(base: string): FieldValidationCases {
   const expectedError = celRuleMatching(`(^|/)${base}(`);
   const invalidValues = [`${base}@${digest}`, `quay.io/a/${base}:2025.1@${digest}`];

@@ -51,7 +51,7 @@ describe('Control plane data', () => {
     ).toEqual(servicesWithDatabase.map(() => 'DataReplaced'));
     expect(await getStalledReason('mariadb', `${controlPlaneName}-mariadb`)).toBe('DataReplaced');
     await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready=false', 60);
-    // Even a requested reconcile must not create empty databases on the new volume.
+    // Request a reconcile of each service, to check that it does not create empty databases on the replacement volume.
     for (const service of servicesWithDatabase)
       await setOperatorAnnotation(`${service}/${controlPlaneName}-${service}`, `reconcile-at=${lostAt}`);
     await waitForCondition(controlPlaneNamespace, `pod/${controlPlaneName}-mariadb-0`, 'Ready', 60);
@@ -78,7 +78,7 @@ describe('Control plane data', () => {
     );
     const after = await readPersistentState();
     expect(after.data).toBe(before.data);
-    // Every Job runs again, because the backup may predate the changes that the Job made.
+    // Every Job must run again after the restore, because the backup may be older than the changes that the Job made.
     const allJobs = new Set([...Object.keys(before.jobs), `${controlPlaneName}-neutron-ovn-sync`]);
     expect(findChangedJobs(before.jobs, after.jobs)).toEqual([...allJobs].toSorted());
   });

@@ -99,7 +99,8 @@ it('does not start the old version on upgraded data when the image is reverted d
     ((await getObject(galeraNamespace, 'mariadb', 'm'))?.['status'] as { cause?: { reason: string } } | undefined)
       ?.cause;
 
-  // A named pipe blocks the start script of m-1, so the rollout stops after m-2 has been upgraded.
+  // Stall the rollout after Pod m-2 has been upgraded: replace the version file of Pod m-1 with a named pipe, which
+  // blocks its start script.
   const versionFile = '/var/lib/mysql/server-version';
   const inMember = (script: string) => kubectl(['exec', '-n', galeraNamespace, 'm-1', '--', 'sh', '-ec', script]);
   await inMember(`rm -f ${versionFile}; mkfifo ${versionFile}`);
@@ -115,7 +116,8 @@ it('does not start the old version on upgraded data when the image is reverted d
   await scaleToGaleraCluster(image(newVersion));
   for (const pod of galeraMemberPods) await expectVersion(newVersion, pod);
 
-  // The operator cannot read a version from this tag, so the member itself has to reject the downgrade.
+  // Attempt a downgrade under the tag `stable`. The operator cannot derive a version from that tag, so the MariaDB Pod
+  // itself must refuse to start.
   runContainerdCli('images', 'tag', '--force', image(oldVersion).image, image('stable').image);
   await setImage(image('stable').image);
   await waitFor('m-2 to exit', 120, async () =>

@@ -25,7 +25,7 @@ useDeploymentFixture([controlPlaneNamespace], deployControlPlaneWithTraffic);
 it('keeps all Service endpoints while the database is frozen for 29 seconds, and reports the outage', async () => {
   const before = await countReadyEndpoints(controlPlaneNamespace);
   const database = (await getRunningContainerId(controlPlaneNamespace, `${controlPlaneName}-mariadb-0`)) ?? '';
-  // The readiness probes of the APIs are specified to tolerate an outage of this length.
+  // Freeze the database for 29 seconds, an outage that the readiness probes of the APIs are designed to tolerate.
   const thawAt = Date.now() + 29_000;
   freezeContainer(database);
   try {
@@ -93,13 +93,14 @@ it('reports a RabbitMQ memory alarm, and becomes Ready when the alarm clears', a
 });
 
 it('recovers without a container restart when the cache, the broker and all databases are deleted together', async () => {
-  // Every API depends on the only MariaDB Pod.
+  // All API checks may fail during this disruption, because every API depends on the single MariaDB Pod.
   await expectRecoveryFrom({
     description: 'all stores killed',
     change: () => killComponentPods(...Object.keys(checksAffectedByWorkload.stores)),
     mayFail: readOnlyApiChecks,
   });
-  // The outage names the Pod only if its replacement is already running when the outage is recorded.
+  // Accept either the StatefulSet or the Pod as the recorded cause of the outage. The Pod is named only if its
+  // replacement is already running when the outage is recorded.
   await expectOutageInHistory(
     `RabbitMQ/${controlPlaneName}-rabbitmq`,
     `(StatefulSet|Pod)/${controlPlaneName}-rabbitmq`,

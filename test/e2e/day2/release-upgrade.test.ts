@@ -44,7 +44,10 @@ beforeEach(({ onTestFailed }) => {
 const [, secondRelease = ''] = [initialRelease, ...upgradePath];
 const servicesBeforeNova = services.slice(0, -1);
 
-/** Changes the release, waits for the services to follow in the given order, and then verifies the control plane. */
+/**
+ * Changes the OpenStack release of the control plane, waits until the services have switched to it in the given order,
+ * and then verifies the control plane.
+ */
 async function changeRelease(
   from: string,
   to: string,
@@ -98,7 +101,8 @@ it(`upgrades all services except Nova from ${initialRelease} to ${secondRelease}
 it.each(upgradePath.map((to, index) => ({ from: [initialRelease, ...upgradePath][index] ?? '', to })))(
   'upgrades from $from to $to one service at a time, keeps its data, and continues to serve requests',
   async ({ from, to }) => {
-    // The previous test already migrated the schemas of the other services to the second release.
+    // In the upgrade to the second release, only Nova's schema is migrated. The previous test already migrated the
+    // other schemas.
     const migratedServices = to === secondRelease ? ['nova'] : services;
     await changeRelease(from, to, { nova: { release: null } }, services, [
       ...dbSyncJobs(...migratedServices),

@@ -74,7 +74,8 @@ it('keeps Galera members, SST and Jobs working when a rotation stops after the f
   const uids = [await uidOf('m-0'), await uidOf('m-1')];
   await expectOnlyNewPassword(password, oldPassword, galeraMemberPods);
 
-  // Without its data directory, the member needs an SST from a donor that started with the old password.
+  // Invalidate the data directory of Pod m-2 to force a full state transfer (SST). The transfer must work although the
+  // donor was started with the old root password.
   await inPod('m-2', 'touch /var/lib/mysql/data/sst_in_progress; rm /var/lib/mysql/data/grastate.dat');
   await runSqlAsRoot(galeraNamespace, 'm-2', 'SET wsrep_on = OFF; DELETE FROM written.rows');
   await inPod('m-2', 'pkill -9 -x mariadbd');

@@ -8,7 +8,7 @@ import { freezeContainer, thawContainer } from '../support/containers.ts';
 import { allTestedReleases } from '../support/releases.ts';
 import { controlPlaneNamespace, runAdminScript, controlPlaneName } from '../support/minimal-control-plane.ts';
 
-// The oldest release under test is the most likely to run Nova under eventlet.
+// Deploy the oldest release under test, because it is the most likely to run Nova under eventlet.
 useDeploymentFixture([controlPlaneNamespace], () =>
   deployControlPlane({ release: allTestedReleases.toSorted()[0], ovnNetwork: {}, nova: { virtType: 'fake' } }),
 );

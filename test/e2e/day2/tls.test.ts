@@ -26,7 +26,7 @@ import { deployControlPlaneWithTraffic } from './harness.ts';
 import { expectedTlsResults, probeTlsPorts } from './ports.ts';
 
 const apis = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
-/** Glance is excluded because its volume allows only one Pod. */
+/** The APIs that run with several replicas. Glance is excluded because only one Pod can mount its volume. */
 const replicatedApis = apis.filter((api) => api !== 'glance');
 const testCas = { first: generateCa('first'), second: generateCa('second') };
 const domain = 'tls.example.org';
@@ -135,7 +135,8 @@ function migrateTls(tls: object | null, targetMode: string | undefined): Promise
       await waitForAllApis(`to be in mode ${targetMode}`, (current) => current?.mode === targetMode);
     },
     reruns: ['keystone-bootstrap', ...apis.slice(1).map((api) => `${api}-endpoint-create`)],
-    // The catalog entries stay the same, but their URLs change.
+    // Ignore the endpoint URLs when comparing the Keystone catalog before and after, because switching TLS changes
+    // them.
     ignoredData: /https?:\/\/\S+\.svc:\d+/g,
   });
 }

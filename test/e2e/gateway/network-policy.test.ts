@@ -19,7 +19,7 @@ interface ServicePort {
   readonly port: number;
 }
 
-/** One workload of each kind, from which the test opens connections. */
+/** For each kind of custom resource, a workload from whose Pod the test opens connections. */
 const clientWorkloads = {
   MariaDB: 'statefulset/cloud-mariadb',
   RabbitMQ: 'statefulset/cloud-rabbitmq',
@@ -75,7 +75,7 @@ beforeAll(async () => {
     const kind = kinds.find(
       ({ declaration }) => declaration.kind.toLowerCase() === metadata.labels?.['app.kubernetes.io/name'],
     );
-    // A Service that exists only for DNS must still declare a port. Skip that placeholder.
+    // Skip the placeholder port `none`, which is declared by Services that exist only for DNS.
     const realPorts = ports.filter((port) => port.name !== 'none');
     return realPorts.map(({ port }) => ({
       address: `${metadata.name}:${port}`,

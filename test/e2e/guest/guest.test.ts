@@ -110,7 +110,8 @@ describe('A control plane with a real hypervisor', () => {
       `openstack network show net -f value -c id
        openstack port list --server one -f json -c 'Fixed IP Addresses' | sed -n 's/.*"ip_address": "\\(.*\\)".*/\\1/p'`,
     );
-    // The tenant network has a network namespace on the node, which is also the host that runs this test.
+    // Send the request from the tenant network's `ovnmeta` network namespace. The test can enter it directly, because
+    // the test host is also the Kubernetes node.
     const netnsArgs = ['netns', 'exec', `ovnmeta-${network}`];
     const page = execFileSync('/usr/sbin/ip', [...netnsArgs, 'curl', '-s', '--max-time', '20', `http://${address}/`], {
       encoding: 'utf8',

@@ -41,7 +41,7 @@ beforeAll(async () => {
   await ensureTestImage(tls);
   await stopTrafficGenerator(controlPlaneNamespace);
   const authority = await readSecretKey('authority', 'tls.crt');
-  // On two processors, a slow response during a rollout is not a failure.
+  // Use a long request timeout. The test host has two CPU cores, so responses can be slow during a rollout.
   await startTrafficGenerator(controlPlaneNamespace, `${controlPlaneName}-keystone`, {
     nodeName: 'node1',
     writes: true,
@@ -53,7 +53,10 @@ beforeAll(async () => {
 });
 afterAll(tearDownHaControlPlane);
 
-/** The resource type, the suffix of the resource's name and the rotation target. */
+/**
+ * Identifies a certificate to rotate: the type of its custom resource, the suffix of that resource's name, and the
+ * certificate's name in the rotation request.
+ */
 type RotationTarget = readonly [type: string, service: string, target: string];
 
 const apis = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
@@ -93,7 +96,8 @@ async function expectRenewalWithoutOutage(description: string, targets: readonly
   expect(failovers.length).toBeGreaterThanOrEqual(3);
   const unexpectedFailures = results.filter(({ ok, at, durationMs, service }) => {
     const overlaps = (from: number, to: number): boolean => at + durationMs >= from && at <= to;
-    // Glance has one Pod, and Nova needs it to create an instance.
+    // The `server` check, which creates an instance, may fail while Glance's only Pod is down, because Nova needs the
+    // image.
     const needsGlance = service === 'server' && glance !== undefined && overlaps(glance.from, glance.to);
     const isFailover = failovers.some((time) => overlaps(time, time + failoverWindowSeconds * 1000));
     return !ok && !singleReplicaChecks.includes(service) && !needsGlance && !isFailover;

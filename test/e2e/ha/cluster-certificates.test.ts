@@ -11,7 +11,10 @@ const namespace = 'cluster-certificates';
 
 const exec = (pod: string, ...command: string[]) => kubectl(['exec', '-n', namespace, pod, '--', ...command]);
 
-/** `connected` returns the number of members that one member is connected to, including itself. */
+/**
+ * The clusters under test. Each `connected` function returns how many cluster members one member is connected to,
+ * including itself.
+ */
 const clusters = [
   {
     kind: 'MariaDB',
@@ -35,7 +38,8 @@ const clusters = [
     set: 'o-nb-db',
     connected: async (pod: string) => {
       const status = await exec(pod, 'ovs-appctl', '-t', '/run/ovn/ovnnb_db.ctl', 'cluster/status', 'OVN_Northbound');
-      // A connection that is not established is shown in parentheses.
+      // Count the member itself and its established outgoing connections. The pattern skips connections that are not
+      // established, which OVN prints in parentheses.
       return 1 + (/^Connections:.*$/m.exec(status)?.[0].match(/ ->\w+/g)?.length ?? 0);
     },
   },
@@ -61,7 +65,10 @@ describe.concurrent.each(clusters)('$kind', ({ kind, name, set, connected }) => 
     return (await listObjects(namespace, 'pods')).filter(({ metadata }) => members.includes(metadata.name));
   }
 
-  /** Waits until the resource is Ready with a leaf other than `before`, and trusts only the current CA. */
+  /**
+   * Waits until the resource is Ready, its leaf certificate differs from `before`, and its members trust only the
+   * current CA.
+   */
   async function waitForConvergence(step: string, before: string): Promise<void> {
     const start = Date.now();
     const isDone = async (): Promise<boolean> => {
@@ -78,7 +85,8 @@ describe.concurrent.each(clusters)('$kind', ({ kind, name, set, connected }) => 
       >;
       const expiry = `:${new X509Certificate(leaf).validToDate.getTime() / 1000}`;
       const lists = (await memberPods()).map(({ metadata }) => metadata.annotations?.[Annotation.certificates] ?? '');
-      // MariaDB and RabbitMQ also have the CA of their server certificate.
+      // The number of CAs that each Pod must list. Every cluster has a CA for traffic between members. MariaDB and
+      // RabbitMQ have a second CA for their server certificate.
       const caCount = kind === 'OVNNetwork' ? 1 : 2;
       const isCurrent = lists.every((ids) => ids.includes(expiry) && ids.split('ca:').length - 1 === caCount);
       return (
@@ -112,7 +120,8 @@ describe.concurrent.each(clusters)('$kind', ({ kind, name, set, connected }) => 
     await waitForConvergence('started', '');
     await expectMembersReplaced('renewed the certificate', () => rotate('transport'));
     await expectMembersReplaced('rolled over the CA', () => rotate('transport-ca'));
-    // As after an expiry, the new members cannot connect to the old ones.
+    // Delete both the certificate and its CA. Restarted members then cannot connect to the remaining ones, just as when
+    // a certificate expires.
     await expectMembersReplaced('recovered from the loss of both Secrets', () =>
       kubectl(['delete', '-n', namespace, 'secret', `${secret}-ca`, secret]),
     );

@@ -11,7 +11,8 @@ import { deployHaControlPlane, singleReplicaChecks, tearDownHaControlPlane } fro
 
 /** Tests the least-privilege credentials of the services, on an HA control plane under continuous requests. */
 
-// The replacement Pods of the whole control plane start on two CPU cores, so a slow response is not a failure.
+// Use a request timeout of 60 seconds. Responses are slow while the Pods of the whole control plane are replaced on two
+// CPU cores.
 beforeAll(() => deployHaControlPlane(60, { leastPrivilege: true }));
 afterAll(tearDownHaControlPlane);
 

@@ -38,7 +38,10 @@ async function stopAllMembers(): Promise<void> {
   await waitFor('all members to stop', 120, async () => (await pods()).length === 0);
 }
 
-/** Starts one member, then three, and asserts that each has exactly the rows of `expected`. */
+/**
+ * Scales the Galera cluster to one member and then to three. Asserts that the rows on each member have the checksum
+ * `expected`.
+ */
 async function restartWithOneMember(expected: string): Promise<void> {
   await scale(1);
   await waitForReadyMembers(galeraNamespace, 'mariadb/m', 1);
@@ -50,7 +53,8 @@ async function restartWithOneMember(expected: string): Promise<void> {
 
 it('keeps the newest rows when it is scaled 3, 0, 1 and member 0 is out of date', async () => {
   const outdated = await getMemberChecksum('m-0');
-  // A stopped agent cannot restart MariaDB. Its container restarts only after the liveness probe has failed for 100 s.
+  // Keep member 0 down: suspend its Galera agent, which would restart MariaDB, and then kill MariaDB. The container
+  // restarts only after its liveness probe has failed for 100 s.
   await signalFirstMember('-STOP', '-x', 'python3');
   await signalFirstMember('-KILL', '-x', 'mariadbd');
   await waitFor('a write without member 0', 60, () =>

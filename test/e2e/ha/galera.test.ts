@@ -44,7 +44,8 @@ it('reports an isolated member, the loss of quorum and the missing member, and r
 it('reports the member that is receiving an SST', async () => {
   await kubectl(['delete', '-n', galeraNamespace, 'pvc/data-m-1', '--wait=false']);
   await kubectl(['delete', '-n', galeraNamespace, 'pod/m-1']);
-  // Pause the transfer. An SST of a few rows would finish before the test could observe it.
+  // Sends a signal to `socat` to pause or resume Galera's state transfer (SST). An unpaused transfer of a few rows
+  // would finish before the test could observe it.
   const signal = (name: string) => kubectl(['exec', '-n', galeraNamespace, 'm-1', '--', 'pkill', name, '-x', 'socat']);
   await waitFor(
     'the SST to start',

@@ -35,9 +35,12 @@ import { applyControlPlane, controlPlaneNamespace, controlPlaneName } from '../s
 export const workerNodeNumbers = [2, 3, 4];
 /** API checks that depend on a single Pod. They fail until that Pod is replaced. */
 export const singleReplicaChecks: readonly ApiCheckName[] = ['glance', 'image download'];
-/** How long Nova still schedules instances to a lost compute service, and how long it waits for an RPC response. */
+/**
+ * The duration of two Nova timeouts: the wait for an RPC response, and the period in which Nova keeps scheduling
+ * instances to a lost compute service.
+ */
 const rpcTimeoutSeconds = 60;
-/** The failover window in seconds: how long after the loss of a process requests may fail. */
+/** How many seconds requests may keep failing after a process is lost. */
 export const failoverWindowSeconds = 10;
 export const reportRows: string[] = [];
 
@@ -99,7 +102,10 @@ export function runNodeJoinScript(...args: readonly (string | number)[]): void {
 
 export interface HaFault {
   readonly description: string;
-  /** If true, exactly one Galera member must have client sessions after the recovery. */
+  /**
+   * Whether the fault can disrupt MariaDB. If true, the test checks after recovery that all client sessions are on one
+   * Galera member.
+   */
   readonly canAffectMariaDB: boolean;
   readonly inject: () => unknown;
   /** How long the fault lasts before `revert` is called. */
@@ -141,7 +147,8 @@ export async function expectFaultsTolerated(windowSeconds: number, faults: reado
     const outagesByCheck = findApiOutages(results, start, times[index + 1]?.start);
     for (const [service, { lastFailureAt }] of outagesByCheck) {
       const allowedSeconds = service === 'server' ? Math.max(windowSeconds, rpcTimeoutSeconds) : windowSeconds;
-      // Nova needs the image from Glance to create an instance, so its window starts when Glance recovers.
+      // For the `server` check, which creates an instance, count the allowed failure period from Glance's recovery.
+      // Nova cannot create an instance without the image.
       const from = service === 'server' ? Math.max(outagesByCheck.get('glance')?.to ?? 0, injectedAt) : start;
       if (lastFailureAt - from > allowedSeconds * 1000 && !singleReplicaChecks.includes(service))
         longOutages.push(`${description}: ${service}`);
@@ -157,7 +164,8 @@ export async function expectFaultsTolerated(windowSeconds: number, faults: reado
   }
   expect.soft(longOutages).toEqual([]);
   expect(results.filter(({ error }) => error?.endsWith(lostNetworksError))).toEqual([]);
-  // The broker-user Jobs are expected to run again when a broker gets a new volume.
+  // No Job may have run again, except those that create RabbitMQ users. They must run again when RabbitMQ gets a new
+  // volume.
   expect(
     findChangedJobs(before.jobs, (await readPersistentState()).jobs).filter((job) => !job.includes('-broker-user-')),
   ).toEqual([]);

@@ -72,7 +72,8 @@ it('stays available when two nodes can reach each other but not the API server',
       execFileSync('iptables', [operation, 'INPUT', '-s', from, '-j', 'DROP']);
   };
   const description = 'node2 and node3 cannot reach the API server';
-  // Kubernetes removes the Pods of both nodes from every Service, so each API needs a replica on the third node. This
+  // Sets the replica count of the Placement, Neutron and Nova APIs. Each API needs a replica on the one worker node
+  // that stays connected, because Kubernetes removes the Pods of the two disconnected nodes from every Service. This
   // test must run before other faults reschedule any Pods.
   const scale = async (replicas: number): Promise<void> => {
     const apis = {
@@ -133,7 +134,8 @@ it.each(clusters)('gives each member of %s a new volume with all data after it l
       description: `volume of ${member} lost`,
       canAffectMariaDB: member.includes('mariadb'),
       inject: async () => {
-        // Wipe the volumes that were released earlier.
+        // Before the first member of each cluster loses its volume, run the node join script to wipe the volumes that
+        // earlier faults released.
         if (member.endsWith('-0')) runNodeJoinScript(...workerNodeNumbers);
         await kubectl(['delete', '-n', controlPlaneNamespace, `pvc/data-${member}`, '--wait=false']);
         await kubectl(['delete', '-n', controlPlaneNamespace, `pod/${member}`, kubectlTimeoutFlag(60)]);
@@ -180,9 +182,11 @@ it('stays available while each node is drained', async () => {
     inject: () => kubectl(['drain', `node${node}`, '--ignore-daemonsets', '--delete-emptydir-data', '--timeout=600s']),
     revert: () => kubectl(['uncordon', `node${node}`]),
   });
-  // A third of the control plane restarts on two CPU cores, so a slow response is not a failure.
+  // Use a request timeout of 60 seconds. Each drain restarts a third of the control plane on two CPU cores, which makes
+  // responses slow.
   await restartTraffic(60);
-  // Database sessions are dropped when the MariaDB writer stops, even on a graceful shutdown.
+  // Requests may fail briefly even during a graceful drain, because database sessions are dropped when the MariaDB
+  // member that receives the writes stops.
   await expectFaultsTolerated(failoverWindowSeconds, workerNodeNumbers.map(drain));
 });
 
@@ -208,7 +212,8 @@ it('has identical data on each Galera member after all writes', async () => {
     'nova__nova_api.instance_mappings',
   ];
   const query = `CHECKSUM TABLE ${tables.map((table) => `${controlPlaneName}_${table}`).join(', ')}`;
-  // The last instance may still be building.
+  // Poll until the table checksums match on all Galera members. Nova may still be building the last instance, which
+  // changes the tables.
   const checksums = await waitFor('equal checksums', 30, async () => {
     const all = await Promise.all([0, 1, 2].map((member) => runControlPlaneSql(query, member)));
     return new Set(all).size === 1 && all[0];

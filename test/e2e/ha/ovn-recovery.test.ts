@@ -1,4 +1,7 @@
-/** Clients of an OVN Raft cluster that is replaced by one with a lower log index. */
+/**
+ * Tests that OVN clients recover when their database's Raft cluster is replaced by a new cluster with a lower log
+ * index.
+ */
 import { expect, it } from 'vitest';
 import {
   allowPrivilegedPods,
@@ -98,7 +101,10 @@ function ctl(database: Database, ...args: readonly string[]): Promise<string> {
   return shell(database, ctlCommand(database, args));
 }
 
-/** Commits more transactions than a new cluster does during a test. Otherwise, it could catch up with the clients. */
+/**
+ * Raises the Raft log index of a database by committing 300 transactions. A replacement cluster then cannot reach the
+ * index that the clients last saw before the test ends.
+ */
 function raiseLogIndex(database: Database): Promise<string> {
   const table = `${database.toUpperCase()}_Global`;
   const command = ctlCommand(database, ['set', table, '.', 'external_ids:counter=$i']);

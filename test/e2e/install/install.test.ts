@@ -20,7 +20,8 @@ let initialObjects: ReadonlySet<string>;
 describe('The documented installation commands', () => {
   beforeAll(async () => {
     await uninstallOperator();
-    // The kubelet creates its Lease a few seconds after the node is Ready. It must be part of the initial state.
+    // Wait for the node's Lease before listing the initial objects of the cluster. The kubelet creates it a few seconds
+    // after the node is Ready.
     await waitFor('the Lease of the node', 60, async () => (await listObjects('kube-node-lease', 'leases')).length > 0);
     initialObjects = await listAllObjects();
     shell = await createDocsShell();

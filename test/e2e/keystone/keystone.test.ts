@@ -195,7 +195,8 @@ describe('Keystone with MariaDB and Memcached', () => {
     await waitFor('the new key to be added to the Secret', 30, async () => {
       return Object.keys(await readSecretData(namespace, 'keystone-fernet-keys')).length > keyCount;
     });
-    // The kubelet updates a mounted Secret only on its next periodic sync.
+    // Wait until the new Fernet key appears in the API Pod. The kubelet updates a mounted Secret only on its next
+    // periodic sync.
     await waitFor('the new key to reach the API', 180, async () => {
       const args = ['exec', '-n', namespace, 'deployment/keystone-api', '--', 'ls', '/etc/keystone/fernet-keys'];
       return (await kubectl(args)).trim().split('\n').length > keyCount;
@@ -232,7 +233,8 @@ describe('Keystone with MariaDB and Memcached', () => {
     );
     const queued = await send('GET /v3 HTTP/1.0\r\n\r\n');
     await kubectl(['delete', 'pod', '-n', namespace, pod?.metadata.name ?? '', '--wait=false']);
-    // The slow upload occupies the only worker for longer than the fixed delay of the preStop hook.
+    // Send the request body slowly, so that it occupies Keystone's only worker for longer than the fixed delay of the
+    // preStop hook.
     for (let sent = 0; sent < length; sent++) await sleep(500).then(() => slow.socket.write(' '));
 
     expect(await slow.response).toMatch(/^HTTP\/1\.\d 400 /);
@@ -316,7 +318,8 @@ async function expectJobRerun(job: string, change: () => Promise<void>): Promise
 }
 
 /**
- * Waits for the rollout before it checks Ready, because the condition stays true briefly after a rollout is requested.
+ * Waits until the Keystone Deployment has rolled out and Keystone is Ready. The Ready condition alone is not enough,
+ * because it stays true briefly after a rollout is requested.
  */
 async function waitForKeystoneRollout(): Promise<void> {
   await kubectl(['rollout', 'status', '-n', namespace, 'deployment/keystone-api', kubectlTimeoutFlag(120)]);

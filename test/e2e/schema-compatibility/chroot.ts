@@ -23,7 +23,10 @@ export interface ChrootProcess {
   readonly isRunning: () => boolean;
 }
 
-/** A chroot with the file system of a release's images. Its commands run as they do in Pods. */
+/**
+ * A chroot with the file system of the container images of an OpenStack release. It runs commands as a Pod would,
+ * without Kubernetes.
+ */
 export class ImageChroot {
   readonly #mountProcess: ChildProcess;
   readonly #path: string;

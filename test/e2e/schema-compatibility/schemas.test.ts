@@ -13,7 +13,10 @@ const kinds = sortByUpgradeOrder(Object.values(services)).flatMap(({ type, servi
   service.rollback === 'unsupported' ? [] : [type.kind],
 );
 
-/** Tests every supported rollback. To restrict the releases, set a list such as `RELEASES=2026.1,2026.2`. */
+/**
+ * The OpenStack releases whose supported rollbacks are tested. Defaults to all releases. To restrict them, set a list
+ * such as `RELEASES=2026.1,2026.2`.
+ */
 const selectedReleases = process.env['RELEASES']?.split(',') ?? Object.keys(supportedReleases);
 const pairs = Object.entries(supportedReleases)
   .flatMap(([newer, { compatibleWith = [] }]) => compatibleWith.map((older) => ({ older, newer, kinds })))

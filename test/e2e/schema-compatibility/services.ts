@@ -30,13 +30,13 @@ export interface SchemaTestService {
   /** Commands that run once, after the initial schema is created. */
   readonly bootstrap?: readonly (readonly string[])[];
   /**
-   * Set if the service fails to start after a newer release has registered a service record. The newer release then
-   * only migrates the schema and writes no data.
+   * Set if the service refuses to start after a newer release has registered itself in the database. For such a
+   * service, the test uses the newer release only to migrate the schema, not to write data.
    */
   readonly checksServiceVersions?: true;
-  /** Creates one resource of each type, all with the given name. */
+  /** Writes test data: creates one OpenStack resource of each tested type, all with the given name. */
   readonly write: (request: SendApiRequest, name: string, run: (script: string) => Promise<string>) => Promise<void>;
-  /** Returns the names for which all resources exist and are intact. */
+  /** Reads the test data back. Returns each name passed to `write` whose resources all exist and are intact. */
   readonly read: (request: SendApiRequest) => Promise<readonly string[]>;
 }
 
@@ -248,7 +248,8 @@ const nova: SchemaTestService = {
     '/etc/nova/nova.conf':
       `[DEFAULT]\ntransport_url = fake://\n[oslo_concurrency]\nlock_path = /tmp\n` +
       `[database]\nconnection = ${url('nova')}\n[api_database]\nconnection = ${url('nova_api')}\n`,
-    // This pipeline trusts the identity headers of the request without authentication.
+    // Configure a request pipeline that trusts the identity headers without authentication, so that Nova runs without
+    // Keystone.
     '/etc/nova/api-paste.ini':
       '[composite:osapi_compute]\nuse = call:nova.api.openstack.urlmap:urlmap_factory\n/v2.1: open\n' +
       '[pipeline:open]\npipeline = id faults who compute\n' +
@@ -285,7 +286,8 @@ const nova: SchemaTestService = {
 };
 
 /**
- * Returns a Python script that writes the records that nova-conductor writes for an instance and its compute service.
+ * Returns a Python script that creates the database records of an instance and its compute service, as nova-conductor
+ * would.
  */
 const createInstanceScript = (name: string): string => `
 from nova import config, context, objects

@@ -114,7 +114,8 @@ describe('The minimal control plane', () => {
         await patchControlPlaneSpec({ release: next });
         await waitFor('the upgrade of Nova to start', 600, async () => (await releaseOf('nova')) === next, 2000);
       },
-      // Glance stores images on a ReadWriteOnce volume, so its only Pod stops before the next one starts.
+      // The Glance checks may fail during the rollout. Glance stores images on a ReadWriteOnce volume, so its only Pod
+      // stops before the next one starts.
       mayFail: ['glance', 'image download'],
       reruns: [...services.map((service) => `${service}-db-sync`), 'nova-compute-versions', 'nova-online-migrations'],
       timeoutSeconds: 400,

@@ -86,7 +86,10 @@ export function listManagedResources(namespace: string): Promise<KubeObject[]> {
   return listObjects(namespace, managedTypes, ...managedSelector);
 }
 
-/** Maps `Kind/name` to the resourceVersion of each managed resource and each Keystone, MariaDB and Memcached. */
+/**
+ * Returns the resourceVersion, by `Kind/name`, of each Keystone, MariaDB and Memcached and of each object that the
+ * operator manages in the namespace.
+ */
 export async function getResourceVersions(namespace: string): Promise<Record<string, string | undefined>> {
   const all = [
     ...(await listManagedResources(namespace)),
@@ -107,8 +110,8 @@ export async function listJobRuns(namespace: string): Promise<{ name: string; ui
 }
 
 /**
- * Returns the sorted names of all Jobs that were started in the namespace, one per run, based on their Pod creation
- * Events.
+ * Returns the sorted names of all Jobs that were started in the namespace. A Job that ran twice appears twice. The runs
+ * are read from the Events that record Pod creation.
  */
 export async function listStartedJobNames(namespace: string): Promise<string[]> {
   const events = (await listObjects(namespace, 'events')) as (KubeObject & {

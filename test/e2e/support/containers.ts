@@ -4,8 +4,8 @@ import { getRunningContainerId, runContainerdCli } from './cluster.ts';
 import { getObject, kubectl, listObjects } from './kubectl.ts';
 
 /**
- * Stops the container's process with SIGSTOP, so requests hang and connections stay open. Pausing the container is not
- * an alternative, because a paused container runs no probes.
+ * Freezes the container's process with SIGSTOP, so that requests hang and connections stay open. It does not use
+ * containerd's pause command, because probes do not run in a paused container.
  */
 export function freezeContainer(container: string): void {
   runContainerdCli('task', 'kill', '--signal', 'SIGSTOP', container);

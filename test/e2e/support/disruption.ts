@@ -21,13 +21,16 @@ const gracePeriodSeconds = 5;
 export interface Disruption {
   /** A short label for the report. */
   readonly description: string;
-  /** Applies the change and resolves when it has visibly started. */
+  /** Applies the fault or change. Resolves as soon as its first effect is visible in the cluster. */
   readonly change: () => Promise<unknown>;
   /** API checks that may fail until everything is Ready again. All other checks must keep passing. */
   readonly mayFail?: readonly ApiCheckName[];
   /** The exact set of Jobs that must run again, without the control plane's name prefix. */
   readonly reruns?: readonly string[];
-  /** Matches the parts of the persistent data that may change. */
+  /**
+   * Matches the parts of the database contents that the disruption may change. The comparison of the data before and
+   * after ignores them.
+   */
   readonly ignoredData?: RegExp;
   /** Maximum time until everything is Ready again. */
   readonly timeoutSeconds?: number;
@@ -40,7 +43,10 @@ interface PersistentState {
   readonly data: string;
 }
 
-/** Maps each workload, as `NAME COMPONENT`, to the API checks that may fail while its only Pod is down. */
+/**
+ * Maps each workload to the API checks that may fail while its only Pod is down. A key such as `ovnnetwork northd`
+ * consists of the application name and the component.
+ */
 export const checksAffectedByWorkload = {
   daemons: {
     'ovnnetwork northd': [],
@@ -112,7 +118,10 @@ export function formatDisruptionReport(): string {
   return reportRows.join('\n');
 }
 
-/** Returns the UID of each Job and the result of `persistentDataQuery`. */
+/**
+ * Returns the state that must survive a disruption: the UID of each Job, and the database rows that
+ * `persistentDataQuery` selects.
+ */
 export async function readPersistentState(): Promise<PersistentState> {
   const jobs = Object.fromEntries((await listJobRuns(controlPlaneNamespace)).map((run) => [run.name, run.uid]));
   return { jobs, data: await runControlPlaneSql(persistentDataQuery) };
@@ -225,8 +234,8 @@ export async function waitForJobRerun(job: string, previousUid: string | undefin
 }
 
 /**
- * Waits until everything has been Ready for three seconds, with no rollout or Job in progress. Returns the start of
- * that period in milliseconds since the epoch.
+ * Waits until all custom resources have been Ready for three seconds, with no rollout or Job in progress. Returns the
+ * start of that period in milliseconds since the epoch.
  */
 export async function waitForStableReady(timeoutSeconds: number): Promise<number> {
   let readySince: number | undefined;

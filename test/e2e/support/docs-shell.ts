@@ -8,8 +8,8 @@ import { readClusterInfo, waitFor } from './kubectl.ts';
 const registry = '127.0.0.1:5005';
 
 /**
- * Adapts the documented commands to the test: a local registry without authentication, a temporary `bin` directory, and
- * no confirmation prompt.
+ * Text replacements that make the documented commands runnable in a test. They select a local registry without
+ * authentication and a temporary `bin` directory, and skip the confirmation prompt.
  */
 const substitutions = (bin: string): readonly (readonly [string, string])[] => [
   ['sudo skopeo login registry.site && sudo helm registry login registry.site', 'true'],
@@ -19,8 +19,8 @@ const substitutions = (bin: string): readonly (readonly [string, string])[] => [
 ];
 
 /**
- * Wrappers for commands that are missing on this host or installed elsewhere. Helm needs a flag because the registry
- * uses plain HTTP.
+ * Returns wrapper scripts, by name, for documented commands that this host lacks or has in another location. The Helm
+ * wrapper adds `--plain-http`, because the test registry has no TLS.
  */
 const wrapperScripts = (): Readonly<Record<string, string>> => ({
   kubectl: `exec ${join(readClusterInfo().bin, 'kubectl')} "$@"`,
@@ -110,7 +110,8 @@ export async function createDocsShell(): Promise<DocsShell> {
     ...process.env,
     PATH: [bin, process.env['PATH']].join(delimiter),
     KUBECONFIG: readClusterInfo().kubeconfig,
-    // The test must not depend on Docker Hub, from which the Dockerfile pulls its base image.
+    // Build the image without the Dockerfile, which pulls its base image from Docker Hub. The test must not depend on
+    // Docker Hub.
     BUILDER: 'none',
   };
   return {

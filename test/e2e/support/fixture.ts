@@ -4,7 +4,9 @@ import { startNode } from './node.ts';
 import { allTestedReleases } from './releases.ts';
 
 export interface DeploymentFixture {
-  /** Marks the cluster as changed. The next test, if there is one, starts with a new cluster. */
+  /**
+   * Marks the shared deployment as unusable for later tests. The next test, if there is one, starts with a new cluster.
+   */
   readonly discard: () => void;
 }
 

@@ -11,8 +11,8 @@ export const galeraNamespace = 'galera';
 export const galeraMemberPods = [0, 1, 2].map((ordinal) => `m-${ordinal}`);
 
 /**
- * The JSON that `writes.py` prints. `acknowledged` counts committed rows, and `longestPauseSeconds` is the longest pause between
- * commits in seconds.
+ * The statistics that the write load script `writes.py` prints as JSON. `acknowledged` counts committed rows, and
+ * `longestPauseSeconds` is the longest pause between commits.
  */
 interface WriteLoadStats {
   readonly acknowledged: number;
@@ -43,7 +43,8 @@ export async function scaleToGaleraCluster(spec: object = {}): Promise<void> {
 export async function injectFaultUnderWriteLoad(injectFault: () => Promise<unknown>): Promise<WriteLoadStats> {
   const stats = await runWithWriteLoad(async () => {
     await injectFault();
-    // The Pod status lags behind a killed server, so query the members first.
+    // Query the Galera members directly before checking Pod readiness. A Pod stays ready for a short time after its
+    // server is killed.
     await waitFor('all members to be synced', 240, areMembersSynced, 1000);
     await waitForReadyMembers(galeraNamespace, 'mariadb/m', 3);
   });
@@ -53,7 +54,9 @@ export async function injectFaultUnderWriteLoad(injectFault: () => Promise<unkno
   return stats;
 }
 
-/** Runs `action` under write load. Rows must be acknowledged both before and after it; otherwise this function throws. */
+/**
+ * Runs `action` while a client continuously inserts rows. Throws unless inserts succeed both before and after `action`.
+ */
 export async function runWithWriteLoad(
   action: () => Promise<unknown> = () => Promise.resolve(),
 ): Promise<WriteLoadStats> {
@@ -93,7 +96,7 @@ async function areMembersSynced(): Promise<boolean> {
   return states.every((state) => state.includes('\tSynced\n') && state.includes('\t3\n'));
 }
 
-/** Returns the name of the Pod that receives the connections of clients. */
+/** Returns the name of the Galera Pod that currently receives all client connections. */
 export function findGaleraWriter(): Promise<string> {
   return runPythonInClientPod(
     galeraNamespace,
@@ -111,7 +114,7 @@ export function killMariaDBProcesses(...pods: readonly string[]): Promise<unknow
   );
 }
 
-/** Returns the number and the checksum of the rows on a member. */
+/** Returns the row count and the checksum of the test table on one Galera member. */
 export function getMemberChecksum(pod: string): Promise<string> {
   // A member may still be applying the last rows. wsrep_sync_wait makes the query wait for them.
   const query = 'SET wsrep_sync_wait = 1; SELECT COUNT(*), SUM(CRC32(CONCAT(id, worker, number))) FROM written.rows';
@@ -132,7 +135,10 @@ export function applyMariaDB(spec: object): Promise<string> {
   });
 }
 
-/** Waits until `why` names the member and reports a status of the Galera agent, given as the name of its constant. */
+/**
+ * Waits until `kubectl openstack why` names the Galera member and shows a given message of its agent. `status` is the
+ * name of the constant in galera_agent.py that holds the message.
+ */
 export async function waitForGaleraAgentStatus(member: string, status: string): Promise<void> {
   const agent = readFileSync('src/machines/kinds/mariadb/scripts/galera_agent.py', 'utf8');
   const message = new RegExp(`^${status} = ['"](.+)['"]$`, 'm').exec(agent)?.[1];

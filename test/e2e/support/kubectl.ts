@@ -77,8 +77,8 @@ export function applyObject(object: object): Promise<string> {
 }
 
 /**
- * Timeouts in tests are given for an idle host. They are multiplied, because a busy host can give the node's Pods as
- * little as a tenth of the CPU time.
+ * The factor by which test timeouts are multiplied. Tests state their timeouts for an idle host, but a busy host can
+ * give the Pods as little as a tenth of the CPU time.
  */
 const timeoutMultiplier = 4;
 

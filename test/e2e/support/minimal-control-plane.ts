@@ -64,7 +64,7 @@ export async function runAdminScript(script: string, tls?: { readonly mode: 'Req
   return text.trim().split('\n');
 }
 
-/** The step results of a successful `kubectl openstack verify`. */
+/** The result that `kubectl openstack verify` reports for each of its steps when all succeed. */
 export const expectedVerifyResults = ['token', 'image', 'network', 'server', 'clean'].map((step) => `${step} ok`);
 
 /** Runs `kubectl openstack verify` and returns `STEP ok` or `STEP failed` for each step. */

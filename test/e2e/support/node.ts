@@ -6,7 +6,7 @@ export const shouldKeepNode = process.env['KEEP_NODE'] !== undefined;
 
 /** Builds the image `openstack-operator:dev` from `checkout`. Needs root. Throws if a build step fails. */
 export function buildOperatorImage(checkout: string): void {
-  // The operator runs as a non-root user, which must be able to read the bundle.
+  // Make the build output world-readable, because the operator runs as a non-root user in the image.
   process.umask(0o022);
   runScript('cluster/deps.sh', 'cluster', 'node', 'images');
   execFileSync(process.execPath, ['scripts/build.ts'], { cwd: checkout, stdio: 'inherit' });

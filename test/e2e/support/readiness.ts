@@ -12,8 +12,8 @@ const types = [
 
 /** Returns the custom resources that are not Ready and the unfinished rollouts and Jobs, as `Kind/name`. */
 export async function listUnreadyResources(): Promise<string[]> {
-  // This function is polled often and shares CPUs with the services, so it lists everything only after the control
-  // plane is Ready.
+  // List only the control planes first, and the other objects only once those are Ready. This saves CPU time, because
+  // this function is polled often on the host that also runs the services.
   const controlPlanes = await listObjects(controlPlaneNamespace, 'openstackcontrolplanes');
   const objects = controlPlanes.every(isSettled)
     ? await listObjects(controlPlaneNamespace, types.join(','))

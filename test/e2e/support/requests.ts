@@ -3,7 +3,7 @@ import type { V1PodSpec } from '@kubernetes/client-node';
 import { applyObject, getObject, kubectl, waitFor } from './kubectl.ts';
 import { openStackClientPod } from './openstack.ts';
 
-/** The read-only checks that `requests.py` runs continuously. */
+/** The names of the read-only API checks that the traffic generator `requests.py` runs continuously. */
 export const readOnlyApiChecks = [
   'login',
   'keystone',
@@ -13,11 +13,14 @@ export const readOnlyApiChecks = [
   'neutron',
   'nova',
 ] as const;
-/** The additional checks that create resources. They run only if `writes` is enabled. */
+/**
+ * The names of the API checks that create OpenStack resources. The traffic generator runs them only if its `writes`
+ * option is set.
+ */
 export const mutatingApiChecks = ['network', 'server'] as const;
 export type ApiCheckName = (typeof readOnlyApiChecks | typeof mutatingApiChecks)[number];
 
-/** One JSON line from `requests.py`, with its times converted to milliseconds. */
+/** The result of one API request by the traffic generator `requests.py`, with its times converted to milliseconds. */
 interface ApiCheckResult {
   /** Start of the request, in milliseconds since the epoch. */
   readonly at: number;
@@ -46,9 +49,13 @@ export interface ApiOutage {
 const pod = 'requests';
 const program = readFileSync(new URL('requests.py', import.meta.url), 'utf8');
 
-/** Part of the error that `requests.py` reports when a network that Neutron confirmed no longer exists. */
+/**
+ * Part of the error that the traffic generator `requests.py` reports if a network has disappeared after Neutron
+ * confirmed its creation.
+ */
 export const lostNetworksError = 'created networks are missing';
-// Tests assert that this error is absent, so they would always pass if the two texts diverged.
+// Check that `requests.py` contains the text of `lostNetworksError`. Tests assert that this error does not occur, so
+// they would always pass if its wording changed.
 if (!program.includes(lostNetworksError)) throw new Error(`requests.py does not report "${lostNetworksError}"`);
 
 /**
@@ -135,7 +142,10 @@ export async function readApiCheckResults(namespace: string, since: number): Pro
     .filter(({ at }) => at >= since);
 }
 
-/** Returns the outage of each check that has a failed request ending between `from` and `to`. */
+/**
+ * Returns the outage of each API check that failed in a time range. A failed request counts if it ended between `from`
+ * and `to`.
+ */
 export function findApiOutages(
   results: readonly ApiCheckResult[],
   from = 0,

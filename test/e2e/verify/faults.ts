@@ -15,7 +15,10 @@ export interface VerifyFault {
   readonly repair: () => Promise<unknown>;
 }
 
-/** These faults are injected while all resources are paused. Otherwise, the operator would repair them. */
+/**
+ * The faults that `kubectl openstack verify` must detect. The test pauses reconciliation before it injects them, so
+ * that the operator cannot repair them.
+ */
 export const verifyFaults: readonly VerifyFault[] = [
   {
     description: 'Keystone is down',

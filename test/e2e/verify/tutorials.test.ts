@@ -32,8 +32,8 @@ it('the documented commands install, verify, use, diagnose, repair and delete a 
   const start = Date.now();
   for (const command of commands) {
     if (command.includes(' why ')) {
-      // `why` is expected to exit with an error code here. It names the image only after a Job has started, as the
-      // tutorial explains.
+      // Retry `kubectl openstack why` until it names the missing image, which happens only after a Job has started.
+      // Exit codes 1 and 2 are expected, because the resource is not Ready.
       await waitFor(
         'why to name the image',
         60,

@@ -22,7 +22,7 @@ const startVerify = () =>
 const areNovaServicesUp = async (): Promise<boolean> =>
   (await runAdminScript('openstack compute service list -f value -c State')).every((state) => state === 'up');
 
-/** The tests share one control plane, and each test restores its state. */
+/** The tests share one control plane, so each test must undo its changes. */
 describe('kubectl openstack verify', () => {
   beforeAll(async () => {
     await ensureOperator();
@@ -61,7 +61,8 @@ describe('kubectl openstack verify', () => {
           expect(code).toBe(1);
         } finally {
           await repair();
-          // Nova treats a restarted service as down until its next heartbeat, which would mask the next fault.
+          // Wait until Nova reports all its services as up. A restarted service counts as down until its next
+          // heartbeat, which would mask the next fault.
           if (step === 'server') await waitFor('all Nova services to be up', 90, areNovaServicesUp, 5_000);
         }
       },
@@ -88,7 +89,8 @@ describe('kubectl openstack verify', () => {
       return phase !== 'Running';
     });
     await running.exited;
-    // Every resource that a run creates has the same name suffix as its Pod.
+    // List the OpenStack resources to find those that `kubectl openstack verify` created. Their names have the same
+    // suffix as the name of the verify Pod.
     const all = await runAdminScript(
       'for each in server image network port flavor; do openstack $each list -f value -c Name; done; echo end',
     );

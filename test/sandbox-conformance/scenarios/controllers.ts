@@ -1,7 +1,10 @@
 import { get, MERGE_PATCH, patch, post, remove, type ConformanceSuite, type ResponseProjection } from '../step.ts';
 import { appsApiPath, coreApiPath, buildKubeObject, serviceObject } from './fixtures.ts';
 
-/** Omits managedFields and resourceVersion, because the sandbox controllers have no individual field manager names. */
+/**
+ * Omits managedFields and resourceVersion from the comparison. Unlike real controllers, the simulated controllers do
+ * not each write under their own field manager name.
+ */
 const withoutWriteMetadata: ResponseProjection = {
   name: 'the content',
   select: ({ metadata, ...rest }: { metadata: Record<string, unknown> }) => {

@@ -191,7 +191,8 @@ export const deletionSuite: ConformanceSuite = {
       steps: [
         post(coreApiPath('configmaps'), configMapObject('one'), { as: 'one' }),
         post(coreApiPath('secrets'), secretObject('child', { metadata: ownedBy('one') })),
-        // The garbage collector must observe the dependent before the owner is deleted.
+        // Reads the dependent Secret before deleting its owner, because the garbage collector must observe the
+        // dependent first.
         get(coreApiPath('secrets/child'), { until: { status: 200 } }),
         remove(coreApiPath('configmaps/one'), deleteOptions({ propagationPolicy: 'Orphan' })),
         waitUntilDeleted(coreApiPath('configmaps/one')),

@@ -4,6 +4,6 @@ import type { BugInjection } from '../operator-replicas.ts';
 export interface InjectedBug {
   readonly name: string;
   readonly injection: BugInjection;
-  /** Matches the names of the workloads that can expose the bug. Defaults to all workloads. */
+  /** Matches the names of the test scenarios that can expose the bug. Defaults to all scenarios. */
   readonly workloadPattern?: RegExp | undefined;
 }

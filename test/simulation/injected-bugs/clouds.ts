@@ -20,7 +20,10 @@ const controlPlane = kinds.find(({ declaration }) => declaration.kind === 'OpenS
 
 const anyControlPlane = /^control plane/;
 
-/** Bugs that the `clouds` campaign must detect. They affect the control plane and the kinds that `services` omits. */
+/**
+ * Deliberate operator bugs that the `clouds` simulation scenarios must detect. They affect the control plane and the
+ * kinds that the `services` scenarios do not test.
+ */
 export const injectedCloudBugs: readonly InjectedBug[] = [
   {
     name: 'a phase does not wait for the previous phase',

@@ -7,7 +7,7 @@ import { getPath } from '../invariant-context.ts';
 
 const statefulSetIds = ['server', 'nb-db', 'sb-db'];
 
-/** Bugs that the `clusters` campaign must detect. */
+/** Deliberate operator bugs that the simulation scenarios for Galera, RabbitMQ and Raft clusters must detect. */
 export const injectedClusterBugs: readonly InjectedBug[] = [
   {
     name: 'two members are replaced concurrently',

@@ -11,12 +11,13 @@ import type { BugInjection } from '../operator-replicas.ts';
 import { injectIntoKinds, injectIntoClient, transformKindSteps } from './services.ts';
 
 /**
- * Bugs that the `data` campaign must detect. Each one reintroduces a fixed bug that lost data or took over unowned
- * objects.
+ * Deliberate operator bugs that the `data` simulation scenarios must detect. Each one reintroduces a fixed bug that
+ * lost data or took over unowned objects.
  */
 export const injectedDataSafetyBugs: readonly InjectedBug[] = [
   {
-    // Spec changes in quick succession expose this bug best.
+    // This bug is tested with the scenarios that revert a change, because spec changes in quick succession expose it
+    // best.
     name: 'a status claims the newest generation although it was computed from an older one',
     workloadPattern: /reverted/,
     injection: {
@@ -24,7 +25,8 @@ export const injectedDataSafetyBugs: readonly InjectedBug[] = [
         ...client,
         replace: async (type, object, options) => {
           if (options?.subresource !== 'status') return client.replace(type, object, options);
-          // Status writes are rare, so delay this one to let a spec change arrive while it is in flight.
+          // Delays the status write by 3 s, so that a spec change can arrive while it is in flight. Status writes are
+          // too rare for that to happen often by chance.
           await new Promise<void>((resolve) => void clock.after(3_000, resolve));
           const newest = await client.get(type, object.metadata);
           if (newest.metadata.uid !== object.metadata.uid) return client.replace(type, object, options);
@@ -115,7 +117,10 @@ export const injectedDataSafetyBugs: readonly InjectedBug[] = [
   },
 ];
 
-/** Applies `change` to every managed resource of every kind. */
+/**
+ * Returns a bug injection that applies `change` to every managed resource (the definition of an object that the
+ * operator creates) of every kind.
+ */
 function transformAllResources(change: (resource: ManagedResource<unknown>) => ManagedResource<unknown>): BugInjection {
   return injectIntoKinds((kind) =>
     transformKindSteps(kind, (steps) =>
@@ -125,7 +130,8 @@ function transformAllResources(change: (resource: ManagedResource<unknown>) => M
 }
 
 /**
- * Returns a successful observation if the checkpoint has a run of the Job with the desired inputs, otherwise undefined.
+ * Reports a Job as succeeded if the checkpoint (the operator's persisted record of completed Jobs) has a run with the
+ * desired inputs. Returns undefined if it has none.
  */
 function observationFromCheckpoint(resource: ManagedResource<unknown>, scope: RenderContext<unknown>) {
   const desiredInputs = parseJobInputs(resource.observe(scope).jobInputs);
@@ -149,7 +155,8 @@ function observationFromCheckpoint(resource: ManagedResource<unknown>, scope: Re
 }
 
 /**
- * Returns a context whose cache applies `change` to the object of a managed resource, if that object has no controller.
+ * Returns a copy of `scope` in which cache reads of the Kubernetes object for `resource` pass through `change`. An
+ * object with a controller owner reference is not changed.
  */
 function withTransformedObject(
   scope: RenderContext<unknown>,

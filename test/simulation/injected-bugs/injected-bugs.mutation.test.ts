@@ -5,7 +5,7 @@ import { findDetectingTrial, gateTrialsForBug, injectedBugsByCampaign, targetedT
 const tally = { tested: 0, detectedByGate: 0 };
 
 afterAll(() => {
-  // Some reporters hide the console output of passing tests.
+  // Prints the summary directly to stdout, because some Vitest reporters hide the console output of passing tests.
   process.stdout.write(
     `The gate's simulation sample detects ${tally.detectedByGate} of ${tally.tested} injected bugs.\n`,
   );
@@ -20,7 +20,7 @@ for (const [campaign, bugs] of injectedBugsByCampaign) {
         const trial = inGate ?? (await findDetectingTrial(targetedTrialsForBug(campaign, bug), bug));
         if (trial === undefined) expect.fail('every run passes with the bug injected');
 
-        // The failure counts only if the same run passes without the bug.
+        // Checks that the same run passes without the injected bug, which proves that the bug caused the failure.
         await assertTrialsPass([trial]);
         if (inGate !== undefined) tally.detectedByGate += 1;
       });

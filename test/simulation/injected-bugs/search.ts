@@ -8,7 +8,7 @@ import { injectedDataSafetyBugs } from './data.ts';
 import { injectedEtcdRestoreBugs } from './etcd-restore.ts';
 import { injectedServiceBugs } from './services.ts';
 
-/** The injected bugs, by the campaign that must detect them. */
+/** The deliberate operator bugs, by the campaign (group of simulation scenarios) that must detect them. */
 export const injectedBugsByCampaign: ReadonlyMap<CampaignName, readonly InjectedBug[]> = new Map([
   ['services', injectedServiceBugs],
   ['data', injectedDataSafetyBugs],
@@ -17,7 +17,7 @@ export const injectedBugsByCampaign: ReadonlyMap<CampaignName, readonly Injected
   ['clouds', injectedCloudBugs],
 ] as const);
 
-/** Returns the trials of the gate's sample whose workloads are relevant to the bug. */
+/** Returns the simulation runs of the default (`gate`) test tier, limited to the scenarios that can expose the bug. */
 export async function gateTrialsForBug(campaign: CampaignName, bug: InjectedBug): Promise<SimulationTrial[]> {
   const { gate } = simulationCampaigns[campaign];
   const workloads = workloadsFor(campaign, bug);
@@ -31,7 +31,7 @@ export async function gateTrialsForBug(campaign: CampaignName, bug: InjectedBug)
   return trials;
 }
 
-/** Returns random trials with fixed seeds, on only the workloads that are relevant to the bug. */
+/** Returns 300 random simulation runs with fixed seeds, limited to the scenarios that can expose the bug. */
 export function targetedTrialsForBug(campaign: CampaignName, bug: InjectedBug): SimulationTrial[] {
   return randomTrials(campaign, { seed: 1, runs: 300 }, workloadsFor(campaign, bug));
 }

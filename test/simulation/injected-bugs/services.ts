@@ -9,7 +9,7 @@ import type { RenderContext } from '../../../src/machines/engine/render-context.
 import type { InjectedBug } from './bug.ts';
 import type { BugInjection } from '../operator-replicas.ts';
 
-/** Common operator bugs that the `services` campaign must detect, by name. */
+/** Common operator bugs, by name. The `services` simulation scenarios must detect each one when it is injected. */
 const injections: Readonly<Record<string, BugInjection>> = {
   'Ready is reported while the Deployment is still rolling out': injectIntoObservations(
     ['server', 'api'],
@@ -209,7 +209,10 @@ export function transformKindSteps(kind: KindDefinition, change: (steps: Steps) 
   };
 }
 
-/** Returns the kind with two steps swapped. A kind that lacks either step is returned unchanged. */
+/**
+ * Returns a copy of a kind definition in which two provisioning steps have swapped places. A kind that lacks either
+ * step is returned unchanged.
+ */
 export function swapKindSteps(kind: KindDefinition, [first = '', second = '']: readonly string[]): KindDefinition {
   if (![first, second].every((name) => kind.stepNames.includes(name))) return kind;
   const swappedName = (name: string): string => (name === first ? second : name === second ? first : name);
@@ -218,7 +221,10 @@ export function swapKindSteps(kind: KindDefinition, [first = '', second = '']: r
   );
 }
 
-/** Returns an injection that transforms the managed resources with the given IDs. */
+/**
+ * Returns a bug injection that applies `change` to the managed resources (definitions of objects that the operator
+ * creates) with the given IDs.
+ */
 export function injectIntoManagedResources(
   ids: readonly string[],
   change: (resource: ManagedResource<unknown>) => ManagedResource<unknown>,
@@ -236,7 +242,10 @@ export function injectIntoManagedResources(
   );
 }
 
-/** Returns an injection that transforms the observations of the managed resources with the given IDs. */
+/**
+ * Returns a bug injection that alters the state that the operator observes for some of its objects. `ids` selects the
+ * objects, and `change` transforms each observation.
+ */
 export function injectIntoObservations(
   ids: readonly string[],
   change: (observation: Observation) => Observation,
@@ -247,7 +256,10 @@ export function injectIntoObservations(
   }));
 }
 
-/** Returns an injection that transforms the context in which the managed resources with the given IDs are observed. */
+/**
+ * Returns a bug injection that alters the inputs (spec, cache and so on) from which the operator determines the state
+ * of some of its objects. `ids` selects the objects.
+ */
 export function injectIntoRenderContext(
   ids: readonly string[],
   change: (scope: RenderContext<unknown>) => RenderContext<unknown>,

@@ -14,9 +14,14 @@ import {
   type InvariantContext,
 } from '../invariant-context.ts';
 
-/** Checks I4 and I5: generated Secrets keep their data, and data is deleted only with the `Delete` policy. */
+/**
+ * Checks invariants I4 (generated Secrets keep their data) and I5 (data is deleted only with `deletionPolicy: Delete`).
+ */
 export function createDataSafetyChecker(ctx: InvariantContext): InvariantChecker {
-  /** The data of each generated Secret that exists or was deleted without authorization. */
+  /**
+   * The last known data of each generated Secret. An entry outlives a Secret that was wrongly deleted, so that a
+   * replacement with other data is detected.
+   */
   const secretData = new Map<string, string>();
   const orphaned = new DeletionPropagationTracker('orphan');
   /** The UIDs of objects that a user has deleted but that a finalizer still protects. */
@@ -32,7 +37,10 @@ export function createDataSafetyChecker(ctx: InvariantContext): InvariantChecker
       cr?.metadata.deletionTimestamp !== undefined && getPath(cr, 'spec', 'deletionPolicy') === 'Delete';
     return isRequested || isNamespaceTerminating(ctx, namespace);
   };
-  /** Returns true if the resource is missing, or if its control plane is being deleted or no longer specifies it. */
+  /**
+   * Returns true if the operator may delete a custom resource: it is already gone, or its control plane is being
+   * deleted or no longer specifies it.
+   */
   const canDeleteResource = (object: KubeObject | undefined): boolean => {
     if (object === undefined) return true;
     const controller = findControllingResource(ctx, object)?.cr;
@@ -43,8 +51,8 @@ export function createDataSafetyChecker(ctx: InvariantContext): InvariantChecker
     );
   };
   /**
-   * Returns true for a workload or Service that must keep running because its resource was deleted with orphan
-   * propagation.
+   * Returns true for a workload (such as a Deployment) or Service that must keep running, because its custom resource
+   * was deleted with orphan propagation.
    */
   const isOrphanedWorkload = (object: KubeObject): boolean => {
     const { namespace = '', labels = {} } = object.metadata;

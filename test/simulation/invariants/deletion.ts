@@ -27,15 +27,18 @@ const workloadTypes: readonly ResourceType[] = [
 ];
 const dataTypes: readonly ResourceType[] = [Builtin.Secret, Builtin.PersistentVolumeClaim];
 
-/** State outside Kubernetes, as [kind that stores it, Job that creates it, Job that removes it, description]. */
+/**
+ * The state that services create outside Kubernetes. Each entry is [kind that stores the state, Job that creates it,
+ * Job that removes it, description].
+ */
 const externalResources = [
   ['MariaDB', 'db-create', 'db-drop', 'its database'],
   ['Keystone', 'endpoint-create', 'endpoint-remove', 'its catalog entry'],
 ] as const;
 
 /**
- * Checks I7: the finalizer is removed last and is never added again. Also checks that the operator sends no invalid
- * requests.
+ * Checks invariant I7: the operator removes its finalizer only after all clean-up, and never adds it again. Also checks
+ * that the operator sends no invalid requests.
  */
 export function createDeletionChecker(ctx: InvariantContext): InvariantChecker {
   /** The succeeded Jobs, as `ownerUid/jobId`. */
@@ -48,9 +51,11 @@ export function createDeletionChecker(ctx: InvariantContext): InvariantChecker {
     const report = (problem: string): void =>
       ctx.reportViolation('I7', `${formatKindAndName(cr)} lost its finalizer while ${problem}`);
     if (deletionTimestamp === undefined) return report('it was not being deleted');
-    // An orphan deletion keeps all managed objects, so dependent resources can still use them.
+    // Skips the remaining checks after an orphan deletion. It keeps all of the resource's objects, so dependent
+    // resources can continue to use them.
     if (orphaned.has(namespace, cr.kind, name)) return;
-    // The control plane recreates this resource, so its dependents and its data remain.
+    // Skips the remaining checks if a control plane still specifies the deleted resource. The control plane recreates
+    // the resource, so its dependents and its data may remain.
     const parent = findControllingResource(ctx, cr)?.cr;
     const isDesired = parent !== undefined && componentSpecFor(parent, cr.kind) !== undefined;
     if (isDesired && parent.metadata.deletionTimestamp === undefined) return;
@@ -83,7 +88,8 @@ export function createDeletionChecker(ctx: InvariantContext): InvariantChecker {
           report(`${formatKindAndName(object)} still existed`);
       }
     }
-    // Clean-up Jobs cannot run in a terminating namespace or during a foreground deletion, so external state remains.
+    // Skips the check that databases and catalog entries were removed if the namespace is terminating or the deletion
+    // is in the foreground. Clean-up Jobs cannot run in those cases.
     if (isNamespaceTerminating(ctx, namespace) || foreground.has(namespace, cr.kind, name)) return;
     for (const [providerKind, createJob, removeJob, description] of externalResources) {
       const [providerName] = dependencyNamesOf(ctx, cr, providerKind);
@@ -100,7 +106,7 @@ export function createDeletionChecker(ctx: InvariantContext): InvariantChecker {
       const summary = `${verb} ${type.kind}/${name}`;
       if (!isApiError(error)) return;
       if (error.reason === 'Invalid') {
-        // The UID precondition failed because the object has been replaced. That is expected.
+        // Ignores a failed UID precondition. It only means that the object was replaced, which is expected.
         if (error.causes.some((cause) => cause.field === 'metadata.uid')) return;
         const invariant = JSON.stringify(body ?? '').includes(FINALIZER) ? 'I7' : 'valid requests';
         ctx.reportViolation(invariant, `${summary} was rejected: ${error.message}`);

@@ -16,8 +16,8 @@ import {
 } from '../invariant-context.ts';
 
 /**
- * The inputs of the most recently started Pod of a Job. They are tracked independently of the checkpoint and the Job
- * object.
+ * The inputs with which the latest Pod of a Job started. The checker tracks them itself, so that it does not rely on
+ * the operator's records or on the Job object.
  */
 interface JobEffect {
   readonly image: string;
@@ -27,15 +27,19 @@ interface JobEffect {
 
 /** Jobs that migrate the database to the version of their image. */
 const schemaJobIds: readonly string[] = ['db-sync', 'online-migrations'];
-/** Maps each Job that sets a password to the `secret/key` that contains it, without the resource name prefix. */
+/**
+ * Maps each Job that sets a password to the Secret file that contains the password, as `<Secret name suffix>/<key>`.
+ * The full Secret name starts with the name of the custom resource.
+ */
 const passwordFileByJobId: Readonly<Record<string, string>> = {
   'db-create': '-config/database.sql',
   'endpoint-create': '-service-password/password',
 };
 
 /**
- * Checks I15: when a resource reports Ready, the effects of its Jobs match the spec, and no Job can still change them.
- * A Job that has started is assumed to have had its full effect, even if it was deleted or its inputs were reverted.
+ * Checks invariant I15: when a resource reports Ready, the effects of its Jobs (such as the schema version or a
+ * password) match the spec, and no Job can still change them. A Job that has started is assumed to have had its full
+ * effect, even if it was deleted or its inputs were reverted.
  */
 export function createJobEffectChecker(ctx: InvariantContext): InvariantChecker {
   const lastEffects = new Map<string, JobEffect>();
@@ -66,8 +70,8 @@ export function createJobEffectChecker(ctx: InvariantContext): InvariantChecker 
   }
 
   /**
-   * Describes a Job that can still have an effect. It checks Pods, because a Pod finishes before the Job status shows
-   * it.
+   * Describes a Job of `cr` that has not finished, or returns undefined. The function inspects Pods, because a Pod
+   * finishes before the Job status shows it.
    */
   function findUnfinishedJob(cr: KubeObject): string | undefined {
     const { namespace = '' } = cr.metadata;
@@ -115,8 +119,8 @@ export function createJobEffectChecker(ctx: InvariantContext): InvariantChecker 
   }
 
   /**
-   * Compares the database password with its Secret. This runs only at the end, because a user can change the Secret
-   * during a status write.
+   * Describes a mismatch between the password set in the database and the password in its Secret. It is called only at
+   * the end of a run, because a user can change the Secret while a Ready status is being written.
    */
   function findPasswordMismatch(kind: KindDefinition, cr: KubeObject): string | undefined {
     if (!kind.managedResources.some(({ id }) => id === 'db-create')) return undefined;

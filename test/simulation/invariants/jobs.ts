@@ -22,7 +22,8 @@ import {
 } from '../invariant-context.ts';
 
 /**
- * Maps a Job ID to the input that identifies a run. The Job must succeed only once for each such input and data volume.
+ * Maps a Job ID to a function that returns the Job's defining input, such as its image. The Job may succeed only once
+ * for each combination of that input and database volume.
  */
 const identityByJobId: Readonly<Record<string, (job: KubeObject) => string | undefined>> = {
   'db-sync': firstContainerImage,
@@ -30,13 +31,19 @@ const identityByJobId: Readonly<Record<string, (job: KubeObject) => string | und
   'cell-setup': (job) => getJobEnvValue(job, 'CELL'),
 };
 
-/** Identifies a Job run by its input, which is usually the image, and by the data that it ran on. */
+/**
+ * Identifies a Job run by its input, which is usually the image, and by `dataId`, the identifier of the database volume
+ * that it ran on.
+ */
 interface RunIdentity {
   readonly input: string;
   readonly dataId: string;
 }
 
-/** The kinds that must have been Ready before a Job or workload is created, if its resource depends on them. */
+/**
+ * For each category of object (database Job, Keystone catalog Job or workload), the dependency kinds that must have
+ * been Ready before the object is created. A kind applies only if the object's custom resource depends on it.
+ */
 const requiredDependencies: Readonly<Record<'database' | 'catalog' | 'workload', readonly string[]>> = {
   database: ['MariaDB'],
   catalog: ['Keystone'],
@@ -46,23 +53,25 @@ const requiredDependencies: Readonly<Record<'database' | 'catalog' | 'workload',
 const workloadKinds: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSet'];
 
 /**
- * Checks I1, I2, I3 and I14: database Jobs run in order, one at a time, only once, and after their dependencies were
- * Ready.
+ * Checks invariants I1, I2, I3 and I14: database Jobs run in order, one at a time, only once, and after their
+ * dependencies were Ready.
  */
 export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
-  /** Maps each Job key to the identity of its last successful run. */
+  /** The input and the database volume of the last successful run of each Job. */
   const lastSuccessfulRuns = new Map<string, RunIdentity>();
-  /** Maps each Job key to the inputs that the operator annotated on its last successful run. */
+  /** The inputs annotation that the operator set on the last successful run of each Job. */
   const lastSuccessfulInputs = new Map<string, string>();
   /**
-   * Jobs that may rerun after a success, because a run with other inputs has started or the checkpoint was invalidated.
+   * The Jobs that may run again although they have succeeded. Either a run with other inputs has started since, or the
+   * operator's record of the success was invalidated.
    */
   const invalidatedJobs = new Set<string>();
   /** Maps the UID of a restored PVC to the UID of the PVC whose data it contains. */
   const restoredVolumes = new Map<string, string>();
   const dataIds = new Map<string, string>();
   /**
-   * Maps each Job key to the number of the last request sent before it succeeded. Those requests can still arrive late.
+   * For each Job, the sequence number of the last API request that was sent before the Job succeeded. Requests up to
+   * that number can reach the server after the success.
    */
   const succeededAt = new Map<string, number>();
   let lastSent = 0;
@@ -100,8 +109,8 @@ export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
   });
 
   /**
-   * Returns the `Kind/name` of each dependency of a Job or workload. It combines `requiredDependencies` with those that
-   * its step declares.
+   * Returns the `Kind/name` of each resource that must have been Ready before a Job or workload is created. These come
+   * from `requiredDependencies` and from the provisioning step that creates the object.
    */
   function dependenciesOf(object: KubeObject): readonly string[] {
     const owner = ownerOf(object);
@@ -118,7 +127,10 @@ export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
     );
   }
 
-  /** Returns the Jobs that must succeed first: db-create for db-sync, and both of them for any later Job. */
+  /**
+   * Returns the Jobs that must succeed before the given Job starts. db-create needs none, db-sync needs db-create, and
+   * every other Job needs both.
+   */
   const prerequisiteJobsOf = (object: KubeObject): readonly string[] =>
     ({ 'db-create': [], 'db-sync': ['db-create'] })[componentOf(object)] ?? ['db-create', 'db-sync'];
 

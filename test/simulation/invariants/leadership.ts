@@ -6,13 +6,13 @@ import { getPath, writeVerbs, type InvariantChecker, type InvariantContext } fro
 /** The maximum time for which a leader may write after its last Lease renewal. */
 const renewDeadlineMs = 10_000;
 
-/** Checks I10 (only the leader writes) and I11 (a process never has two concurrent writes to one status). */
+/** Checks invariants I10 (only the leader writes) and I11 (a process never has two concurrent writes to one status). */
 export function createLeadershipChecker(ctx: InvariantContext): InvariantChecker {
   const statusWritesInFlight = new Map<string, SimulatedRequest>();
   let renewedAt = 0;
   const startedAt = ctx.clock.monotonic();
-  // After an etcd restore, the Lease can name a former leader until it is renewed. One process may keep writing until
-  // then.
+  // Records the version of the Lease at the start of this checker, which is recreated after an etcd restore. A restored
+  // Lease can name a former leader, so one process may write without being its holder until the Lease is renewed.
   const { resourceVersion: restoredLeaseVersion } = findLease(ctx)?.metadata ?? {};
   let leaderAfterRestore: string | undefined;
 
@@ -30,7 +30,8 @@ export function createLeadershipChecker(ctx: InvariantContext): InvariantChecker
       }
       if (ctx.processCount === 1 || !writeVerbs.includes(verb) || process.identity.startsWith(secondOperatorNamespace))
         return;
-      // Every candidate writes the Lease, and every process may try to create the digest key Secret.
+      // Exempts two writes from the leader-only rule. Every process writes the Lease, and every process may try to
+      // create the Secret that holds the operator's hashing key.
       if (
         qualifiedResourceName(type) === qualifiedResourceName(Builtin.Lease) ||
         (type.kind === 'Secret' && namespace === operatorNamespace)

@@ -14,7 +14,9 @@ import {
   type InvariantContext,
 } from '../invariant-context.ts';
 
-/** Kinds whose members leave the cluster on their own before their Pod is deleted. */
+/**
+ * The clustered kinds whose replicas remove themselves from the RabbitMQ or Raft cluster before their Pod is deleted.
+ */
 const selfLeavingKinds: readonly string[] = ['RabbitMQ', 'OVNNetwork'];
 
 interface Member {
@@ -28,14 +30,17 @@ interface Member {
 }
 
 /**
- * Checks I17: the operator never makes two members unavailable, and removes only members that have left the cluster.
+ * Checks invariant I17 for Galera, RabbitMQ and Raft clusters: the operator never makes two members (replicas)
+ * unavailable at once, and removes only members that have left the cluster.
  */
 export function createClusterMembershipChecker(ctx: InvariantContext): InvariantChecker {
   /** The members that have been ready at least once, by StatefulSet name and ordinal. */
   const membersByStatefulSet = new Map<string, Map<number, Member>>();
-  /** The last member count of each StatefulSet and each members Secret. */
+  /**
+   * The last observed cluster size in each StatefulSet, and in each Secret that passes the size to the cluster's Pods.
+   */
   const memberCounts = new Map<string, number>();
-  /** The custom resource (`Kind/name`) that each key of the two maps above belongs to. */
+  /** Maps each key of `membersByStatefulSet` and `memberCounts` to its custom resource, as `Kind/name`. */
   const owners = new Map<string, string>();
   const ownerOf = (object: KubeObject): string =>
     `${findManagingKind(ctx, object)?.type.kind}/${object.metadata.labels?.[Label.instance]}`;
@@ -52,7 +57,10 @@ export function createClusterMembershipChecker(ctx: InvariantContext): Invariant
     return isClustered && cr?.metadata.deletionTimestamp === undefined && !isNamespaceTerminating(ctx, namespace);
   }
 
-  /** Describes a member below `count`, other than `ordinal`, that the operator must have observed to be unavailable. */
+  /**
+   * Describes another cluster member (Pod) that is unavailable and that the operator must have noticed, or returns
+   * undefined. Considers the ordinals below `count`, except `ordinal`.
+   */
   function findUnavailableMember(statefulSet: string, count: number, ordinal: number): string | undefined {
     const found = [...(membersByStatefulSet.get(statefulSet) ?? [])].find(
       ([other, { unavailable }]) =>
@@ -101,7 +109,8 @@ export function createClusterMembershipChecker(ctx: InvariantContext): Invariant
     memberCounts.set(key, newCount);
     owners.set(key, ownerOf(object));
     if (newCount >= oldCount || newCount === 0) return;
-    // A Secret whose count only catches up with the StatefulSet removes no member.
+    // Skips the check if the object is the Secret with the cluster size and its new value is not below the
+    // StatefulSet's replicas. Such an update removes no Pod from the cluster.
     const { namespace = '' } = object.metadata;
     if (
       object.kind === 'Secret' &&
@@ -153,7 +162,7 @@ function controllerUidOf({ metadata: { ownerReferences = [] } }: KubeObject): st
   return ownerReferences.find(({ controller }) => controller === true)?.uid;
 }
 
-/** Returns true if the Pod mounts the Secret that contains the member count. */
+/** Returns true if the Pod runs in clustered mode. Such a Pod mounts the Secret that contains the cluster size. */
 function isClusteredPod(pod: KubeObject): boolean {
   const volumes = (getPath(pod, 'spec', 'volumes') ?? []) as { secret?: { secretName: string } }[];
   return volumes.some(({ secret }) => secret?.secretName.endsWith('-members') === true);

@@ -14,11 +14,14 @@ const exemptKinds: readonly string[] = ['Event', 'Lease'];
 const operatorNamespaces: readonly string[] = [operatorNamespace, secondOperatorNamespace];
 
 /**
- * Checks I6: the operator creates, changes and deletes only objects that belong to a custom resource in the same
- * namespace.
+ * Checks invariant I6: the operator creates, changes and deletes only objects that belong to a custom resource in the
+ * same namespace.
  */
 export function createOwnershipChecker(ctx: InvariantContext): InvariantChecker {
-  /** Includes deleted resources, because a request can arrive after its owner was deleted. */
+  /**
+   * Maps the UID of each custom resource to its namespace. Deleted resources stay in the map, because a request for an
+   * object can arrive after its owner was deleted.
+   */
   const namespaceByUid = new Map<string, string>();
   const names = new Set<string>();
 

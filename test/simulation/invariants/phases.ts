@@ -12,8 +12,8 @@ import {
 } from '../invariant-context.ts';
 
 /**
- * Checks I14 and I7 for control planes: a phase is created after earlier phases were Ready, and phases are deleted in
- * reverse order.
+ * Checks invariants I14 and I7 for control planes, which deploy their components in groups called phases. A phase is
+ * created only after the preceding phases were Ready, and phases are deleted in reverse order.
  */
 export function createPhaseOrderChecker(ctx: InvariantContext): InvariantChecker {
   const everReady = new Set<string>();

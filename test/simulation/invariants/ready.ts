@@ -28,9 +28,9 @@ const databaseSecretSuffixes = ['-db-password', '-config'];
 const serviceSecretSuffixes = [...databaseSecretSuffixes, '-service-password'];
 
 /**
- * The objects that must exist when a resource reports Ready, as a type and name suffixes. An entry that ends in `-` is
- * the name prefix of a StatefulSet's PVC. The list is written manually so that it is independent of the kind
- * definitions.
+ * The objects that must exist when a custom resource reports Ready, by kind. Each entry is a type and the suffixes that
+ * follow the resource's name. A value that ends in `-` is instead the name prefix of a StatefulSet's PVC. The list is
+ * hand-written, so that it is independent of the code under test.
  */
 const requiredObjectsByKind: Readonly<Record<string, RequiredObjects>> = {
   Memcached: [
@@ -84,7 +84,10 @@ const haDefaults: Readonly<Record<string, Readonly<Record<string, unknown>>>> = 
   Nova: { replicas: 2 },
 };
 
-/** Jobs that must have succeeded with the image in the spec, if the spec sets one. */
+/**
+ * The schema migration Jobs. If the spec sets an image, they must have succeeded with that image before the resource
+ * reports Ready.
+ */
 const schemaJobIds: readonly string[] = ['db-sync', 'online-migrations'];
 
 /** Jobs that run only after a release upgrade, the removal of a compute node or the loss of OVN's data. */
@@ -120,7 +123,8 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
   let podDisruptedAt = -Infinity;
   /** The time of each user edit that the operator has not yet reverted, by `Kind/name`. */
   const editedAt = new Map<string, number>();
-  // A status write can already be in flight when a user edits an object. No operator can prevent that.
+  // Returns true if a user edited the object so recently that the operator may not have observed the edit. A Ready
+  // status is tolerated during that time, because its write can already be in flight.
   const mayBeUnobserved = (name: string): boolean =>
     ctx.clock.now() < (editedAt.get(name) ?? -Infinity) + maxObservationDelayMs;
   const generationKeyOf = ({ metadata: { uid, generation } }: KubeObject): string => `${uid}@${generation}`;
@@ -182,7 +186,8 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
       );
       if (field !== undefined)
         return `${formatKindAndName(managed)} does not match the field ${field} in the control plane spec`;
-      // The component need not be Ready right now, because the operator's cache can be slightly stale.
+      // Requires only that the component was Ready at some time at its current generation. It may be unready now,
+      // because the operator's cache can be slightly stale.
       if (!readyGenerations.has(generationKeyOf(managed)))
         return `${formatKindAndName(managed)} was never Ready at its generation`;
     }

@@ -12,9 +12,12 @@ import {
 
 const workloadKinds: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSet'];
 
-/** Checks I3 for workloads: Pods do not restart if their configuration is unchanged. */
+/** Checks the part of invariant I3 that covers rollouts: Pods do not restart if their configuration is unchanged. */
 export function createRolloutChecker(ctx: InvariantContext): InvariantChecker {
-  /** Maps each workload UID to the data of its Secrets at the last change of its Pod template. */
+  /**
+   * Maps the UID of each workload (such as a Deployment) to the data that its Secrets had when its Pod template last
+   * changed.
+   */
   const secretDataByUid = new Map<string, readonly unknown[]>();
   /** Every combination of workload UID and configuration digest seen so far. */
   const seenDigests = new Set<string>();
@@ -32,7 +35,8 @@ export function createRolloutChecker(ctx: InvariantContext): InvariantChecker {
       const { uid = '' } = object.metadata;
       const secretData = secretsOf(ctx, object);
       const digest = `${uid} ${String(getPath(after, 'metadata', 'annotations', Annotation.config))}`;
-      // A late update can arrive after the Secret was reverted. The operator then reverts the Pod template too.
+      // Allows a rollout back to an earlier configuration in scenarios that revert changes. A delayed Pod template
+      // update can arrive after the Secret was reverted, and the operator must then revert the template.
       const isReverted = ctx.ignoreGenerations && seenDigests.has(digest);
       seenDigests.add(digest);
       const isSame = isDeepStrictEqual(secretDataByUid.get(uid), secretData) && !ctx.isUserWrite();

@@ -15,7 +15,8 @@ export function createSecretLeakChecker(ctx: InvariantContext, log: readonly str
   let scanned = 0;
 
   const recordSecretValues = (object: KubeObject): void => {
-    // Skip rendered configuration files, because most of their content is not secret.
+    // Collects secret values only from Secrets that hold raw passwords or keys. Secrets with rendered configuration
+    // files are skipped, because most of their content is not secret.
     const isRaw = (object.metadata.ownerReferences ?? []).length === 0 && !object.metadata.name.endsWith('-config');
     if (!isRaw && parseOwnerAnnotation(object) !== undefined) return;
     for (const [key, value] of Object.entries((object['data'] ?? {}) as Record<string, string>)) {

@@ -25,8 +25,8 @@ interface StatusCondition {
 }
 
 /**
- * Checks I8 (Ready is reported only when it is true) and I13 (state changes follow the transitions of the state
- * machine).
+ * Checks invariants I8 (a resource reports Ready only when it is ready) and I13 (state changes follow the transitions
+ * of the state machine).
  */
 export function createStatusChecker(ctx: InvariantContext): InvariantChecker {
   const verifier = createReadinessVerifier(ctx);
@@ -101,13 +101,17 @@ function conditionsOf(object: KubeObject): readonly StatusCondition[] {
 }
 
 /**
- * Returns true if the states are equal or one contains the other. A transition to Deleting enters its initial substate.
+ * Returns true if two state paths are equal or one is a substate of the other. Substates must match because a
+ * transition to a parent state, such as Deleting, enters its initial substate.
  */
 function isSameOrNested(state: string, outer: string): boolean {
   return state === outer || state.startsWith(`${outer}.`) || outer.startsWith(`${state}.`);
 }
 
-/** The history can omit transitions between Ready and Degraded. Lasting ones are recorded in `status.outages`. */
+/**
+ * Returns true if both states are Ready or Degraded. The transition history in the status can omit changes between
+ * these two states. Lasting outages are recorded in `status.outages` instead.
+ */
 function areReadyOrDegraded(left: string, right: string): boolean {
   return [left, right].every((state) => state === 'Ready' || state === 'Degraded');
 }

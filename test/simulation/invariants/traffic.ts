@@ -6,10 +6,13 @@ import { writeVerbs, type InvariantChecker, type InvariantContext } from '../inv
  * plane with nine services needs about 260.
  */
 const maxWritesPerMinuteFor = ({ kinds }: InvariantContext): number => Math.max(400, kinds.length * 100);
-/** A fault can cause the operator to repeat writes that have already taken effect. */
+/**
+ * The number of no-op writes allowed for each injected fault. A fault can make the operator repeat writes that have
+ * already taken effect.
+ */
 const maxNoOpWritesPerFault = 3;
 
-/** Checks I12: the write rate is bounded, and every write changes something. */
+/** Checks invariant I12: the operator's write rate is bounded, and every write changes something. */
 export function createWriteRateChecker(
   ctx: InvariantContext,
 ): InvariantChecker & { readonly count: () => number; readonly last: () => string } {
@@ -34,8 +37,8 @@ export function createWriteRateChecker(
     },
     onRequestProcessed: ({ verb, type, name }, changed, error) => {
       if (!writeVerbs.includes(verb) || changed || error !== undefined) return;
-      // A delete response contains no object, so the operator may repeat the request until a watch event shows the
-      // deletion.
+      // Does not count a repeated delete as a no-op write. A delete response contains no object, so the operator may
+      // repeat the request until a watch event shows the deletion.
       if (verb === 'delete') return;
       noOpWrites.push(`${verb} ${type.kind}/${name}`);
       if (noOpWrites.length > ctx.faultCount() * maxNoOpWritesPerFault)

@@ -8,8 +8,8 @@ import {
 } from '../invariant-context.ts';
 
 /**
- * Checks I16: the operator neither uses nor modifies an unowned object, regardless of its labels and annotations,
- * unless a user has requested the adoption of that object.
+ * Checks invariant I16: the operator neither uses nor modifies an object that it does not own, whatever its labels and
+ * annotations. The only exception is an object whose adoption a user has requested.
  */
 export function createUnownedObjectChecker(ctx: InvariantContext): InvariantChecker {
   /** Maps each base64 value that a user wrote to the Secret that contains it. */

@@ -56,7 +56,10 @@ function* allStrings(value: unknown): Generator<string> {
     for (const item of Object.values(value)) yield* allStrings(item);
 }
 
-/** Returns patterns for the names of a StatefulSet's PVCs. These PVCs count as in use even if it has no Pods. */
+/**
+ * Returns patterns that match the names of a StatefulSet's PVCs. Matching PVCs count as in use even while the
+ * StatefulSet has no Pods.
+ */
 function claimNamePatterns(object: KubeObject): RegExp[] {
   const { volumeClaimTemplates = [] } = ofType(Builtin.StatefulSet, object)?.spec ?? {};
   return volumeClaimTemplates.map(

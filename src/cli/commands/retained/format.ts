@@ -5,7 +5,7 @@ import { formatDuration, formatTable } from '../../format.ts';
 /** A Secret or PVC that was kept when its custom resource was deleted. */
 export interface RetainedObject {
   readonly object: KubeObject;
-  /** The `Kind/name` in the object's owner annotation. */
+  /** The deleted custom resource that owned the object, as `Kind/name`. It comes from the object's owner annotation. */
   readonly formerOwner: string | undefined;
   readonly size: string;
   /** The resources, workloads and Pods that use the object, as `Kind/name`. An object in use is not deleted. */

@@ -62,7 +62,8 @@ describe('kubectl openstack retained', () => {
     expect(out).not.toMatch(/(Secret|PersistentVolumeClaim)\//);
     await deleteResource('Keystone');
     await deleteResource('MariaDB');
-    // A running operator would list every kind again hundreds of times in three days.
+    // Stop the operator before skipping three days, because it would relist every kind hundreds of times in that
+    // period.
     operator.kill();
     await cloud.clock.advance(3 * 86_400_000);
     expect(await runRetained()).toBe(0);

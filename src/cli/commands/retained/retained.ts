@@ -87,8 +87,8 @@ async function listOrDelete(context: CommandContext, flags: Flags): Promise<numb
 }
 
 /**
- * Deletes the unused objects after confirmation. The objects are listed again first, because a resource that was
- * created during the prompt may have re-adopted them.
+ * Asks for confirmation, then deletes the retained Secrets and PVCs that are not in use. It lists them again after the
+ * prompt, because a custom resource created in the meantime may have adopted them.
  */
 async function deleteRetainedObjects(
   context: CommandContext,
@@ -149,7 +149,8 @@ async function listRetainedObjects({ client, cli, namespace }: CommandContext): 
       ),
     ),
   );
-  // The Secrets and volumes of one resource are only useful together, so all count as in use if one of them is.
+  // Group the objects by their former owner. The Secrets and PVCs of one owner are only useful together, so the whole
+  // group counts as in use if any of its objects is.
   const groupKey = (object: KubeObject): string => {
     const owner = getAnnotatedOwner(object);
     return owner === undefined ? uidOf(object) : `${object.metadata.namespace}/${owner}`;

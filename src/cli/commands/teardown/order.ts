@@ -2,7 +2,10 @@ import { isControlledBy } from '../../../web/owned.ts';
 import { listDependencyRefs } from '../../diagnosis.ts';
 import type { ResourceEntry } from '../../resource-entries.ts';
 
-/** A custom resource that no other custom resource owns. `members` contains it and all of its descendants. */
+/**
+ * A top-level custom resource (`root`) and the custom resources that are deleted with it. `members` contains the root
+ * and all of its descendants.
+ */
 export interface TeardownGroup {
   readonly root: ResourceEntry;
   readonly members: readonly ResourceEntry[];
@@ -14,7 +17,10 @@ export function groupByRootResource(entries: readonly ResourceEntry[]): Teardown
   return roots.map((root) => ({ root, members: [root, ...listDescendants(root, entries)] }));
 }
 
-/** Returns the groups that no other group depends on. If a dependency cycle leaves none, returns all groups. */
+/**
+ * Returns the groups of custom resources that can be deleted now, because no other group depends on them. If a
+ * dependency cycle leaves no such group, returns all groups.
+ */
 export function selectDeletableGroups(groups: readonly TeardownGroup[]): readonly TeardownGroup[] {
   const unreferenced = groups.filter(
     (group) => !groups.some((other) => other !== group && dependsOnGroup(other, group)),

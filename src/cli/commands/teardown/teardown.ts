@@ -19,7 +19,7 @@ import {
 
 interface Flags {
   readonly yes: boolean;
-  /** In milliseconds. */
+  /** The maximum time to wait for the teardown, in milliseconds. */
   readonly timeout: number;
 }
 
@@ -87,7 +87,10 @@ function isNotTerminating({ root }: TeardownGroup): boolean {
   return root.cr.metadata.deletionTimestamp === undefined;
 }
 
-/** Uses background propagation, because foreground deletion would also delete the cleanup Jobs. */
+/**
+ * Deletes a custom resource with background propagation. Foreground propagation would also delete the cleanup Jobs that
+ * the operator runs during the deletion.
+ */
 async function deleteResource(client: KubeClient, { kind, cr }: ResourceEntry): Promise<void> {
   const { uid } = cr.metadata;
   const preconditions = uid === undefined ? {} : { preconditions: { uid } };

@@ -45,7 +45,8 @@ it('prints each step result, and diagnostics for a failed step', async () => {
   const failed = await runVerify(resultLine('token', false, 'the catalog has no image'));
   expect(failed.code).toBe(1);
   expect(failed.output).toMatch(/\ntoken .* 1\.5 s +the catalog has no image\n.*kubectl logs .*=keystone /);
-  // The output ends with the output of `why`, which counts the resources.
+  // After a failure, `verify` appends the output of the `why` command. Its last line must mention the number of
+  // resources, which is 3.
   expect(failed.output.trimEnd().split('\n').at(-1)).toMatch(mentions(3));
 
   expect((await runVerify()).output).toMatch(/a library warning\n.*kubectl logs/);

@@ -27,7 +27,7 @@ import type { TlsSpec } from '../../../machines/tls/tls-spec.ts';
 
 interface Flags {
   readonly output: 'text' | 'json';
-  /** In milliseconds. */
+  /** The maximum time to wait for the smoke test, in milliseconds. */
   readonly timeout: number;
 }
 
@@ -58,7 +58,7 @@ const appName = 'openstack-verify';
 
 const smokeTestScript = asset(import.meta.url, 'scripts/smoke_test.py');
 
-/** One JSON line that the smoke test script prints. */
+/** The result of one smoke test step. The script prints each result as one line of JSON. */
 interface StepResult {
   readonly step: string;
   readonly ok: boolean;
@@ -66,7 +66,10 @@ interface StepResult {
   readonly message: string;
 }
 
-/** Maps each step to the catalog type of the service whose log explains a failure of that step. */
+/**
+ * Maps each smoke test step to the OpenStack service that it exercises, by catalog type. That service's log explains a
+ * failure of the step.
+ */
 const catalogTypeByStep: Readonly<Record<string, string>> = {
   token: 'identity',
   image: 'image',
@@ -129,7 +132,10 @@ async function verify(context: CommandContext, { output: format, timeout: timeou
   return ExitCode.incomplete;
 }
 
-/** Returns the command that prints the log of the service behind a failed step, or '' if the step has no service. */
+/**
+ * Returns the command that prints the log of the OpenStack service that a failed smoke test step exercises. Returns ''
+ * if the step has no service.
+ */
 function describeFailedStep({ step }: StepResult, all: readonly ResourceEntry[], namespace: string): string {
   const service = listServices(all).find(({ catalogType }) => catalogType === catalogTypeByStep[step]);
   return service === undefined
@@ -197,7 +203,7 @@ function buildVerifyJob(
   const { containers, imagePullSecrets, nodeSelector, tolerations } = apiDeployment.spec?.template.spec ?? {};
   const password = keystoneAdminPasswordRef(keystone, spec);
   const scriptInput = {
-    // The script also deletes the leftovers of runs that started before this time, in Unix seconds.
+    // A time in Unix seconds. The script deletes the test resources left over from smoke tests that started before it.
     cleanupBefore: cleanupCutoffMs / 1000,
     password: `Secret/${password.secret}`,
     services: listServices(all).map(({ catalogType }) => catalogType),

@@ -1,9 +1,12 @@
 import type { Workflow } from '../workflow.ts';
 import { firstUnhealthyStep, type LifecyclePhase, type MachineInput, type StepStatus } from './machine-input.ts';
 
-/** A named predicate on the machine input. Transitions and their explanations use the same evaluation. */
+/**
+ * A named condition on the observed cluster state. The same `evaluate` function decides a state transition and produces
+ * the explanation for it.
+ */
 export interface Guard {
-  /** The name under which XState knows the guard. It is also the label in the diagram. */
+  /** The guard's name in the XState machine and its label in the state diagram. */
   readonly name: string;
   /** The step whose progress the guard reads, if any. */
   readonly step?: string;
@@ -16,7 +19,7 @@ export interface GuardResult {
   readonly path: string;
   readonly value: string;
   readonly expected: string;
-  /** The object that determines the value, as `Kind/name`. */
+  /** The Kubernetes object that determined the guard's result, as `Kind/name`. */
   readonly object?: string;
   readonly message: string;
 }
@@ -34,17 +37,26 @@ export const resumed = lifecycleGuard('resumed', 'live', true);
 export const allHealthy = healthGuard('all healthy', true);
 export const componentUnhealthy = healthGuard('component unhealthy', false);
 
-/** Satisfied if the step is done. Its evaluation throws if the input has no such step. */
+/**
+ * Returns a guard that is satisfied if the reconcile step is done. Evaluating it throws if the machine input has no
+ * such step.
+ */
 export function stepComplete(step: string, name = `${step} complete`): Guard {
   return stepGuard(name, step, true);
 }
 
-/** Satisfied if the step is not done. Its evaluation throws if the input has no such step. */
+/**
+ * Returns a guard that is satisfied if the reconcile step is not done. Evaluating it throws if the machine input has no
+ * such step.
+ */
 export function stepIncomplete(step: string): Guard {
   return stepGuard(`${step} incomplete`, step, false);
 }
 
-/** Satisfied if the workflow's guard of the same name was satisfied when the cluster was observed. */
+/**
+ * Returns a guard for a transition of a workflow, such as an upgrade. The guard only reads the result that was computed
+ * under `name` when the cluster was observed.
+ */
 export function workflowGuard(workflow: string, name: string): Guard {
   return {
     name,
@@ -56,8 +68,9 @@ export function workflowGuard(workflow: string, name: string): Guard {
 }
 
 /**
- * Guards the return from a workflow state to the initial state. It is satisfied if continuing from `state` would end in
- * another state than starting over. This makes the final state independent of the stored one.
+ * Returns the guard that resets a workflow from `state` to its initial state. It follows the satisfied transitions from
+ * both states, and is satisfied if the two paths end in different states. The workflow's resulting state therefore
+ * depends only on the cluster and not on the stored state.
  */
 export function stateNoLongerApplies({ name, states }: Workflow<never>, state: string): Guard {
   const [initial = ''] = Object.keys(states);
@@ -121,7 +134,8 @@ function stepGuard(name: string, step: string, isExpected: boolean): Guard {
         path,
         value: status.progress,
         expected: isExpected ? 'done' : 'not done',
-        // The message of a step that is done but unhealthy describes the problem, so it needs a prefix.
+        // If the step is done but unhealthy, its message describes only the current problem. Add a prefix that states
+        // that the step did complete.
         message:
           isDone && !status.healthy
             ? `Step ${step} completed earlier but is unhealthy now (${status.message})`

@@ -21,7 +21,10 @@ export interface StepStatus {
   readonly message: string;
   readonly involvedObject?: { readonly kind: string; readonly name: string };
   readonly stalled?: boolean;
-  /** Copied from the observation that determines the status. */
+  /**
+   * True if the problem should be reported as a warning. It is copied from the observed object that determines the
+   * step's status.
+   */
   readonly warning?: boolean;
   readonly since?: number;
   readonly rollingOut?: boolean;
@@ -39,21 +42,27 @@ export const lifecyclePhases = ['live', 'paused', 'deleting'] as const satisfies
 export const deletionSteps = ['Unreferenced', 'Stopped', 'CleanedUp', 'Removed'] as const;
 export type DeletionStep = (typeof deletionSteps)[number];
 
-/** Everything that a state machine knows about the cluster. It is computed once per evaluation. */
+/**
+ * The observed cluster state on which a state machine bases its transitions. It is computed once each time the machine
+ * is evaluated.
+ */
 export interface MachineInput {
   readonly lifecycle: LifecyclePhase;
   readonly steps: Readonly<Record<string, StepStatus>>;
   readonly deletion: Readonly<Record<DeletionStep, StepStatus>>;
   /** The error from an action of the current reconcile, if one failed. */
   readonly failure?: StepStatus | undefined;
-  /** Keyed by workflow name. A guard without a result counts as not satisfied. */
+  /**
+   * The guard results of each workflow (such as an upgrade), by workflow name. A guard without a result counts as not
+   * satisfied.
+   */
   readonly workflows?: Readonly<Record<string, WorkflowGuardResults>> | undefined;
 }
 
 /** The results of a workflow's guards, by guard name. */
 export type WorkflowGuardResults = Readonly<Record<string, { readonly satisfied: boolean; readonly message?: string }>>;
 
-/** The deletion steps of a custom resource that is not being deleted. */
+/** The status of the deletion steps for a custom resource that is not being deleted. Every step is `todo`. */
 export const deletionNotStarted: MachineInput['deletion'] = {
   Unreferenced: createStepStatus('todo'),
   Stopped: createStepStatus('todo'),
@@ -62,8 +71,8 @@ export const deletionNotStarted: MachineInput['deletion'] = {
 };
 
 /**
- * Returns the name and status of the first step that is done but unhealthy. A failed action takes precedence and has
- * the name `failure`.
+ * Returns the name and status of the first reconcile step that is done but unhealthy. If an action of the current
+ * reconcile failed, returns that failure instead, under the name `failure`.
  */
 export function firstUnhealthyStep({ steps, failure }: MachineInput): readonly [string, StepStatus] | undefined {
   if (failure !== undefined) return ['failure', failure];
@@ -73,11 +82,11 @@ export function firstUnhealthyStep({ steps, failure }: MachineInput): readonly [
 const severityOrder = ['failed', 'lost', 'blocked', 'progressing', 'absent', 'ready'] as const;
 
 /**
- * Aggregates the observations of a step's resources into one status.
+ * Combines the observed states of a reconcile step's objects into one step status.
  *
- * The step is done when every blocking resource is completed. The most severe observation provides the reason and
- * message. `dependencyStatus` describes the first dependency that is not Ready. It blocks an incomplete step and makes
- * a completed step unhealthy.
+ * The step is done when all objects that it must wait for are complete. The object in the worst state provides the
+ * reason and message. `dependencyStatus` describes the first dependency that is not Ready. Such a dependency blocks an
+ * incomplete step and makes a completed step unhealthy.
  */
 export function aggregateStep(
   observations: readonly Observation[],
@@ -114,17 +123,19 @@ export function aggregateStep(
   }
   if (incomplete.health === 'failed' || incomplete.health === 'lost')
     return { ...statusDetails(incomplete), progress: incomplete.health, healthy: false };
-  // A problem that needs manual intervention is reported before a dependency, which may recover automatically.
+  // Report the unready dependency, unless the step's own object is stalled. A stalled object takes priority because it
+  // needs manual intervention, whereas a dependency may recover by itself.
   if (dependencyStatus !== undefined && incomplete.stalled !== true) return dependencyStatus;
   if (incomplete.health === 'blocked') return { ...statusDetails(incomplete), progress: 'blocked', healthy: false };
-  // A terminating PVC blocks the rollout. The status must show it, because deleting the Pod would delete the data.
+  // If a terminating PVC blocks the rollout, report the PVC as the cause. The user must know about it, because deleting
+  // the Pod would delete the data.
   const cause = blocking.find(({ dataRisk }) => dataRisk === 'terminatingVolume') ?? incomplete;
   return { ...statusDetails(cause), progress: incomplete.health === 'absent' ? 'todo' : 'working', healthy: false };
 }
 
 /**
- * Returns the first observation with the worst health. Among equals, it prefers a stalled one and then one with a
- * warning.
+ * Returns the observation with the worst health. Ties go to a stalled observation, then to one with a warning, then to
+ * the first.
  */
 function mostSevere(observations: readonly Observation[]): Observation | undefined {
   for (const health of severityOrder) {
@@ -141,7 +152,8 @@ function statusDetails(observation: Observation): Omit<StepStatus, 'progress' | 
     reason,
     message,
     involvedObject,
-    // For an available resource, `since` is the start of its availability and not the start of the problem.
+    // Omit `since` for an available resource, because it then holds the time at which the resource became available and
+    // not the start of a problem.
     ...(since === undefined || observation.available === true ? {} : { since }),
     ...(observation.stalled === true ? { stalled: true } : {}),
     ...(observation.warning === true || observation.health === 'failed' ? { warning: true } : {}),

@@ -27,8 +27,9 @@ import { deletionSteps, type DeletionStep, type MachineInput } from './machine-i
 import { PROVISIONING } from './state-value.ts';
 
 /**
- * An actor that a state invokes. The operator runs it in every reconcile in which it has pending work. `verb` names the
- * actor logic in `src/effects/actors.ts`, and `resource` is the ID of a managed resource or a deletion step.
+ * Describes a side effect that a state invokes as an XState actor. The operator runs the actor in each reconcile that
+ * has work for it. `verb` selects the actor logic in `src/effects/actors.ts`. `resource` is the ID of the managed
+ * object or the deletion step that it works on.
  */
 export type MachineEffect =
   | { readonly verb: ManagedResourceVerb | 'remove'; readonly resource: string }
@@ -40,18 +41,24 @@ export interface MachineTransition {
   readonly to: string;
   /** The name of the guard. Omitted if the transition is unconditional. */
   readonly guard?: string;
-  /** The workflow that the states belong to. Omitted for provisioning states. */
+  /**
+   * The workflow (such as `Upgrade`) that contains the transition. Omitted for transitions in the main provisioning
+   * region.
+   */
   readonly workflow?: string;
 }
 
-/** Both fields are absent until the first event. A restored snapshot therefore needs no context. */
+/**
+ * The XState context of a kind's machine. Both fields are unset until the first event, so a snapshot can be restored
+ * without a stored context.
+ */
 export interface MachineContext {
   readonly input?: MachineInput;
   /** The transitions that the latest event caused, in order. */
   readonly transitions?: readonly MachineTransition[];
 }
 
-/** The only event. It delivers the result of observing the cluster. */
+/** The only event that the state machines accept. It carries the observed state of the cluster. */
 export interface ObservedEvent {
   readonly type: 'OBSERVED';
   readonly input: MachineInput;
@@ -77,9 +84,12 @@ interface State {
   readonly description: string;
   readonly tags?: string[];
   readonly effects?: readonly MachineEffect[];
-  /** Each target is a sibling state. The first transition whose guard is satisfied is taken. */
+  /**
+   * The state's outgoing transitions, each to a sibling state. The machine takes the first one whose guard is
+   * satisfied.
+   */
   readonly transitions?: readonly { readonly target: string; readonly guard?: Guard }[];
-  /** The first nested state is the initial one. */
+  /** The nested states. The first one is the initial state. */
   readonly states?: Readonly<Record<string, State>>;
 }
 
@@ -88,8 +98,8 @@ export type CompiledMachine = ReturnType<typeof compile>;
 export type KindMachine = CompiledMachine['machine'];
 
 /**
- * Builds the XState machine of a kind. It has one parallel region for provisioning and one for each workflow. Its
- * actors are only named here, and the operator binds their logic with `provide`.
+ * Builds the XState machine of a kind. It has one parallel region for provisioning and one for each workflow, such as
+ * an upgrade. The machine refers to its actors by name, and the operator supplies their logic with `provide`.
  *
  * @throws Error if two guards have the same name.
  */
@@ -104,7 +114,10 @@ export function buildWorkflowMachine(workflow: Workflow<never>): CompiledMachine
   return compile(workflow.name, 1, { [workflow.name]: workflowRegion(workflow) });
 }
 
-/** XState warns about an invoked actor that has no logic. This logic fails if an actor is run without `provide`. */
+/**
+ * Placeholder logic for every actor, because XState warns about an invoked actor that has none. It fails if it runs,
+ * which means that the real logic was not supplied with `provide`.
+ */
 const unbound = fromPromise(() =>
   Promise.reject(new Error('An actor of the state machine has no logic. Bind its logic with machine.provide()')),
 );
@@ -164,14 +177,16 @@ function compile(id: string, version: number, regions: Readonly<Record<string, S
     context: {},
     on: { OBSERVED: { actions: 'storeInput' } },
     states,
-    // No plan needs this many transitions. The limit stops an accidental loop from hanging the operator.
+    // Limit the transitions per event, so that an accidental loop cannot hang the operator. No kind needs as many as
+    // 100.
     options: { maxIterations: 100 },
   });
   return { machine, guards };
 }
 
 /**
- * The steps become a chain of states between Pending and Ready.
+ * Builds the provisioning region of a kind's machine, in which the reconcile steps form a chain of states between
+ * Pending and Ready.
  *
  * - Pending → SecretsReady → … → Ready ⇄ Degraded
  * - Paused ⇄ Pending
@@ -221,8 +236,9 @@ function provisioningRegion(kind: KindDefinition): State {
 }
 
 /**
- * Returns the states of a sequence of steps, with one forward and one backward transition for each step. A state has
- * the backward transitions of all completed steps, so the input alone determines where the machine stops.
+ * Returns the state names and transitions for a sequence of steps. Each step has a forward transition for when it is
+ * complete and a backward transition for when it is not. Each state gets the backward transitions of all steps up to
+ * it, so the resulting state does not depend on where the machine started.
  */
 function stepChain(first: string, steps: readonly string[], guardName: (step: string) => string | undefined) {
   const names = [first, ...steps];
@@ -271,8 +287,8 @@ function deletingState(): State {
 }
 
 /**
- * Returns the effects of the state in which `doneCount` steps are done. They cover those steps, the next step, and any
- * later step whose `order` allows it to start early.
+ * Returns the actors to invoke in the state where the first `doneCount` reconcile steps are done. They reconcile the
+ * objects of the done steps, of the next step, and of any subsequent step whose `order` lets it start early.
  */
 function resourceEffects({ stepNames, plan }: KindDefinition, doneCount: number): MachineEffect[] {
   const canStartEarly = (order: ReconcileStep<unknown>['order'] = 'sequential'): boolean =>
@@ -282,7 +298,10 @@ function resourceEffects({ stepNames, plan }: KindDefinition, doneCount: number)
     .flatMap(({ resources }) => resources.map(({ verb, id }) => ({ verb, resource: id })));
 }
 
-/** Every state but the initial one gets a transition back to the initial state, which has the highest priority. */
+/**
+ * Builds the state machine region of a workflow, such as an upgrade. Every state except the initial one gets a guarded
+ * transition back to the initial state, which is checked before its other transitions.
+ */
 function workflowRegion(workflow: Workflow<never>): State {
   const [initial = ''] = Object.keys(workflow.states);
   const guards = mapValues(workflow.guards, (_, name) => workflowGuard(workflow.name, name));
@@ -331,7 +350,8 @@ export function transitionsOf({ path, always = [] }: AnyStateNode): MachineTrans
 
 /** Returns the actors that a state invokes. */
 export function effectsOf({ invoke }: AnyStateNode): MachineEffect[] {
-  // XState does not type the invocations of a state node. `compile` generates each ID from one effect.
+  // The cast is needed because XState does not type the invocations of a state node. It is safe because `compile`
+  // builds each invocation from a `MachineEffect`.
   return invoke.map(
     ({ id, src }) => ({ verb: src, ...(id !== src && { resource: id.slice(id.indexOf(':') + 1) }) }) as MachineEffect,
   );

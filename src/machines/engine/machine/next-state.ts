@@ -21,7 +21,10 @@ import {
   type PersistedState,
 } from './state-value.ts';
 
-/** The result of running a state machine on one input. Equal results can be the same object, so never modify one. */
+/**
+ * The result of running a state machine on one input. Treat it as immutable, because the same object can be returned to
+ * several callers.
+ */
 export interface MachineDecision {
   readonly value: MachineValue;
   /** The provisioning state in `value`, such as `Ready` or `Deleting.Stopped`. */
@@ -35,8 +38,8 @@ export interface MachineDecision {
 /**
  * Computes the next state of a resource's machine. The function is pure.
  *
- * The persisted state is only a starting point. An old state is mapped through `migrate`, and a region with an unknown
- * state restarts at its initial state. The machine reaches the same final state either way.
+ * The machine starts from the persisted state, but reaches the same result from any starting state. A state from an
+ * older version is mapped through `migrate`. A region with an unknown state restarts at its initial state.
  */
 export function nextState(
   kind: KindDefinition,
@@ -46,14 +49,20 @@ export function nextState(
   return decide(compiled(kind, buildKindMachine), restoreValue(kind, persisted), input);
 }
 
-/** Computes the state of a workflow from its guard results. `nextState` puts its region in the same state. */
+/**
+ * Computes the state of one workflow from its guard results. The result equals the state that `nextState` computes for
+ * the workflow's parallel region.
+ */
 export function nextWorkflowState(workflow: Workflow<never>, results: WorkflowGuardResults): string {
   const workflows = { [workflow.name]: results };
   const input: MachineInput = { lifecycle: 'live', steps: {}, deletion: deletionNotStarted, workflows };
   return String(decide(compiled(workflow, buildWorkflowMachine), {}, input).value[workflow.name]);
 }
 
-/** Runs a machine from a valid state value, without the cache. Omitted regions start in their initial state. */
+/**
+ * Computes the next state of a machine from the valid state value `from`, bypassing the decision cache. Regions that
+ * `from` omits start in their initial state.
+ */
 export function nextStateFrom(machine: KindMachine, from: MachineValue, input: MachineInput): MachineDecision {
   const start = machine.resolveState({ value: from, context: {} });
   const [{ value, context }] = transition(machine, start, { type: 'OBSERVED', input });
@@ -108,12 +117,16 @@ function compiled<Source extends object>(source: Source, build: (source: Source)
   return cached;
 }
 
-/** Limits the memory of the cache for each machine. Normal operation produces a few dozen distinct decisions. */
+/**
+ * The maximum number of computed next states that are cached for each machine, which bounds memory use. Normal
+ * operation produces a few dozen.
+ */
 const maxCachedDecisions = 500;
 
 /**
- * XState's `transition` creates an actor on every call, which takes most of its time. A machine reads its input only
- * through its guards, so a decision is cached by the start value and the guard results.
+ * Returns the machine's next state, cached by the start state and the guard results. That key is sufficient, because a
+ * machine reads its input only through guards. The cache avoids XState's `transition`, which is slow because it creates
+ * an actor on every call.
  */
 function decide({ machine, guards, decisions }: CachedMachine, from: MachineValue, input: MachineInput) {
   let key = JSON.stringify(from);
@@ -124,7 +137,10 @@ function decide({ machine, guards, decisions }: CachedMachine, from: MachineValu
   return decision;
 }
 
-/** Returns the regions of a stored value whose states exist in the current machine. */
+/**
+ * Restores the machine's state value from the persisted state. Drops each region whose stored state does not exist in
+ * the current machine.
+ */
 function restoreValue(kind: KindDefinition, persisted: PersistedState | undefined): MachineValue {
   if (persisted === undefined) return {};
   const { version, migrate = {} } = kind.plan;

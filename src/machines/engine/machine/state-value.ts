@@ -7,7 +7,10 @@ export const PROVISIONING = 'Provisioning';
  */
 export type MachineValue = Readonly<Record<string, string | Readonly<Record<string, string>>>>;
 
-/** The stored state of a resource's machine, with the version of the plan that produced it. */
+/**
+ * The stored state of a resource's machine, with the version of the machine's definition (the kind's plan) that
+ * produced it.
+ */
 export interface PersistedState {
   readonly version: number;
   readonly value: MachineValue;

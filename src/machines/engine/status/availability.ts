@@ -4,8 +4,8 @@ import type { RenderContext } from '../render-context.ts';
 import { dependencyUnavailable, type ServiceAvailability } from './dependencies.ts';
 
 /**
- * Computes the Available condition. A resource is available if all of its serving workloads and all critical
- * dependencies are.
+ * Computes the Available condition. A custom resource is available if all of its request-serving workloads and all of
+ * its critical dependencies are available.
  */
 export function computeAvailability(
   kind: KindDefinition,

@@ -4,10 +4,16 @@ import { runbookByReason } from './runbook.ts';
 export const blockerCategories = ['Wait', 'Dependency', 'Retry', 'UserAction'] as const;
 export type BlockerCategory = (typeof blockerCategories)[number];
 
-/** The reasons that mean that a resource is waiting for a dependency, a referrer or a nested resource. */
+/**
+ * The condition reasons that mean a resource is waiting for another custom resource: a dependency, one that still
+ * refers to it, or one nested in it.
+ */
 const dependencyReasons = new Set(['DependencyNotReady', 'StillReferenced', 'NotReady']);
 
-/** Classifies the observation that blocks a resource. */
+/**
+ * Returns the value of `status.cause.needs` for the problem that blocks a resource: whether it needs time, a
+ * dependency, a retry or user action.
+ */
 export function classifyBlocker({ reason, stalled, warning }: Blocker): BlockerCategory {
   if (reason === 'StillReferenced' && stalled === true) return 'UserAction';
   if (dependencyReasons.has(reason)) return 'Dependency';

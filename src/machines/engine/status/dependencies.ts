@@ -9,8 +9,8 @@ export interface ServiceAvailability {
   readonly message: string;
   readonly involvedObject?: { readonly kind: string; readonly name: string };
   /**
-   * When `available` last changed according to the objects' timestamps, in milliseconds since the epoch. It is unknown
-   * if several Pods share the load.
+   * The time at which `available` last changed, in milliseconds since the epoch. It is taken from the objects'
+   * timestamps, and is undefined if several Pods serve the requests.
    */
   readonly since?: number;
   readonly interruptedAt?: number;
@@ -38,13 +38,17 @@ export function dependencyNotReady(dependency: ResolvedDependency): StepStatus |
   if ((ready.observedGeneration ?? 0) < generation) return blocked(`${objectName} is being updated`);
   if (ready.status === 'True') return undefined;
   const since = Date.parse(ready.lastTransitionTime ?? '');
-  // The dependency's own message changes often. Quoting it would cause a status write in every dependent each time.
+  // For a Degraded dependency, use a fixed message instead of quoting its own. Its message changes often, and each
+  // change would cause a status write in every dependent resource.
   if (status.state === 'Degraded')
     return blocked(`${objectName} is ${status.cause?.reason === 'RollingOut' ? 'being updated' : 'Degraded'}`, since);
   return blocked(`${objectName} is not Ready: ${ready.message ?? 'no reason given'}`, since);
 }
 
-/** Returns the reason if the dependency is unavailable. Without an Available condition, its Ready condition is used. */
+/**
+ * Returns why the dependency is unavailable, or undefined if it is available. If the dependency has no Available
+ * condition, its Ready condition is used.
+ */
 export function dependencyUnavailable(
   dependency: ResolvedDependency,
 ): Omit<ServiceAvailability, 'available'> | undefined {

@@ -7,7 +7,8 @@ const time = (seconds: number): string => new Date(start + seconds * 1000).toISO
 const involvedObject = { kind: 'Pod', name: 'p' };
 
 /**
- * Returns the input for a resource that has been Degraded for `down` seconds, `at` seconds after the start of the test.
+ * Builds the `OutageInput` for a reconcile `at` seconds into the test. `down` is the number of seconds for which the
+ * resource has been Degraded, or undefined if it is not Degraded.
  */
 function outageInput(at: number, down: number | undefined, overrides: Partial<OutageInput> = {}): OutageInput {
   const isDown = down !== undefined;
@@ -103,7 +104,7 @@ describe('an outage', () => {
     ]);
     const brief = { ...availability, interruptedAt: start + 495_000 };
     expect(updateOutages([], outageInput(900, undefined, { availability: brief }))).toEqual([]);
-    // Nothing is added if no earlier availability time is stored, or if the outage is already recorded.
+    // No outage is added if `previousAvailableSince` is missing, or if the list already contains the outage.
     expect(updateOutages([], outageInput(900, undefined, { availability, previousAvailableSince: undefined }))).toEqual(
       [],
     );

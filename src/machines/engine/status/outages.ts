@@ -12,7 +12,9 @@ export interface OutageInput {
   readonly since: string;
   readonly now: number;
   readonly blocker: (Pick<StepStatus, 'reason' | 'message'> & Partial<StepStatus>) | undefined;
-  /** The custom resource itself. It is reported as the cause if no other object is involved. */
+  /**
+   * The kind and name of the custom resource. It is reported as the cause of an outage if no other object is involved.
+   */
   readonly self: { readonly kind: string; readonly name: string };
   readonly availability: ServiceAvailability;
   /** The value of `availability.since` in the previous reconcile, or undefined if none was stored. */
@@ -21,16 +23,16 @@ export interface OutageInput {
 
 const maxOutages = 20;
 /**
- * Shorter interruptions are not recorded. The limit is higher while the service stays available, to give a new Pod time
- * to start.
+ * The minimum duration of an interruption that is recorded as an outage. The second, longer value applies while the
+ * service keeps serving requests, which gives a replacement Pod time to start.
  */
 const [minOutageMs, minOutageWhileAvailableMs] = [10_000, 60_000];
 /** An outage that the same object causes again within this time is merged into the previous entry. */
 const mergeWindowMs = 600_000;
 
 /**
- * Returns the time at which the current degradation becomes an outage, in milliseconds since the epoch. Returns
- * undefined if it is not an outage or is already recorded.
+ * Returns the time at which a Degraded resource is to be recorded as having an outage, in milliseconds since the epoch.
+ * Returns undefined if the degradation is intentional or an outage is already open.
  */
 export function outageRecordingTime(outages: readonly Outage[], input: OutageInput): number | undefined {
   const { isDegraded, blocker, availability, since, now } = input;
@@ -94,7 +96,8 @@ function startOutage(recorded: readonly Outage[], input: OutageInput): readonly 
 }
 
 /**
- * Updates an ongoing outage. Only an error replaces the recorded cause, so that a progress message does not hide it.
+ * Updates the entry of an ongoing outage. Its cause is replaced only by a new error, so that a progress message does
+ * not overwrite the original cause.
  */
 function updateOngoing(ongoing: Outage, input: OutageInput): Outage {
   const { remainedAvailable, ...rest } = ongoing;
@@ -103,7 +106,10 @@ function updateOngoing(ongoing: Outage, input: OutageInput): Outage {
   return isBetterCause ? { ...kept, ...outageCause(input) } : kept;
 }
 
-/** Adds an outage that started and ended between two reconciles. Its only trace is a later start of availability. */
+/**
+ * Adds an outage that started and ended between two reconciles. Such an outage is detected because `availability.since`
+ * is later than it was in the previous reconcile.
+ */
 function withUnobservedOutage(
   recorded: readonly Outage[],
   { availability, previousAvailableSince, now }: OutageInput,
@@ -133,9 +139,9 @@ function outageCause({ blocker, self }: OutageInput): Pick<Outage, 'kind' | 'nam
 }
 
 /**
- * Returns the start of the outage. It prefers the object's own timestamp, unless that predates the last period of
- * availability. If the service stayed available for a while after it became Degraded, the outage starts when it became
- * unavailable.
+ * Returns the start time of an outage. If the service became unavailable some time after it became Degraded, that later
+ * time is the start. In other cases the start is the failing object's own timestamp, or the time at which the resource
+ * became Degraded if that timestamp is missing or implausible.
  */
 function outageStartTime({ blocker, availability, previousAvailableSince }: OutageInput, since: string): number {
   const observedAt = Date.parse(since);

@@ -1,6 +1,6 @@
 /** Troubleshooting advice for one condition reason. */
 export interface RunbookEntry {
-  /** The reason always requires user action, even if the resource is not Stalled. */
+  /** Set if a problem with this condition reason always needs user action, even if the resource is not Stalled. */
   readonly requiresUserAction?: true;
   /** Explains the problem and how to resolve it. */
   readonly description: string;

@@ -3,7 +3,10 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { runbookByReason } from './runbook.ts';
 
-/** Reasons that resolve automatically, or that do not describe a blocked resource. */
+/**
+ * Condition reasons that need no runbook entry, because they resolve automatically or do not describe a blocked
+ * resource.
+ */
 const reasonsWithoutAction = new Set(
   `Absent InvalidAnnotation PauseRequested Available BackupExpired BackupRecorded BackupTimeInvalid Bound CleanUpSkipped DataAccepted DataMayBeOutdated DataReadopted DeadlineExceeded CRDDeleted
   DependencyNotAvailable Done Drifted Exists JobRunning JobTerminating KeyChanged NamespaceTerminating NoAddress JobResultMissing NoBackupRecorded

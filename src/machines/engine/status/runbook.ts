@@ -29,7 +29,7 @@ const apiServerRejection: RunbookEntry = {
 
 /** Troubleshooting advice by condition reason. Every reason that a user can act on has an entry. */
 export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
-  // Pods
+  // Problems with Pods
   ...podRunbook,
   NodePodStuckTerminating: {
     requiresUserAction: true,
@@ -83,7 +83,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
     commands: [describeObjectCommand],
   },
 
-  // External access
+  // Problems with access from outside the cluster
   CRDNotInstalled: {
     requiresUserAction: true,
     description:
@@ -128,7 +128,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
     commands: [describeObjectCommand, 'kubectl get servicecidrs'],
   },
 
-  // Certificates
+  // Problems with certificates
   CertificatePending: {
     description:
       'The issuer has not signed the certificate yet. If this persists, check that the issuer exists and is Ready, and that the CertificateRequest is approved.',
@@ -145,7 +145,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   CertificateExpired: certificateRenewal,
   RenewalOverdue: certificateRenewal,
 
-  // Jobs
+  // Problems with Jobs
   JobFailed: {
     description:
       'A Job failed. The operator retries it with increasing delays. Check the logs of the Job and fix the cause. To retry the Job immediately, run `kubectl openstack retry`.',
@@ -167,7 +167,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
     commands: [`kubectl -n $NS patch $OBJECT --type merge -p '{"spec":{"suspend":false}}'`],
   },
 
-  // The spec and the objects that it refers to
+  // Problems with the spec or with the objects that it refers to
   InvalidSpec: {
     requiresUserAction: true,
     description:
@@ -259,7 +259,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
     commands: ['kubectl get storageclass', editSpecCommand],
   },
 
-  // Data
+  // Problems with volumes and stored data
   VolumePending: {
     description: 'The PersistentVolumeClaim is not bound to a volume yet. Check its Events for the cause.',
     commands: [describeObjectCommand],
@@ -295,7 +295,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
     commands: [describeResourceCommand],
   },
 
-  // Nodes
+  // Problems with nodes
   ComputeRemovalBlocked: {
     requiresUserAction: true,
     description:
@@ -320,7 +320,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
     docsPage: 'installation/namespace-scoped.md',
   },
 
-  // Conflicts with other clients
+  // Conflicts with other Kubernetes API clients
   NameConflict: {
     requiresUserAction: true,
     description:
@@ -348,7 +348,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
     docsPage: 'concepts/deletion.md',
   },
 
-  // The API server
+  // Errors from the Kubernetes API server
   Forbidden: {
     description:
       "The Kubernetes API server denied a request, because the operator lacks an RBAC permission or a policy forbids the request. Reapply the operator's manifests, or change the policy.",

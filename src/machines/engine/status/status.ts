@@ -24,7 +24,10 @@ export interface ActionFailure {
   readonly terminal: boolean;
 }
 
-/** Converts an action failure to a failed step status, so that the resource counts as unhealthy. */
+/**
+ * Converts the error of a failed action to the status of a failed provisioning step, so that the custom resource counts
+ * as unhealthy.
+ */
 export function failureToStepStatus({ reason, message, terminal }: ActionFailure): StepStatus {
   return { progress: 'failed', healthy: false, reason, message, warning: true, ...(terminal ? { stalled: true } : {}) };
 }
@@ -108,8 +111,8 @@ export function isOutageTransition({ from, to }: Pick<TransitionRecord, 'from' |
 }
 
 /**
- * Returns the time at which the current degradation must be recorded as an outage, in milliseconds since the epoch.
- * Returns undefined if it is not an outage or is already recorded.
+ * Returns the time at which a Degraded resource is to be recorded as having an outage, in milliseconds since the epoch.
+ * Returns undefined if the degradation is intentional or an outage is already open.
  */
 export function nextOutageCheckTime(
   kind: KindDefinition,
@@ -254,8 +257,8 @@ function buildConditions(
 }
 
 /**
- * Builds the condition of a step. The first incomplete step reports its own cause. Later steps that have not started
- * name the step that they wait for.
+ * Builds the status condition of one provisioning step. The first incomplete step reports why it is incomplete. A step
+ * after it that has not started reports which step it is waiting for.
  */
 function stepCondition(kind: KindDefinition, name: string, observed: ObservedState): ConditionInput {
   const step = observed.machineInput.steps[name];
@@ -280,7 +283,10 @@ function stepCondition(kind: KindDefinition, name: string, observed: ObservedSta
   return { type: name, status: 'False', reason: step.reason, message: step.message };
 }
 
-/** Builds a history entry for each transition that was taken. The cause comes from the input that its guard read. */
+/**
+ * Builds a status history entry for each transition that the machine took. Each entry's cause is taken from the
+ * observed input that the transition's guard evaluated.
+ */
 export function buildTransitionRecords(
   kind: KindDefinition,
   { transitions }: Pick<MachineDecision, 'transitions'>,

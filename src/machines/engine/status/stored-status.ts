@@ -12,7 +12,10 @@ export interface MachineStatus extends PersistedState {
   /** The start of the current period of uninterrupted availability, taken from the objects' timestamps. */
   readonly servingSince?: string;
   readonly checkpoint: Checkpoint;
-  /** Proves that the operator wrote the images in `checkpoint.completed`. */
+  /**
+   * The operator's signature over the deployed images that are listed in `checkpoint.completed`. It proves that no
+   * other client wrote them.
+   */
   readonly signature?: string;
   readonly history: readonly TransitionRecord[];
 }
@@ -24,7 +27,7 @@ export type FailedJobAttempts = Readonly<Record<string, { readonly key: string; 
 export interface Outage {
   /** An RFC 3339 time, taken from the objects' own timestamps. Omitted if the start is unknown. */
   readonly startTime?: string;
-  /** Omitted while the outage is ongoing. */
+  /** The time at which the outage ended. Omitted while the outage is ongoing. */
   readonly endTime?: string;
   /** `kind` and `name` identify the object that caused the outage. */
   readonly kind: string;
@@ -42,10 +45,16 @@ export interface TransitionRecord {
   readonly at: string;
   readonly from: string;
   readonly to: string;
-  /** The workflow that the states belong to. Omitted for provisioning states. */
+  /**
+   * The workflow, such as an upgrade, that the `from` and `to` states belong to. Omitted for a transition between
+   * provisioning states.
+   */
   readonly workflow?: string;
   readonly reason: string;
-  /** What started the reconcile that took the transition. Omitted for a transition that is derived from an outage. */
+  /**
+   * The trigger of the reconcile in which this transition happened. Omitted if the entry was reconstructed from an
+   * outage record.
+   */
   readonly trigger?: ReconcileTrigger;
 }
 
@@ -65,13 +74,18 @@ export interface CustomResourceStatus {
   readonly conditions: readonly Condition[];
   readonly observedGeneration: number;
   readonly state: string;
-  /** A human-readable description of the blocker. `cause` is its machine-readable form. */
+  /**
+   * A human-readable description of what prevents the resource from being Ready. `cause` is the machine-readable form.
+   */
   readonly waitingFor?: string;
   readonly cause?: NotReadyCause;
   /** The periods in which the previously Ready resource was not Ready, oldest first. */
   readonly outages?: readonly Outage[];
   readonly machine: MachineStatus;
-  /** For a kind that stores data: an ID that changes when the data is replaced. */
+  /**
+   * Identifies the stored data of a kind such as MariaDB. The value changes when the data is replaced, for example by a
+   * new volume.
+   */
   readonly dataID?: string;
   readonly [field: string]: unknown;
 }
@@ -87,7 +101,10 @@ export interface StoredResource<Spec = unknown, Status = unknown> extends KubeOb
 
 /** The field `status.cause`: the object and the reason that prevent a resource from being Ready. */
 export interface NotReadyCause {
-  /** `kind` and `name` identify the involved object. They default to the custom resource itself. */
+  /**
+   * `kind` and `name` identify the object that has the problem. They name the custom resource itself if no other object
+   * is involved.
+   */
   readonly kind: string;
   readonly name: string;
   readonly reason: string;
@@ -96,7 +113,10 @@ export interface NotReadyCause {
   readonly needs: BlockerCategory;
 }
 
-/** Returns the copy of the checkpoint in the status, or undefined if the resource has no valid status. */
+/**
+ * Returns the checkpoint (the operator's record of completed work) that is stored in the status, or undefined if the
+ * resource has no valid status.
+ */
 export function readStatusCheckpoint(cr: KubeObject): Checkpoint | undefined {
   const stored = readStoredStatus(cr);
   return stored === undefined ? undefined : readCheckpoint(undefined, stored.machine.checkpoint);

@@ -7,7 +7,10 @@ import type { TlsSpec } from '../../tls/tls-spec.ts';
 const base = { ovnNetwork: {}, nova: { virtType: 'fake' } };
 const endpoints = { public: { domains: ['example.org'], service: { type: 'NodePort' } } };
 
-/** Starts the fixture. `waitForRemoval` reports whether the Job that drops Barbican's database ran. */
+/**
+ * Starts a control plane test fixture. The returned `waitForRemoval` reports whether the Job that drops Barbican's
+ * database ran.
+ */
 async function start() {
   const fixture = await startControlPlaneFixture();
   const { cluster, component, waitFor } = fixture;

@@ -20,9 +20,9 @@ import {
 } from './tls-migration.ts';
 
 /**
- * TLS between a Gateway and the APIs. A Gateway reports the status of a BackendTLSPolicy only for a port that a route
- * references, and a Gateway without support for the policy would fail all requests to that port. A route therefore
- * first lists the TLS port with weight 0, and switches to it after the policy is accepted.
+ * Configures TLS between a Gateway and the APIs. An HTTPRoute first lists the TLS port with weight 0, because a Gateway
+ * reports the status of a BackendTLSPolicy only for ports that a route references. Traffic moves to that port only
+ * after the policy is accepted, because a Gateway that does not support the policy would fail all requests.
  */
 
 /** Returns the `[port, weight]` pairs for the backends of an API's HTTPRoute. */
@@ -36,7 +36,8 @@ export function routeBackendWeights(
   const policy = scope.lookup.get(BackendTLSPolicy, policyRef(scope, api));
   const shouldUseTlsPort =
     getTlsSpec(live).tls?.mode === 'Required' ||
-    // Stay on the TLS port until the plain HTTP port is open again.
+    // A route that already uses the TLS port keeps it. If backend TLS is disabled, it switches back only after the API
+    // is Ready and its plain HTTP port is open again.
     (findTlsRoute(scope, api) !== undefined && (isBackendTlsEnabled(scope) || !isReadyAtCurrentGeneration(live))) ||
     (isBackendTlsEnabled(scope) && policy !== undefined && assessPolicyHealth(policy).health === 'ready');
   if (shouldUseTlsPort) return [[tlsPort(port), 1]];
@@ -46,7 +47,8 @@ export function routeBackendWeights(
 /** Returns true if external traffic still reaches any API through its plain HTTP port. */
 export function needsPlainHttpPorts(scope: RenderContext<ControlPlaneTlsSpec>, apis: readonly PublicApi[]): boolean {
   if (scope.cr.spec.endpoints?.public !== undefined && !isBackendTlsEnabled(scope)) return true;
-  // An obsolete route is no longer updated, so it may still name the plaintext port.
+  // Returns true if an object that exposes an API connects to its plain HTTP port. This can include an HTTPRoute from
+  // an earlier spec, because such a route is no longer updated.
   const usesPlainPort = ({ method, api, live, isDesired }: ExposureSlot): boolean =>
     method !== gatewayExposureMethod || (!isDesired && !usesTlsPort(live, api));
   if (apis.some((api) => listAllExposureSlots(scope, api).some(usesPlainPort))) return true;

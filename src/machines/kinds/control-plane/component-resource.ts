@@ -12,22 +12,26 @@ import { optionalResource } from '../../resources/optional-resource.ts';
 
 /** A custom resource that the control plane creates and owns, such as its Keystone or MariaDB. */
 export interface ControlPlaneComponent<Spec> {
-  /** The suffix of the component's name. */
+  /** The name suffix of the component's custom resource, such as `nova` in `cloud-nova`. */
   readonly id: string;
   readonly kind: KindDefinition;
-  /** Set if the other components work without this one. Adding it then does not make the control plane unavailable. */
+  /**
+   * True if the other components work without this one. The control plane stays Available while such a component is
+   * being added.
+   */
   readonly isOptionalService: boolean;
   /** Returns the desired spec, or undefined if the component is disabled. A disabled component is deleted. */
   readonly spec: (scope: RenderContext<Spec>) => object | undefined;
   /** Returns the `deletionPolicy` that applies to the component when the control plane itself is deleted. */
   readonly deletionPolicy: (scope: RenderContext<Spec>) => string | undefined;
-  /** Returns a message if the component is temporarily held back from its final spec. */
+  /** Returns a message that explains the delay if the control plane is postponing a change to this component's spec. */
   readonly holdReason?: (scope: RenderContext<Spec>) => string | undefined;
 }
 
 /**
- * Declares a custom resource of another kind as a managed resource. It counts as completed once it has been Ready at
- * its current generation. A later outage does not reset the steps that depend on it.
+ * Declares a component's custom resource as an object that the control plane manages. The component counts as completed
+ * once it has been Ready at its current generation. It stays completed during a later outage, so that the provisioning
+ * steps that depend on it are not reset.
  */
 export function componentResource<Spec>(component: ControlPlaneComponent<Spec>): ManagedResource<Spec> {
   const managed = serverSideAppliedResource<Spec>({
@@ -51,8 +55,8 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
     ...conditional,
     isDesired: (scope) => component.spec(scope) !== undefined,
     deletionPolicy: component.deletionPolicy,
-    // The checkpoint entries of a disabled component are cleared, so that it starts as a new component if it is enabled
-    // again.
+    // Observes the component. If it is disabled, also clears its entries in the checkpoint (the record of completed
+    // work), so that it starts as a new component when it is enabled again.
     observe: (scope) => {
       const observed = conditional.observe(scope);
       const key = releaseKey(component.id);
@@ -88,7 +92,10 @@ interface ScalableSpec {
   readonly replicas?: number;
 }
 
-/** The key is the live spec, because that object keeps its identity across status updates. */
+/**
+ * Caches each component's desired spec with the schema defaults applied. The cache key is the live spec object, whose
+ * identity does not change on status updates.
+ */
 const defaultedSpecCache = new WeakMap<object, { readonly text: string; readonly defaulted: object | undefined }>();
 
 /** Returns the desired spec with all schema defaults, or undefined if the live spec is missing or invalid. */
@@ -141,8 +148,8 @@ function assessComponentHealth<Spec>(
     since: notReady.since,
     ...(isStalled ? { stalled: true } : {}),
     ...(needsAttention ? { warning: true } : {}),
-    // An open outage of the component is also an outage of the control plane. Otherwise, an available component is only
-    // rolling out.
+    // Report a component that is available but not Ready as a planned rollout. The exception is a component with an
+    // ongoing outage, which must count as an outage of the control plane too.
     ...(available && !hasOpenOutage ? { rollingOut: true } : {}),
   };
 }

@@ -55,7 +55,7 @@ export function targetRelease(scope: Scope): string {
   );
 }
 
-/** Defines the conversion of the infrastructure and the services to high availability. */
+/** Defines the workflow that switches the infrastructure components and the given services to high availability. */
 export function haRolloutFor(services: readonly OpenStackService[]): HaRollout {
   const sections = new Map(listComponentSections(services).map((section) => [section.kind.type.kind, section]));
   return defineHaRollout(haRolloutOrder(services), (scope, kind) => {
@@ -65,8 +65,8 @@ export function haRolloutFor(services: readonly OpenStackService[]): HaRollout {
 }
 
 /**
- * Defines the components of a control plane. The spec of each combines its section with the fields that the control
- * plane sets. `services` must be in upgrade order.
+ * Defines the components of a control plane. Each component's spec is its section of the control plane spec, plus the
+ * fields that the control plane sets. `services` must be in upgrade order.
  */
 export function defineComponents(
   services: readonly OpenStackService[],
@@ -106,8 +106,8 @@ export function defineComponents(
         if (configured === undefined) return undefined;
         const { deletionPolicy, networkPolicy, leastPrivilege } = scope.cr.spec;
         return {
-          // Removing the section of an optional service deletes the service. Its data is lost only if the section
-          // itself set `Delete`.
+          // An optional service defaults to `Retain`, because removing its section from the spec deletes the service.
+          // Its data is deleted only if that section explicitly set `Delete`.
           deletionPolicy: isOptionalService ? 'Retain' : deletionPolicy,
           ...(networkPolicy && { networkPolicy }),
           ...(leastPrivilege === true && 'leastPrivilege' in shape && { leastPrivilege }),
@@ -157,7 +157,8 @@ function findUpgradeHold(scope: Scope, services: readonly OpenStackService[], id
 /** Returns the `release` field for a component's spec. */
 function releaseFields(scope: Scope, services: readonly OpenStackService[], { kind, id }: ComponentSection): ImageSpec {
   const release = currentComponentRelease(scope, { kind, id });
-  // A recreated component starts at the release that its existing data belongs to.
+  // A component that does not exist is created at its last known release, which matches its existing data. A new
+  // component gets the target release.
   if (getComponent(scope, kind, id) === undefined) return { release: release ?? targetRelease(scope) };
   if (isOpenStackService(kind))
     return { release: findUpgradeHold(scope, services, id)?.currentRelease ?? targetRelease(scope) };

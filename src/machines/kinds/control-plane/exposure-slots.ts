@@ -7,13 +7,13 @@ import { filterExposedApis, type PublicApi, type PublicEndpointsSpec } from './p
 import type { ControlPlaneTlsSpec } from './tls-migration.ts';
 
 /**
- * Identifies one desired or existing object that exposes an API. While one object replaces another, an API has several
- * slots for the same method.
+ * A slot stands for one desired or existing object that exposes an API, such as an HTTPRoute or an Ingress. While a new
+ * object replaces an old one, the API has a slot for each.
  */
 export interface ExposureSlot {
   readonly method: ExposureMethod;
   readonly api: PublicApi;
-  /** The ID of the managed resource. */
+  /** The ID under which the control plane manages this slot's object. */
   readonly id: string;
   /** The object name without the name of the control plane: `nova`, then `nova-2`, and so on. */
   readonly suffix: string;
@@ -22,12 +22,18 @@ export interface ExposureSlot {
   readonly isDesired: boolean;
 }
 
-/** Returns the value of the annotation that records the settings for which an object was created. */
+/**
+ * Returns the value of the `exposure` annotation. It records the endpoint settings that an object was created for, and
+ * that cannot be changed in place.
+ */
 export function exposureIdentity(method: ExposureMethod, desired: PublicEndpointsSpec): string {
   return JSON.stringify(method.identity(desired));
 }
 
-/** Returns the slots of an API for one method: the desired one, if the spec enables the method, and the obsolete ones. */
+/**
+ * Lists the objects (slots) that expose an API through one method, such as Ingress. The list has the desired object, if
+ * the spec enables the method, and any objects left from earlier specs.
+ */
 export function listExposureSlots(
   scope: RenderContext<ControlPlaneTlsSpec>,
   method: ExposureMethod,
@@ -51,7 +57,8 @@ export function listExposureSlots(
   const identityAt = (number: number) => slot(number, false).live?.metadata.annotations?.[Annotation.exposure];
   let firstFreeNumber = 1;
   while (used.includes(firstFreeNumber)) firstFreeNumber++;
-  // An object that has lost its annotation is repaired in place.
+  // Choose the existing object whose `exposure` annotation matches the desired settings. Failing that, reuse an object
+  // that has lost the annotation, so that it is repaired instead of replaced.
   const current =
     used.find((number) => identityAt(number) === identity) ??
     used.find((number) => identityAt(number) === undefined) ??
@@ -60,8 +67,8 @@ export function listExposureSlots(
 }
 
 /**
- * Returns the slots of an API for all exposure methods, in order of precedence. Omits obsolete objects that the control
- * plane does not own.
+ * Lists the desired and obsolete objects (slots) that expose an API, for all exposure methods in order of precedence.
+ * Omits obsolete objects that the control plane does not own.
  */
 export function listAllExposureSlots(
   scope: RenderContext<ControlPlaneTlsSpec>,

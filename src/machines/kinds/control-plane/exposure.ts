@@ -2,7 +2,10 @@ import { Builtin, HTTPRoute, type KubeObject, type ResourceType, ofType } from '
 import { currentConditionsOfType } from '../../resources/conditions.ts';
 import type { exposureMethodFieldNames, PublicEndpointsSpec } from './public-endpoints-spec.ts';
 
-/** A method of exposing the APIs outside the cluster. It has one object for each API. */
+/**
+ * A way to expose the APIs outside the cluster: Gateway, Ingress or Service. Each method creates one Kubernetes object
+ * per API.
+ */
 export interface ExposureMethod {
   /** The field of `spec.endpoints.public` that enables this method. */
   readonly field: (typeof exposureMethodFieldNames)[number];
@@ -12,13 +15,13 @@ export interface ExposureMethod {
   /** The suffix of the names of this method's objects. */
   readonly suffix?: string;
   /**
-   * Returns the settings that cannot change on an object without interrupting its clients. If they change, the operator
-   * creates a second object.
+   * Returns the endpoint settings that cannot be changed on an existing object without interrupting its clients. If
+   * they change, the operator creates a replacement next to the old object.
    */
   readonly identity: (desired: PublicEndpointsSpec) => readonly unknown[];
   readonly annotations?: (desired: PublicEndpointsSpec, api: string) => Readonly<Record<string, string>> | undefined;
   readonly spec: (backend: ExposureBackend, desired: PublicEndpointsSpec) => object;
-  /** The hosts that a live object routes. */
+  /** Returns the hostnames for which a live object routes traffic. */
   readonly hosts: (live: KubeObject) => readonly string[];
   /** Returns why a live object does not accept traffic yet, or undefined if it does. */
   readonly check: (live: KubeObject, desired: PublicEndpointsSpec) => EndpointNotReady | undefined;
@@ -94,7 +97,8 @@ export const gatewayExposureMethod: ExposureMethod = {
       const message = `${gateway} rejected the route: ${first.reason}: ${first.message}`;
       return { reason: 'RouteNotAccepted', message, stalled: true };
     }
-    // A Gateway accepts a route whose backends it cannot resolve, and responds to its requests with status 500.
+    // Check `ResolvedRefs` in addition to `Accepted`. A Gateway accepts a route even if it cannot resolve the backends,
+    // and then fails its requests with status 500.
     const unresolved = currentConditionsOfType(live, conditions, 'ResolvedRefs').find(
       ({ status }) => status === 'False',
     );
@@ -121,7 +125,8 @@ export const ingressExposureMethod: ExposureMethod = {
     })),
   }),
   hosts: (live) => (ofType(Builtin.Ingress, live)?.spec?.rules ?? []).flatMap(({ host }) => host ?? []),
-  // An address is the only sign that a controller has admitted an Ingress.
+  // Treats an Ingress as ready once it has an address, which is the only sign that a controller has admitted it.
+  // `waitForAddress: false` skips this check.
   check: (live, { ingress }) => {
     if (ingress?.waitForAddress === false || getLoadBalancerAddress(live) !== undefined) return undefined;
     const message =

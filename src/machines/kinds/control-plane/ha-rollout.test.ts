@@ -32,7 +32,8 @@ it('switches the components of a running control plane to HA in order, and stops
   expect(machine()?.history).toContainEqual(
     expect.objectContaining({ from: 'HARollout.SwitchingMariaDB', to: 'HARollout.SwitchingRabbitMQ' }),
   );
-  // Neutron restarts out of order, because it receives the new OVN addresses as soon as they exist.
+  // The expected restart order omits Neutron, which restarts as soon as the new OVN addresses exist instead of waiting
+  // for its turn.
   const order = 'mariadb rabbitmq ovn keystone glance placement nova memcached';
   expect(
     restartedComponents()
@@ -42,7 +43,10 @@ it('switches the components of a running control plane to HA in order, and stops
   expect(JSON.stringify(cluster.get(Builtin.Deployment, 'c-keystone-api'))).toContain('"cpu":"300m"');
 });
 
-/** Returns the overrides for a component, given the specs of the existing components by kind. */
+/**
+ * Returns the spec fields that the switch to high availability sets on `component`. `specs` holds the specs of the
+ * existing components, by kind.
+ */
 function haSpecOverrides(component: string, configured: object, specs: Record<string, object> = {}): object {
   const { specOverrides } = defineHaRollout(
     haRolloutOrder([nova]),

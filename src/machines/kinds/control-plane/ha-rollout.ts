@@ -49,7 +49,10 @@ const clusterStep = (flag: string): HaRolloutStep => ({
   isApplied: (spec) => spec[flag] === true,
 });
 
-/** A service that stays at one Pod keeps `replicas` unset, so that manual scaling is not reverted. */
+/**
+ * Defines how an API service switches to high availability. If `haReplicas` is 1, `replicas` is left unset, so that the
+ * control plane does not revert manual scaling.
+ */
 const apiStep = (haReplicas: number): HaRolloutStep => ({
   haOverrides: ({ replicas = haReplicas }) => ({ availability: 'HA', ...(haReplicas > 1 && { replicas }) }),
   pendingOverrides: () => ({ availability: 'Single' }),
@@ -63,10 +66,16 @@ export const haReplicasOf = ({ service }: OpenStackService): number => service.c
 const missingTolerations = ({ tolerations = [] }: ComponentSpec) =>
   immediateEvictionTolerations.filter(({ key }) => tolerations.every((configured) => configured.key !== key));
 
-/** The step of each kind. A running control plane switches the kinds to high availability in the order of the keys. */
+/**
+ * Maps each kind to the settings that switch it to high availability. A running control plane switches the kinds in the
+ * order of the keys.
+ */
 export type HaRolloutOrder = Readonly<Record<string, HaRolloutStep>>;
 
-/** Returns the HA rollout: the clustered infrastructure, the `services` in the given order, and then Memcached. */
+/**
+ * Returns the order in which components switch to high availability: the clustered infrastructure, the `services` in
+ * the given order, and then Memcached.
+ */
 export const haRolloutOrder = (services: readonly OpenStackService[]): HaRolloutOrder => ({
   MariaDB: clusterStep(clusterEnabledFields.database),
   RabbitMQ: clusterStep(clusterEnabledFields.messaging),
@@ -81,11 +90,13 @@ export const haRolloutOrder = (services: readonly OpenStackService[]): HaRollout
     pendingOverrides: () => ({ northboundDBReplicas: 1, southboundDBReplicas: 1 }),
   },
   ...Object.fromEntries(services.map((service) => [service.type.kind, apiStep(haReplicasOf(service))])),
-  // Memcached is last, because a client that has not switched to HA yet ignores a replaced Memcached for five minutes.
+  // Memcached switches to HA last. A service that has not switched yet would not use a replaced Memcached Pod for five
+  // minutes.
   Memcached: {
     haOverrides: (configured) => ({
       tolerations: [...(configured.tolerations ?? []), ...missingTolerations(configured)],
-      // With its default CPU request, Memcached took 23 s to start alongside the other Pods from a drained node.
+      // Raise the CPU request so that Memcached restarts quickly. With the default request, it took 23 s to start while
+      // the other Pods from a drained node were starting.
       resources: configured.resources ?? { requests: { cpu: '200m' } },
     }),
     pendingOverrides: () => ({}),
@@ -104,11 +115,11 @@ const switchingState = (kind: string): string => `Switching${kind}`;
 const switchedGuard = (kind: string): string => `${kind} is HA and Ready`;
 
 /**
- * Defines the conversion: Idle → PinningServices → SwitchingMariaDB → … → SwitchingMemcached.
+ * Defines the workflow that switches a control plane to high availability: Idle → PinningServices → SwitchingMariaDB →
+ * … → SwitchingMemcached.
  *
- * An existing component switches to HA only in its own state, which follows when all earlier components have switched
- * and are Ready. Switching all of them together caused an outage of several minutes. A new component, or one that has
- * already switched, does not wait.
+ * Existing components switch one at a time, each after all earlier ones have switched and are Ready. Switching all of
+ * them together caused an outage of several minutes. A new component, or one that has already switched, does not wait.
  */
 export function defineHaRollout(
   order: HaRolloutOrder,

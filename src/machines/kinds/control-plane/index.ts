@@ -69,8 +69,9 @@ const statusSchema = z.object({
 });
 
 /**
- * Returns the step for one deployment phase. After a component has been created, the step keeps reconciling it in all
- * later phases, and also while an earlier phase is incomplete.
+ * Returns the provisioning step for one deployment phase of the control plane (Infrastructure, Identity or
+ * CoreServices). Once the step has created a component, it keeps reconciling that component regardless of which phase
+ * is active.
  */
 function phaseStep(
   completeWhen: string,

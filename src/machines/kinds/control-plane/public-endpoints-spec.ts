@@ -31,7 +31,10 @@ const gateway = z.strictObject({
     ),
 });
 
-/** Annotations that make cert-manager's ingress-shim create a Certificate for the hosts of one Ingress. */
+/**
+ * The annotations that make cert-manager create a Certificate for the hosts of an Ingress, through its ingress-shim
+ * controller.
+ */
 const issuerAnnotations = ['cert-manager.io/cluster-issuer', 'cert-manager.io/issuer', 'kubernetes.io/tls-acme'];
 
 const ingress = z
@@ -215,7 +218,7 @@ export interface PublicApi {
   readonly port: number;
   /** True if requests must not time out, as for image uploads and console sessions. */
   readonly hasLongRequests: boolean;
-  /** The spec field of the custom resource that receives the public URL. */
+  /** The field in the service's spec to which the control plane writes the public URL. */
   readonly field: 'publicEndpoint' | 'consoleEndpoint';
 }
 

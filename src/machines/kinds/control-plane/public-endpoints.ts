@@ -29,14 +29,16 @@ import { filterExposedApis, type PublicApi, type PublicEndpointsSpec } from './p
 import { getTlsSpec, isReadyAtCurrentGeneration, type ControlPlaneTlsSpec } from './tls-migration.ts';
 
 /**
- * Exposes the APIs of a control plane outside the cluster. Every change follows the same order: the new object becomes
- * ready, the catalog moves to its URL, and then the old object or host is removed.
+ * Exposes the APIs of a control plane outside the cluster. Every change of an endpoint follows the same order. First
+ * the new HTTPRoute, Ingress or Service becomes ready. Then the Keystone catalog is updated to its URL. Finally the old
+ * object or hostname is removed.
  */
 
 const OPEN = 'Open';
 
 /**
- * Returns one managed resource for each exposure method. Each expands to the desired and obsolete objects of all APIs.
+ * Declares the objects that expose the APIs, with one declaration per exposure method (Gateway, Ingress or Service).
+ * Each declaration covers the desired objects of all APIs and those left from earlier specs.
  */
 export function publicEndpointResources(apis: readonly PublicApi[]): readonly ManagedResource<ControlPlaneTlsSpec>[] {
   return exposureMethods.map((method) => ({
@@ -68,7 +70,8 @@ function desiredEndpointResource(slot: ExposureSlot): ManagedResource<ControlPla
       const spec = method.spec(buildExposureBackend(scope, slot), desired);
       return { object: { ...object, spec }, extraAnnotations: method.annotations?.(desired, api.id) };
     },
-    // The controller that implements the object may fill in other fields.
+    // Accept the live spec as the defaulted one, because the Gateway, Ingress or load balancer controller may fill in
+    // additional fields.
     withDefaults: (_, live) => live,
     assessHealth: (scope, live): HealthResult => {
       const objectName = `${live.kind}/${live.metadata.name}`;
@@ -95,8 +98,8 @@ function desiredEndpointResource(slot: ExposureSlot): ManagedResource<ControlPla
 }
 
 /**
- * Returns the managed resource for an object of an earlier spec. The object stays unchanged until it has been replaced,
- * and is then deleted.
+ * Declares an HTTPRoute, Ingress or Service that is left from an earlier spec. The object stays unchanged until its
+ * replacement is in use, and is then deleted.
  */
 function obsoleteEndpointResource(slot: ExposureSlot): ManagedResource<ControlPlaneTlsSpec> {
   const endpointResource = desiredEndpointResource(slot);
@@ -126,17 +129,21 @@ function obsoleteEndpointResource(slot: ExposureSlot): ManagedResource<ControlPl
   };
 }
 
-/** Returns true if all desired objects of an API are ready and the catalog has the desired URL. */
+/**
+ * Returns true if the old objects that expose an API can be deleted: all desired objects are ready, and the Keystone
+ * catalog has the desired URL.
+ */
 function isReplaced(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): boolean {
   const desired = listAllExposureSlots(scope, api).filter(({ isDesired }) => isDesired);
   if (desired.some((slot) => checkSlot(scope, slot) !== undefined)) return false;
   const resource = getApiResource(scope, api);
-  // If the resource has been Ready before, it is missing only because it is being recreated, so the old object must
-  // stay.
+  // Keep the old endpoint if the API's custom resource is missing but has been Ready before, because that resource is
+  // being recreated.
   if (resource === undefined) return scope.checkpoint.completed[api.componentId] === undefined;
   const url = selectPublicUrl(scope, api);
   if (urlInSpec(resource, api) !== url) return false;
-  // The console URL is part of the configuration of the compute Pods, not of the catalog.
+  // For the console proxy, check that Nova is Ready instead of checking the catalog. The console URL is stored in the
+  // configuration of the compute Pods.
   if (api.field === 'consoleEndpoint') return isReadyAtCurrentGeneration(resource);
   const checkpoint = readStatusCheckpoint(resource);
   const catalogInputs = lastCatalogJobInputs(resource);
@@ -153,7 +160,9 @@ function lastCatalogJobInputs(resource: KubeObject | undefined) {
   return jobs['endpoint-create'] ?? jobs['bootstrap'];
 }
 
-/** Returns why the desired object in a slot cannot serve requests, or undefined if it can. */
+/**
+ * Returns why the HTTPRoute, Ingress or Service that `slot` describes cannot serve requests, or undefined if it can.
+ */
 function checkSlot(scope: RenderContext<ControlPlaneTlsSpec>, slot: ExposureSlot): EndpointNotReady | undefined {
   const { method, api, live } = slot;
   const desired = desiredPublicEndpoints(scope);
@@ -176,8 +185,8 @@ function checkCertificate(scope: RenderContext<ControlPlaneTlsSpec>, slot: Expos
 }
 
 /**
- * Returns a reason to wait while the API's plaintext port is closed. An Ingress or a Service connects to that port,
- * which is closed if TLS is enabled and only a Gateway exposes the APIs.
+ * Reports an Ingress or Service as not ready while the API's plain HTTP port, to which it connects, is closed. That
+ * port is closed if TLS is enabled and only a Gateway has been exposing the APIs.
  */
 function checkPlainPort(
   scope: RenderContext<ControlPlaneTlsSpec>,
@@ -198,7 +207,7 @@ function checkPlainPort(
 function buildExposureBackend(scope: RenderContext<ControlPlaneTlsSpec>, slot: ExposureSlot): ExposureBackend {
   const { method, api, live } = slot;
   const resource = { kind: api.kind.declaration.kind, name: managedResourceName(scope, api.componentId) };
-  // The object keeps serving the host and the scheme of a published URL until the catalog has the new URL.
+  // Keep serving the hostname and scheme of the previous URL until the Keystone catalog has the new URL.
   const published = publishedUrls(scope, api);
   const routed = live === undefined ? [] : method.hosts(live);
   const keptHosts = published.map(({ hostname }) => hostname).filter((host) => routed.includes(host));
@@ -216,7 +225,10 @@ function buildExposureBackend(scope: RenderContext<ControlPlaneTlsSpec>, slot: E
   };
 }
 
-/** Returns the URLs that the catalog has or is about to have for an API. */
+/**
+ * Returns the public URLs of an API that clients may use: the one in the Keystone catalog, and the one that is about to
+ * be written to it.
+ */
 function publishedUrls(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): readonly URL[] {
   const resource = getApiResource(scope, api);
   const inCatalog = api.field === 'publicEndpoint' ? lastCatalogJobInputs(resource)?.['public'] : undefined;
@@ -228,7 +240,10 @@ function desiredSecret(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi
   return scheme === 'http' ? undefined : (ingress?.secretName ?? managedResourceName(scope, `${api.id}-tls`));
 }
 
-/** Returns the name of the TLS Secret that must exist before the object in a slot is ready. */
+/**
+ * Returns the name of the TLS Secret that an API's Ingress needs in order to be ready, or undefined if none is
+ * required.
+ */
 function requiredSecret(scope: RenderContext<ControlPlaneTlsSpec>, { method, api }: ExposureSlot): string | undefined {
   const isRequired =
     method === ingressExposureMethod && desiredPublicEndpoints(scope).ingress?.waitForCertificate !== false;
@@ -247,9 +262,9 @@ export function publicEndpointSpecFields(
 }
 
 /**
- * Returns the URL to publish for an API, such as `https://glance.cloud.example.org`. The published URL is kept while
- * any enabled method serves it, so adding a method does not move clients. It is also kept until the new endpoint is
- * ready.
+ * Returns the URL to publish for an API, such as `https://glance.cloud.example.org`. The current URL is kept while any
+ * enabled exposure method serves it, so that adding a method does not affect clients. A new URL is published only after
+ * its endpoint is ready.
  */
 function selectPublicUrl(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): string | undefined {
   const slots = listAllExposureSlots(scope, api).filter(({ isDesired }) => isDesired);

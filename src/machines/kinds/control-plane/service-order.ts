@@ -19,8 +19,8 @@ export function sortByUpgradeOrder(services: readonly OpenStackService[]): reado
 }
 
 /**
- * Returns the services in caller-first order. Clients cache the catalog that they receive at authentication, so each
- * service must restart before a port that it calls is closed.
+ * Sorts the services so that each comes before the services that it calls. A service caches the catalog URLs from its
+ * authentication, so it must restart before a port that it calls is closed.
  *
  * @throws Error if services call each other in a cycle.
  */
@@ -30,7 +30,10 @@ export function sortCallersFirst(inUpgradeOrder: readonly OpenStackService[]): r
   );
 }
 
-/** Sorts the services by `mustPrecede`, and keeps the given order where it has a choice. */
+/**
+ * Sorts the services topologically by `mustPrecede`. Services without a constraint between them keep their input order
+ * where possible.
+ */
 function sortTopologically(
   services: readonly OpenStackService[],
   mustPrecede: (first: OpenStackService, second: OpenStackService) => boolean,

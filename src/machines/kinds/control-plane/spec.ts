@@ -17,9 +17,12 @@ import { controlPlaneTlsField } from './tls-migration.ts';
 export interface ComponentSection {
   readonly kind: KindDefinition;
   readonly section: string;
-  /** The suffix of the component's name. Other kinds refer to the component in the field `<id>Ref`. */
+  /**
+   * The name suffix of the component's custom resource. Other kinds refer to the component in their spec field
+   * `<id>Ref`.
+   */
   readonly id: string;
-  /** Set if the component is deployed only while the spec has its section. */
+  /** Set if the component is deployed only when the control plane spec contains a section for it. */
   readonly isOptional?: boolean;
 }
 
@@ -28,7 +31,7 @@ export type ControlPlaneSpec = z.output<z.ZodObject<ReturnType<typeof cloudField
   readonly deletionPolicy: string;
 };
 
-/** The fields of a section that the control plane reads. */
+/** The fields that the control plane itself reads from a component's section of its spec. */
 type SectionSpec = ImageSpec & Partial<Pick<MessagingSpec, 'messageQueue'>> & { readonly deletionPolicy?: string };
 
 /** Returns a component's section of the spec, or undefined if an optional section is omitted. */
@@ -82,10 +85,16 @@ const cloudFields = (services: readonly OpenStackService[]) => ({
   leastPrivilege: leastPrivilegeField,
 });
 
-/** Spec fields that the control plane sets on every component that has them. The sections omit them. */
+/**
+ * Spec fields that the control plane sets on every component that supports them. Users cannot set them in a component's
+ * section of the control plane spec.
+ */
 const inheritedFields = ['publicEndpoint', 'consoleEndpoint', 'networkPolicy', 'leastPrivilege', 'availability', 'tls'];
 
-/** Returns the spec schema of a kind without the fields that the control plane sets, and without the rules on them. */
+/**
+ * Returns the schema of a component's section in the control plane spec. It is the component's own spec schema without
+ * the fields that the control plane sets, and without the CEL rules that refer to them.
+ */
 function sectionSchema(
   { kind, isOptional }: ComponentSection,
   commonOmittedFields: readonly string[],
@@ -102,7 +111,8 @@ function sectionSchema(
     .filter(([field]) => !omittedFields.includes(field))
     .map(([field, schema]) => [field, withoutDefault(schema, replacedDescriptions[field])]);
   const section = z.strictObject({ ...Object.fromEntries(fields), ...sectionFields });
-  // `availability` overrides the clustering flags, so the rules on them do not apply either.
+  // Also drop the CEL rules on the clustering flags, such as `galeraEnabled`, because the control plane's
+  // `availability` overrides those flags.
   const overriddenFields = [...omittedFields, ...Object.values(clusterEnabledFields)];
   const applicableRules = rules.filter(
     ({ rule }) => !overriddenFields.some((field) => new RegExp(`[sS]elf\\.${field}\\b`).test(rule)),
@@ -113,7 +123,10 @@ function sectionSchema(
   });
 }
 
-/** Removes the default of a field if it has a replacement description. */
+/**
+ * Returns `field` as an optional field with no default and with the given description. Returns it unchanged if
+ * `description` is undefined.
+ */
 function withoutDefault(field: z.ZodType, description: string | undefined): z.ZodType {
   if (description === undefined) return field;
   const inner = field instanceof z.ZodDefault ? (field.unwrap() as z.ZodType) : field;
@@ -126,7 +139,10 @@ const optionalServiceDeletionPolicy =
 const ovnReplicasDescription =
   'Number of Pods that run the OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.';
 
-/** Describes the fields that lose their default when embedded, because the control plane decides their value. */
+/**
+ * Returns the descriptions of the component fields that have no default in the control plane spec, because the control
+ * plane chooses their value.
+ */
 const describeFieldsWithoutDefault = (services: readonly OpenStackService[]) => ({
   deletionPolicy:
     'Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.',

@@ -27,7 +27,7 @@ async function start(next: TestCluster): Promise<void> {
   };
 }
 
-/** Switches to a new cluster in which the control plane is Ready. */
+/** Replaces the current test cluster with a new one, in which a control plane with this spec is Ready. */
 async function startReady(spec: object): Promise<void> {
   stop();
   await start(await createReadyCluster([['OpenStackControlPlane', 'c', { ...minimalSpec, ...spec }]]));
@@ -42,7 +42,10 @@ const endpointOf = (kind: string) => (api(kind)?.['status'] as { apiEndpoint?: s
 const readSecretKey = (secret: string, key: string): string =>
   atob((cloud.get(Builtin.Secret, secret)?.['data'] as Record<string, string> | undefined)?.[key] ?? '');
 
-/** Waits until all APIs are Ready in `targetMode`. Returns, in order, the modes that all APIs shared along the way. */
+/**
+ * Waits until all APIs are Ready in the TLS mode `targetMode`. Returns, in order, each mode that all APIs were in at
+ * the same time during the wait.
+ */
 async function waitForMode(targetMode: string): Promise<string[]> {
   const seen: string[] = [];
   const hasConverged = (): boolean => {
@@ -103,7 +106,8 @@ async function waitFor(predicate: () => boolean): Promise<void> {
 }
 
 /**
- * Waits until Keystone's Ready condition has this reason and mentions `data`, and checks that the condition persists.
+ * Waits until Keystone's Ready condition has this reason and its message contains every string in `data`. Then checks
+ * that the condition persists.
  */
 async function expectReported(reason: string, ...data: readonly string[]): Promise<void> {
   const condition = () => conditionOf(api('Keystone'), 'Ready');
@@ -124,8 +128,8 @@ async function writeSecret(name: string, texts: Readonly<Record<string, string>>
 const caSecretData = ({ certificate, key }: CertificateAuthority) => ({ 'tls.crt': certificate, 'tls.key': key });
 
 /**
- * Waits until this is the only trusted CA, and checks that every Pod trusts every API throughout. Each Pod is modeled
- * with the Secret contents from the time of its creation.
+ * Waits until the given CA is the only trusted one, and checks that every Pod trusts every API throughout the wait.
+ * Each Pod is assumed to use the Secret contents from the time of its creation.
  */
 async function waitForCARollover({ certificate }: CertificateAuthority): Promise<void> {
   const podsByUid = new Map<string | undefined, { pod: string; trusts: string; issuerCA: string }>();
@@ -160,7 +164,8 @@ describe('a user-provided CA', () => {
     await waitForCARollover(first);
     await writeSecret('mine', caSecretData(second));
     await waitForCARollover(second);
-    // Disabling TLS still needs the CA, although the spec no longer names it.
+    // Remove the TLS settings from the spec. The migration back to plain HTTP must complete, although it needs the CA
+    // that the spec no longer names.
     await cloud.apply('OpenStackControlPlane', 'c', minimalSpec);
     await waitForMode('none');
   });
@@ -251,7 +256,8 @@ describe('a cert-manager issuer', () => {
 
     await waitFor(() => pods().every(({ metadata }) => metadata.deletionTimestamp === undefined));
     const old = pods().map(({ metadata }) => metadata.uid);
-    // The second CA has the same subject as the first, but a different key.
+    // Issue certificates from a second CA and leave `ca.crt` empty. They must be rejected, because that CA has the same
+    // subject as the first but a different key.
     await issue(second, (texts) => ({ ...texts, 'ca.crt': '' }));
     await expectReported('CertificateInvalid', 'ca.crt', 'Secret/root');
     expect(pods().map(({ metadata }) => metadata.uid)).toEqual(old);

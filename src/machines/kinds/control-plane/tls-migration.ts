@@ -75,12 +75,13 @@ function issuerSpecOf({ issuerRef: issuer, caSecretName: secret }: IssuerSpec): 
 }
 
 /**
- * Returns the CA bundles for an API during a CA change. All services trust a new CA before it signs any certificate,
- * and trust the old CA until no API uses it. Each phase starts after all APIs are Ready.
+ * Returns the CA bundles that an API must trust while the CA is being replaced. All services trust the new CA before it
+ * signs any certificate, and trust the old CA until no API uses it. Each of these phases starts after all APIs are
+ * Ready:
  *
- * 1. The new CA is added as `nextCABundle`.
- * 2. It moves to `caBundle`, next to the old CA.
- * 3. The old CA is removed from `caBundle`.
+ * - First, the new CA is added as `nextCABundle`.
+ * - Next, it moves to `caBundle`, next to the old CA.
+ * - Last, the old CA is removed from `caBundle`.
  */
 function planTrustBundles(apis: readonly KubeObject[], currentBundle: string | undefined) {
   const activeCAs = mergePemBundles(...apis.map((api) => getCertificateStatus(api)?.caBundle));
@@ -96,7 +97,10 @@ function planTrustBundles(apis: readonly KubeObject[], currentBundle: string | u
   return { ...(caBundle === '' ? {} : { caBundle }), ...(nextCABundle === '' ? {} : { nextCABundle }) };
 }
 
-/** The existing custom resources of the services, keyed by component ID in the order of `sortCallersFirst`. */
+/**
+ * The existing custom resources of the services, keyed by component ID. Each service comes before the services that it
+ * calls.
+ */
 type LiveApis = Readonly<Record<string, KubeObject>>;
 type TlsMode = (typeof tlsModes)[number] | undefined;
 const modeSequence: readonly TlsMode[] = [undefined, ...tlsModes];
@@ -120,8 +124,8 @@ export function nextTlsMode(apis: LiveApis, id: string, targetMode: TlsMode): Tl
   const liveApi = apis[id];
   if (liveApi === undefined || currentIndexes.length === 0)
     return currentIndexes.length === 0 ? targetMode : modeSequence[target > lowest ? highest : lowest];
-  // An API that never received a certificate cannot become Ready, and no client uses its TLS port, so TLS can be
-  // disabled immediately.
+  // Count the APIs that have TLS enabled but never received a certificate. Such an API cannot become Ready and has no
+  // TLS clients, so TLS can be disabled without waiting for it.
   const withoutCertificateCount = Object.values(apis).filter(
     (api) => modeIndexOf(api) > 0 && getCertificateStatus(api) === undefined,
   ).length;
@@ -132,7 +136,8 @@ export function nextTlsMode(apis: LiveApis, id: string, targetMode: TlsMode): Tl
     return undefined;
   const isTransitioning = lowest !== highest;
   if (!isTransitioning && !Object.values(apis).every(isReadyAtCurrentGeneration)) return modeSequence[lowest];
-  // If some APIs have already changed mode, complete that transition first.
+  // Choose the next TLS mode. If the APIs are in different modes, bring them all to the same mode before moving further
+  // toward the target.
   const next = isTransitioning ? (target > lowest ? highest : lowest) : lowest + Math.sign(target - lowest);
   const closesPort = modeSequence[next] === undefined || modeSequence[next] === 'Required';
   const isNext = Object.values(apis)

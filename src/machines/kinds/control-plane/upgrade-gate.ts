@@ -44,8 +44,8 @@ interface ServiceRelease {
 }
 
 /**
- * Returns the `release` and `rollback` status fields of a control plane. During an upgrade, `rollback` explains whether
- * a rollback is still possible. `services` must be in upgrade order.
+ * Returns the `release` and `rollback` status fields of a control plane. During an upgrade, `rollback` is a message
+ * that states whether the upgrade can be rolled back. `services` must be in upgrade order.
  */
 export function upgradeStatus(
   target: string,
@@ -64,7 +64,8 @@ export function upgradeStatus(
 
 function describeRollback(services: readonly ServiceRelease[], oldRelease: string, newRelease: string): string {
   const pointOfNoReturn = services.find(({ rollback }) => rollback === 'until-first-pod');
-  // The services after that point cannot prevent a rollback, because it is already impossible when they are upgraded.
+  // Find the services whose new database schema prevents a rollback. Services that upgrade after `pointOfNoReturn` are
+  // ignored, because no rollback is possible by then anyway.
   const incompatibleKinds = services
     .slice(0, pointOfNoReturn && services.indexOf(pointOfNoReturn) + 1)
     .filter(({ rollback }) => !isSchemaCompatible(rollback, oldRelease, newRelease))

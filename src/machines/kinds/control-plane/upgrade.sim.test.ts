@@ -62,7 +62,7 @@ describe('A control plane upgrade', () => {
     );
     expect(runningReleases()).toEqual(services.map(() => next));
     expect(controlPlane()?.['status']).toMatchObject({ release: next });
-    // The upgrade does not change the release of the data stores.
+    // MariaDB keeps its original release, because an upgrade changes only the OpenStack services.
     expect(cloud.cr('MariaDB', 'c-mariadb')?.['spec']).toMatchObject({ release: old });
   });
 

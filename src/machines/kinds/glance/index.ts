@@ -61,9 +61,9 @@ export const glance = defineOpenStackService({
         message: 'cephPoolName must not be set, because Ceph storage is not supported yet',
       },
       {
-        // This limit applies only to `storageType: pvc`, the only supported type. The rule does not mention
-        // `storageType`, because the control plane drops every rule that refers to a field that the control plane sets
-        // itself.
+        // Allow at most one replica, as `storageType: pvc` (the only supported type) requires. The rule must not
+        // mention `storageType`, because the control plane's schema drops every rule that refers to a field that the
+        // control plane sets.
         rule: '!has(self.replicas) || self.replicas <= 1',
         message: 'replicas must be 0 or 1, because only one Glance Pod can write to the image volume',
       },
@@ -87,8 +87,8 @@ export const glance = defineOpenStackService({
     '/etc/glance/glance-api.conf': (scope) => ({
       DEFAULT: {
         enabled_backends: 'file:file',
-        // The default import methods let users make Glance fetch any URL from inside the cluster (server-side request
-        // forgery).
+        // Allow only direct uploads. The default import methods would let users make Glance fetch any URL from inside
+        // the cluster (server-side request forgery).
         enabled_import_methods: '[glance-direct]',
       },
       glance_store: { default_backend: 'file' },
@@ -96,7 +96,8 @@ export const glance = defineOpenStackService({
       os_glance_tasks_store: { filesystem_store_datadir: '/var/lib/glance/tasks_work_dir' },
       os_glance_staging_store: { filesystem_store_datadir: '/var/lib/glance/staging' },
       paste_deploy: { flavor: 'keystone' },
-      // Glance tasks start Python subprocesses, and Glance cannot detect the interpreter path when it runs under uWSGI.
+      // Set the Python path for the subprocesses of Glance tasks. Glance cannot detect the path when it runs under
+      // uWSGI.
       wsgi: { python_interpreter: kollaVenvBinary('python3') },
       database: databaseConfigSection(getServiceDatabase(scope)),
       cache: cacheConfigSection(scope),

@@ -116,7 +116,7 @@ export const keystone = defineOpenStackService({
       contract: ['keystone-manage', 'db_sync', '--contract'],
     },
     rollback: 'supported',
-    // `keystone-status` loads the token provider, which exits if the Fernet keys are missing.
+    // Mount the Fernet keys, because `keystone-status` loads the token provider, which exits without them.
     container: withKeyMounts,
   },
   secrets: [
@@ -167,8 +167,8 @@ export const keystone = defineOpenStackService({
       description: 'The admin user, the service project and the catalog endpoints of Keystone exist.',
       completeWhen: 'bootstrap Job succeeded',
       dependsOn: ['database'],
-      // The Job starts in parallel with the API. Both take about as long to load, and the Job calls the API only in
-      // its last stage.
+      // Start the bootstrap Job as soon as the database schema exists, in parallel with the API Pods. Both take about
+      // as long to load, and the Job calls the API only at the end of its run.
       order: { after: 'DBSynced' },
       resources: [
         jobResource<Spec>({
@@ -220,8 +220,8 @@ export const keystone = defineOpenStackService({
   },
   controlPlane: {
     isRequired: true,
-    // If the lost node also ran Memcached, all services validate every token with Keystone. One remaining Pod could not
-    // handle that load.
+    // Run three Pods so that two remain after a node failure. If the failed node also ran Memcached, the services
+    // validate every token with Keystone, which is too much load for one Pod.
     haReplicas: 3,
     managedFields: { region: ({ cr }) => cr.spec.region },
   },
@@ -250,8 +250,8 @@ export function requiredFernetKeyCount(spec: Pick<Spec, 'extraConfig' | 'fernetK
   const tokenOptions = spec.extraConfig.filter(({ section }) => section.toLowerCase() === 'token');
   const seconds = Object.entries(defaultTokenLifetimeSeconds).map(([name, defaultSeconds]) => {
     const overrides = tokenOptions.filter(({ key }) => key === name).map(({ value = 0 }) => Number(value));
-    // Never go below the default, because tokens that were issued before the lifetime was shortened can still be in
-    // use.
+    // Use at least the default token lifetime, because tokens that were issued before a user shortened the lifetime can
+    // still be in use.
     return Math.max(defaultSeconds, ...overrides);
   });
   const totalSeconds = seconds.reduce((sum, value) => sum + value);

@@ -116,7 +116,8 @@ describe('Fernet key retention', () => {
     'keeps $keys keys at a rotation interval of $hours h, which covers a token lifetime of three days',
     ({ hours, keys }) => {
       expect(requiredFernetKeyCount({ fernetKeyRotationInterval: hours, extraConfig: [] })).toBe(keys);
-      // Apart from the staged and the primary key, every key that was primary during a token's lifetime is kept.
+      // The keys must cover the 72 hours for which a token can be used. Each key covers one rotation interval, and the
+      // staged and the primary key do not count.
       expect((keys - 2) * hours).toBeGreaterThanOrEqual(72);
     },
   );

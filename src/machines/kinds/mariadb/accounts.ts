@@ -5,9 +5,9 @@ import { asset } from '../../engine/asset.ts';
 const rootPasswordScript = asset(import.meta.url, 'scripts/root_password.sh');
 
 /**
- * The account of all processes in a MariaDB Pod: probes, the Galera agent, SST and backups. It has no password, so a
- * rotation cannot lock them out (ADR 33). The `unix_socket` plugin requires the name of the operating system user, which
- * is `mysql` in Kolla's images.
+ * The database account that probes, the Galera agent, state transfers (SST) and backups use inside a MariaDB Pod. It
+ * has no password, so a password rotation cannot lock them out (ADR 33). The `unix_socket` plugin requires it to have
+ * the name of the operating system user, which is `mysql` in Kolla's images.
  */
 export const mariadbSocketUser = 'mysql';
 
@@ -23,16 +23,19 @@ export function mariadbAccountFiles<Spec>(scope: RenderContext<Spec>): FileTempl
   const password = { secret: managedResourceName(scope, 'root-password'), key: 'password' };
   const socketAccount = `'${mariadbSocketUser}'@'localhost'`;
   return {
-    // Without a password, clients of MariaDB 11.4 and later reject the server's certificate, even on the socket.
+    // `skip-ssl` disables TLS on the socket. Clients of MariaDB 11.4 and later would reject the server's certificate,
+    // because this account has no password.
     'local.cnf': [`[client]\nsocket = /run/mysqld/mysqld.sock\nuser = ${mariadbSocketUser}\nskip-ssl\n`],
     'admin.cnf': [
       `[client]\nhost = ${scope.name}.${scope.namespace}.svc\nport = 3306\nuser = root\npassword = "`,
       { ...password, encoding: 'option' },
       '"\n',
     ],
-    // The server reads one statement per line, and skips statements that it cannot parse.
+    // Keep each SQL statement on one line. The server reads this file line by line and skips statements that it cannot
+    // parse.
     'init.sql': [
-      // mariadb-install-db creates anonymous users, and root accounts without a password for the local host names.
+      // Remove the insecure accounts that mariadb-install-db creates: anonymous users, and passwordless root accounts
+      // for the local host names.
       "DELETE FROM mysql.global_priv WHERE User = '' OR (User = 'root' AND Host <> '%');\n",
       'FLUSH PRIVILEGES;\n',
       `CREATE USER IF NOT EXISTS ${socketAccount} IDENTIFIED VIA unix_socket;\n`,

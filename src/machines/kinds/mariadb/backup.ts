@@ -3,7 +3,7 @@ import { Annotation } from '../../engine/annotations.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 
-/** The spec field that sets when the `BackedUp` condition expires. */
+/** The spec field that sets how old the last backup may be, in hours, before the `BackedUp` condition expires. */
 export const backupMaxAgeHoursField = z
   .int()
   .min(1)
@@ -15,7 +15,10 @@ export const backupMaxAgeHoursField = z
 
 const hourMs = 3_600_000;
 
-/** The time of a backup comes from the client's clock, which may be ahead of the operator's clock by this much. */
+/**
+ * How far in the future a backup's timestamp may be. The timestamp comes from the backup client's clock, which can be
+ * ahead of the operator's.
+ */
 const clockSkewMs = 10 * 60_000;
 
 /** Returns the `BackedUp` condition. The client that creates a backup records its time in an annotation. */

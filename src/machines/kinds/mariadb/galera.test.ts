@@ -158,7 +158,8 @@ describe('A Galera cluster', () => {
     podEvents.length = 0;
     await applySpec({ ...cluster, replicas: 3 });
     await waitUntilSettled();
-    // An unscheduled Pod never joined the cluster, so its deletion does not wait for the departing member.
+    // Both extra Pods are deleted, in any order. They were never scheduled and never joined the Galera cluster, so
+    // neither deletion has to wait for the other.
     expect(podEvents.toSorted()).toEqual(['DELETED m-3', 'DELETED m-4']);
   });
 
@@ -207,7 +208,7 @@ describe('A Galera cluster', () => {
     await applySpec(cluster);
     await waitUntilSettled();
     for (const name of ['m-1', 'm-2']) loseNodeOf(name);
-    // Check both before and after the Pods are evicted.
+    // Check the status twice: before the Pods on the lost nodes are evicted (10 s) and after (10 min).
     for (const ms of [10_000, 600_000]) {
       await cloud.clock.advance(ms);
       expect(cr()?.['status']).toMatchObject({ cause: { reason: 'MemberMissing', name: 'm-1', needs: 'UserAction' } });

@@ -40,7 +40,10 @@ export function isGaleraEnabled(spec: GaleraSpec): boolean {
   return spec.galeraEnabled;
 }
 
-/** The StatefulSet options that the server, its volumes and the member count share. */
+/**
+ * The options of the MariaDB StatefulSet. The declarations of the StatefulSet, its PVCs and the member count Secret all
+ * use them.
+ */
 export const mariadbStatefulSetOptions = { id: 'server', suffix: '', replicas: (cr: GaleraSpec) => cr.replicas };
 
 const certificateDirectory = '/etc/mariadb-transport';
@@ -48,12 +51,15 @@ const agentPort = 4569;
 
 const clusteringDisabled = { ...unneeded, message: 'Galera clustering is disabled' };
 
-/** Passes the cluster UUID in the `discard-cluster-data` annotation to the agents. */
+/**
+ * Returns the file that passes the `discard-cluster-data` annotation, whose value is a Galera cluster UUID, to the
+ * agent in each MariaDB Pod.
+ */
 function discardFile({ cr }: GaleraScope): FileTemplates {
   return { discard: [cr.metadata.annotations?.[Annotation.discardClusterData] ?? ''] };
 }
 
-/** Makes a resource exist only while Galera is enabled. */
+/** Wraps a managed resource so that its object exists only while Galera is enabled. */
 function onlyWithGalera(resource: ManagedResource<GaleraSpec>): ManagedResource<GaleraSpec> {
   return optionalResource(resource, (scope) => (isGaleraEnabled(scope.cr.spec) ? undefined : clusteringDisabled));
 }
@@ -113,8 +119,8 @@ export const galeraProxyResources: readonly ManagedResource<GaleraSpec>[] = [
               { path: '/etc/members.crt', secret: transportSecretName(scope), file: 'ca.crt' },
             ],
             startup: { ...proxyHttpProbe('/'), periodSeconds: 1, failureThreshold: 60 },
-            // Stay ready during a writer failover. Otherwise the Service name could resolve to no address, and clients
-            // would cache that result.
+            // The high failure threshold keeps the proxy ready while Galera elects a new writer. If all proxies became
+            // unready, the Service name would resolve to no address, and clients would cache that result.
             readiness: { ...proxyHttpProbe('/ready'), periodSeconds: 2, failureThreshold: 15 },
             liveness: { ...proxyHttpProbe('/'), periodSeconds: 10, failureThreshold: 3 },
             gracePeriodSeconds: 40,
@@ -128,14 +134,15 @@ export const galeraProxyResources: readonly ManagedResource<GaleraSpec>[] = [
 ];
 
 /**
- * Returns the component that the MariaDB Service selects. When Galera is enabled on an existing server, the Service
- * keeps selecting the server until the first proxy is ready.
+ * Returns which Pods the MariaDB Service selects: the database server or the Galera proxies. When Galera is enabled on
+ * an existing server, the Service keeps selecting the server until the first proxy is ready.
  */
 export function selectMariadbServiceTarget(scope: GaleraScope): string {
   if (!isGaleraEnabled(scope.cr.spec)) return mariadbStatefulSetOptions.id;
   const { namespace, name } = scope;
   const live = scope.lookup.get(Builtin.Service, { namespace, name });
-  // A new Service has no traffic to preserve. Selecting the members would send writes to all of them.
+  // A Service that does not exist yet selects the proxies from the start, because it has no clients to interrupt.
+  // Selecting the database Pods would send writes to all of them.
   if (live === undefined) return 'proxy';
   const { selector } = live.spec ?? {};
   const proxyDeployment = scope.lookup.get(Builtin.Deployment, {
@@ -153,10 +160,11 @@ export function galeraConfigSections(): IniSections {
     'socket.ssl_key': `${certificateDirectory}/tls.key`,
     'socket.ssl_ca': `${certificateDirectory}/ca.crt`,
     'gcache.size': '128M',
-    // The agents choose the bootstrap member by comparing data positions, so Galera must not recover the last saved
-    // cluster view.
+    // Disable Galera's automatic recovery of the last saved cluster membership. Instead, the agents in the Pods choose
+    // the bootstrap member by comparing data positions.
     'pc.recovery': 'false',
-    // All writes stall for this long when a member fails.
+    // The time after which an unresponsive Galera member is suspected to have failed. All writes stall for this long
+    // when a member fails.
     'evs.suspect_timeout': 'PT3S',
     'evs.inactive_timeout': 'PT10S',
   };
@@ -171,8 +179,8 @@ export function galeraConfigSections(): IniSections {
       wsrep_sst_method: 'mariabackup',
       wsrep_sst_auth: `${mariadbSocketUser}:`,
     },
-    // Mode 4 authenticates both sides with the shared certificate. Mode 3 would also require the certificate to contain
-    // the peer's address.
+    // Encrypt state transfers with `encrypt: 4`, which authenticates both sides with the shared certificate. `encrypt:
+    // 3` would also require the certificate to contain the peer's address.
     sst: {
       encrypt: 4,
       tcert: `${certificateDirectory}/tls.crt`,
@@ -192,7 +200,8 @@ export const galeraAgentFiles: FileTemplates = {
 export function galeraMemberContainer(standalone: ServerContainer, scope: GaleraScope): ServerContainer {
   const [status, liveness] = [shellCommand(statusProbeScript), shellCommand(livenessProbeScript)];
   const statusAndDisk = shellCommand(statusProbeScript + diskSpaceProbeScript, '/var/lib/mysql');
-  // The status probe waits up to 300 seconds for a new message.
+  // The timeout of the startup and readiness probes. It must exceed the 300 seconds for which their script can wait for
+  // a new status message.
   const timeoutSeconds = 600;
   return {
     ...standalone,
@@ -200,7 +209,8 @@ export function galeraMemberContainer(standalone: ServerContainer, scope: Galera
     env: { MEMBERS: managedResourceName(scope, 'members') },
     ports: { mysql: 3306, galera: 4567, state: agentPort },
     mounts: [...standalone.mounts, ...clusterMemberMounts(scope, '/etc/mariadb')],
-    // Allow up to a day, because a member may have to wait for the other members or for a full state transfer (SST).
+    // Allow up to a day for startup, because a Galera member may have to wait for the other members or for a full state
+    // transfer (SST).
     startup: { exec: { command: status }, timeoutSeconds, periodSeconds: 1, failureThreshold: 86_400 },
     readiness: { exec: { command: statusAndDisk }, timeoutSeconds, periodSeconds: 5, failureThreshold: 1 },
     liveness: { exec: { command: liveness }, periodSeconds: 20, failureThreshold: 3, timeoutSeconds: 10 },
@@ -208,8 +218,8 @@ export function galeraMemberContainer(standalone: ServerContainer, scope: Galera
 }
 
 /**
- * Returns the number of proxies. With three, one remains in the Service's endpoints even if two nodes lose their
- * connection to the API server.
+ * Returns the number of HAProxy Pods: one per Galera member, up to three. With three, one remains in the Service's
+ * endpoints even if two nodes lose their connection to the API server.
  */
 function proxyReplicas(cr: GaleraSpec): number {
   return isGaleraEnabled(cr) ? Math.min(cr.replicas, 3) : 0;
@@ -224,11 +234,11 @@ function proxyHttpProbe(path: string): V1Probe {
 }
 
 /**
- * Returns the HAProxy configuration. Two of its settings hide a failover from clients:
+ * Returns the HAProxy configuration. These settings hide a failover from clients:
  *
- * - `retries` and `redispatch`: a member whose name resolves again counts as up until its first health check, although
- *   it does not listen yet.
- * - `tcp-request`: a client that connects while no writer exists waits for up to three seconds.
+ * - `retries` and `redispatch` retry a failed connection. HAProxy treats a restarted member as up from the time its
+ * name resolves until its first health check, even if it is not listening yet.
+ * - `tcp-request` holds a new connection for up to three seconds while no member is the writer.
  */
 function proxyFiles(scope: GaleraScope): FileTemplates {
   const members = managedResourceName(scope, 'members');

@@ -115,8 +115,8 @@ export const mariadb = defineKind(
             keys: { password: passwordGenerator(32) },
             rotate: { target: 'root-password' },
             findDependentData: (scope) => {
-              // A PVC with another owner does not contain this resource's data. It is reported separately as an
-              // ownership conflict.
+              // Count only PVCs that this MariaDB owns, because other PVCs do not contain its data. Those are reported
+              // separately as ownership conflicts.
               const hasOwnedClaim = (ordinal: number): boolean =>
                 findMissingClaim(scope, scope.name, 'server', { from: ordinal, to: ordinal + 1 }) === undefined;
               const ownedOrdinal = [0, ...Array(scope.cr.spec.replicas).keys()].find(hasOwnedClaim);
@@ -141,7 +141,8 @@ export const mariadb = defineKind(
             workloadId: selectMariadbServiceTarget,
             ports: { mysql: 3306 },
             headless: true,
-            // Otherwise, clients would try a proxy on a failed node first, until the Pod of that proxy is deleted.
+            // When the Service selects the proxies, publish only the ready ones. Clients would otherwise keep trying a
+            // proxy on a failed node until its Pod is deleted.
             publishesOnlyReady: (scope) => selectMariadbServiceTarget(scope) === 'proxy',
           }),
           preventDowngrade(deferUpdatesDuringMigrations(server.workload), { image }),
@@ -165,8 +166,9 @@ export const mariadb = defineKind(
 );
 
 /**
- * Returns `status.dataID` for the current volumes, even if an administrator has not accepted the data yet. Dependent
- * resources compare the value with the one in their checkpoint.
+ * Returns `status.dataID`, which identifies the volumes that hold the databases. Services compare it with the ID that
+ * they stored earlier to detect replaced data. It always describes the current volumes, even before an administrator
+ * has accepted a replacement.
  */
 function dataIDStatus(scope: RenderContext<Spec>): { dataID?: string } {
   const identity = isGaleraEnabled(scope.cr.spec) ? getReplicatedDataID(scope, server.volumes) : undefined;
@@ -180,9 +182,9 @@ function dataIDStatus(scope: RenderContext<Spec>): { dataID?: string } {
 function serverContainer(scope: RenderContext<Spec>): ServerContainer {
   // A query is needed to test the server, because `ping` also succeeds when access is denied.
   const query = ['mariadb', '--defaults-file=/etc/mariadb/local.cnf', '--batch', '--execute', 'SELECT 1'];
-  // A server with a full volume still responds to queries.
+  // Check the free disk space as well, because a server with a full volume still responds to queries.
   const checkDiskAndQuery = shellCommand(diskSpaceProbeScript, '/var/lib/mysql', ...query);
-  // A TCP probe is not used, because MariaDB would log each one as an aborted connection.
+  // Use `mariadb-admin ping` instead of a TCP probe, because MariaDB would log each TCP probe as an aborted connection.
   const ping = ['mariadb-admin', '--defaults-file=/etc/mariadb/local.cnf', 'ping'];
   return {
     name: 'mariadb',
@@ -220,8 +222,8 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
         innodb_buffer_pool_size: '128M',
         'character-set-server': 'utf8mb3',
         log_bin_trust_function_creators: 1,
-        // Since MariaDB 11.6, snapshot isolation is on by default. It fails concurrent updates, which OpenStack does
-        // not retry.
+        // Disable snapshot isolation, which is on by default since MariaDB 11.6. It makes concurrent updates fail with
+        // an error that OpenStack does not retry.
         'loose-innodb_snapshot_isolation': 'OFF',
         ssl_cert: '/etc/mariadb/tls.crt',
         ssl_key: '/etc/mariadb/tls.key',

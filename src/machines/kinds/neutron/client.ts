@@ -1,6 +1,6 @@
 import { internalApiUrl, type ApiServiceRef } from '../../openstack/api.ts';
 
-/** The address and the shared secret that Nova needs from Neutron. */
+/** The details that Nova needs to connect to Neutron: the API address and the shared secret for metadata requests. */
 
 export const neutronApiPort = 9696;
 

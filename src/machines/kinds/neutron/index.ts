@@ -45,9 +45,9 @@ const fields = {
       celValidations(
         { rule: `self.matches(r'${bridgeNamePattern.source}')`, message: bridgeNameMessage },
         {
-          // Open vSwitch could create the bridge before the node creates an interface of the same name, such as cni0 or
-          // docker0, and the node would then lack that interface. Docker also names some of its bridges with the prefix
-          // `br-`.
+          // Require the prefix `br-`, and reject the `br-` names that OVN and Docker use. A bridge with the name of a
+          // node interface, such as cni0 or docker0, could be created first and prevent the node from creating that
+          // interface.
           rule: `!self.matches(r'${bridgeNamePattern.source}') || self.matches('^br-') && !self.matches('^br-(int|tun|[0-9a-f]{12})$')`,
           message:
             'externalBridge must start with br- and must not be br-int, br-tun or br- followed by 12 hexadecimal digits, so that the bridge name cannot conflict with a network interface on the node. Use a name such as br-ex',
@@ -192,7 +192,8 @@ export const neutron = defineOpenStackService({
     calls: ['compute', 'placement'],
     managedFields: {
       mechanism: ({ cr }) => cr.spec.networkBackend,
-      // The default is always correct here, because the control plane changes the TLS modes of all services together.
+      // Leave the protocol unset, so that it follows Neutron's own TLS mode. That mode matches Nova's, because the
+      // control plane changes the TLS modes of all services together.
       novaMetadataProtocol: () => undefined,
       novaMetadataHost: (scope) => `${managedResourceName(scope, 'nova-metadata')}.${scope.namespace}.svc`,
     },
@@ -226,14 +227,14 @@ function neutronSections(scope: RenderContext<Spec>): IniSections {
       core_plugin: 'ml2',
       service_plugins: 'ovn-router',
       state_path: '/tmp',
-      // With the OVN driver, no Neutron agent uses RPC.
+      // Disable the RPC workers, because no Neutron agent uses RPC with the OVN driver.
       rpc_workers: 0,
       rpc_state_report_workers: 0,
       notify_nova_on_port_status_changes: true,
       notify_nova_on_port_data_changes: true,
     },
-    // Neutron calls Nova and Placement with its own service user, so it does not have to wait until their users
-    // exist.
+    // Neutron authenticates to Nova and Placement as its own service user, so it does not depend on their Keystone
+    // users having been created.
     nova: clientOptions,
     placement: clientOptions,
     cache: cacheConfigSection(scope),
@@ -251,7 +252,7 @@ function ml2Sections(scope: RenderContext<Spec>): IniSections {
     },
     ml2_type_flat: { flat_networks: 'physnet1' },
     ml2_type_vlan: { network_vlan_ranges: 'physnet1' },
-    // OVN's Geneve header is larger than Neutron's default `max_header_size`.
+    // Raise `max_header_size`, because OVN's Geneve header is larger than Neutron's default.
     ml2_type_geneve: { vni_ranges: '1:65536', max_header_size: 38 },
     ovn: {
       ...ovnConfigSection(getOvnConnectionInfo(scope), 'nb', 'sb'),

@@ -135,13 +135,15 @@ function agentContainer<Spec extends MetadataAgentSpec>(scope: RenderContext<Spe
     // The agent creates network namespaces and starts processes in them.
     privileged: true,
     mounts: [openVSwitchRunMount, { path: '/run/netns', shared: true }],
-    // The Pod sees the connections of the whole node, so the probe checks only those of the agent's process.
+    // Check that the agent's own process is connected to the OVN southbound database. The Pod uses the host network, so
+    // other processes' connections are visible too.
     readiness: {
       exec: { command: ['healthcheck_port', 'neutron-ovn-metadata-agent', '6642'] },
       periodSeconds: 5,
       timeoutSeconds: 5,
     },
-    // The agent has no startup probe, and it connects only after it has loaded.
+    // Delay the liveness probe by two minutes. The agent has no startup probe, and it opens its connections only after
+    // it has finished loading.
     ...(liveness === undefined ? {} : { liveness: { ...liveness, initialDelaySeconds: 120 } }),
   };
 }

@@ -9,8 +9,8 @@ const syncJobId = 'ovn-sync';
 
 /**
  * Returns the Job `-ovn-sync`, which repairs the OVN northbound database from Neutron's database after either of them
- * was replaced. If the checkpoint has no earlier run, the current databases are recorded without running the Job,
- * because a new cloud has nothing to restore.
+ * was replaced. On the first deployment there is nothing to repair. The operator then only records the identifiers of
+ * both databases, without running the Job.
  */
 export function ovnDatabaseSyncJob<Spec>(
   buildContainer: (scope: RenderContext<Spec>) => ContainerOptions,
@@ -44,8 +44,9 @@ export function ovnDatabaseSyncJob<Spec>(
 }
 
 /**
- * Returns the Job inputs. While the OVNNetwork reports no data ID, the recorded ID is used, so that a missing value
- * does not count as a change.
+ * Returns the inputs of the OVN sync Job: the identifiers of Neutron's database and of the OVN northbound volume. If
+ * the OVNNetwork reports no identifier, the one from the previous run is reused, so that the Job does not run again
+ * needlessly.
  */
 function syncJobInputs<Spec>(scope: RenderContext<Spec>, database: string): JobInputs {
   const { dataID } = scope.dependency('network').object?.status ?? {};
@@ -54,8 +55,8 @@ function syncJobInputs<Spec>(scope: RenderContext<Spec>, database: string): JobI
 }
 
 /**
- * Extends `checkpointPatchForAcceptedData` so that the OVN sync Job also runs again. After MariaDB's data is replaced,
- * OVN still holds the networks of the previous database.
+ * Returns the update to the checkpoint (the record of completed Jobs) for when an administrator accepts replaced
+ * MariaDB data. The update also reruns the OVN sync Job, because OVN still holds the networks of the previous database.
  */
 export function resyncOvnOnDataAccepted<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
   const patch = checkpointPatchForAcceptedData(scope);

@@ -10,7 +10,8 @@ const notificationQueuePattern = '(versioned_)?notifications\\..*';
  * does not fully isolate a compromised node, because nova-conductor trusts all compute nodes.
  */
 export const novaBrokerAccess: BrokerAccess = {
-  // Nova keeps the default virtual host, because its old and new Pods could not call each other during a move.
+  // Use the default virtual host. Moving Nova to another one would prevent its old and new Pods from calling each other
+  // during the rollout.
   vhost: '/',
   restrictedRoles: {
     compute: {

@@ -151,7 +151,10 @@ describe('libvirt compute node', () => {
 
 describe('host discovery Job', () => {
   const cellCheckpoint = { jobOutputs: { 'cell-setup': 'cell' } };
-  /** The checkpoint after the DaemonSet has rolled out to every labeled node. */
+  /**
+   * The operator's record of completed work (checkpoint) after the compute DaemonSet has rolled out to every labeled
+   * node.
+   */
   const rolledOutCheckpoint = {
     ...cellCheckpoint,
     completed: { 'compute-node': renderPodSpec({}).containers[0]?.image },
@@ -199,7 +202,10 @@ describe('node that is relabeled for another cloud', () => {
   const run = (shell: ShellScriptRunner, cloud: string) => shell.run(prepareNodeScript, pathMappings, { CLOUD: cloud });
   const computeIdPath = (shell: ShellScriptRunner): string => shell.path('nova/compute_id');
 
-  /** Creates a simulated node that has a compute ID and the given instances, but no marker file yet. */
+  /**
+   * Creates a simulated node with a compute ID and the given instances. It does not yet have the marker file that names
+   * the cloud that it belongs to.
+   */
   function createNode(...instanceIds: readonly string[]): ShellScriptRunner {
     const shell = new ShellScriptRunner({ install: '' });
     for (const instanceId of ['', ...instanceIds])

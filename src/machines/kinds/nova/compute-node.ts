@@ -96,7 +96,10 @@ export function listNodesWithComputePod<Spec>(scope: RenderContext<Spec>): strin
   );
 }
 
-/** Returns true if the cache has a ready or unreachable Pod for every node. The Pod cache can lag behind the DaemonSet. */
+/**
+ * Returns true if the Pod cache has a compute Pod, either ready or on an unreachable node, for every node that the
+ * DaemonSet selects. The check is needed because the Pod cache can lag behind the DaemonSet's status.
+ */
 export function hasComputePodOnEveryNode<Spec>(scope: RenderContext<Spec>): boolean {
   const liveDaemonSet = scope.lookup.get(Builtin.DaemonSet, {
     namespace: scope.namespace,
@@ -126,7 +129,10 @@ function computeContainers<Spec extends ComputeNodeSpec>(
  */
 const novaStateMount: HostMount = { path: '/var/lib/nova', shared: true };
 
-/** Init script that assigns the node to this cloud. It fails if the node has instances of another cloud. */
+/**
+ * The init script that marks a compute node as belonging to this Nova deployment. It fails if the node has instances of
+ * another deployment.
+ */
 export const prepareNodeScript = asset(import.meta.url, 'scripts/prepare_node.sh');
 
 /**

@@ -60,7 +60,7 @@ export function novaUwsgiFileName(id: 'api' | 'metadata'): string {
 }
 
 /**
- * Pins the Neutron URL instead of reading it from the catalog.
+ * Returns the option that gives Nova a fixed Neutron URL instead of the one in the Keystone catalog.
  *
  * Neutron, Cinder, Cyborg and Manila determine which host devices and mounts a compute node attaches to an instance. If
  * Nova took their URLs from the catalog, any user who can edit the catalog could access the devices of all nodes.
@@ -70,8 +70,9 @@ function pinnedNeutronEndpoint<Spec extends NovaConfigSpec>(scope: RenderContext
 }
 
 /**
- * Points Cinder, Cyborg and Manila, which the operator does not deploy, at an unreachable URL. See
- * `pinnedNeutronEndpoint` for the reason. The Cinder URL needs a path, because Nova reads the API version from it.
+ * Returns options that point Nova at an unreachable URL for Cinder, Cyborg and Manila, which the operator does not
+ * deploy. These services control which host devices an instance gets, so Nova must not use URLs that a user adds to the
+ * catalog. The Cinder URL needs a path, because Nova reads the API version from it.
  */
 function disabledServiceSections(): IniSections {
   const unreachableUrl = 'http://127.0.0.1:9';
@@ -101,7 +102,8 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
   const neutronOptions = { ...authOptions, ...internalInterface, ...pinnedNeutronEndpoint(scope) };
   const sharedSections: IniSections = {
     service_user: { ...authOptions, send_service_user_token: true },
-    // Nova calls other services with its own service user, so it does not have to wait until their users exist.
+    // Nova authenticates to other services as its own service user, so it does not depend on their Keystone users
+    // having been created.
     placement: { ...authOptions, ...internalInterface },
     glance: {
       region_name: getKeystoneRegion(scope),
@@ -134,7 +136,7 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
       vnc: proxyVncConfigSection(scope.cr.spec),
       ...sharedSections,
     }),
-    // The compute configuration must not contain database credentials.
+    // nova-compute gets a separate configuration file, because compute nodes must not receive database credentials.
     'nova-compute.conf': renderOsloConfig('nova.conf', extra, {
       DEFAULT: {
         ...defaultSection,
@@ -142,8 +144,8 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
         compute_driver: virtType === 'fake' ? 'fake.FakeDriverWithoutFakeNodes' : 'libvirt.LibvirtDriver',
       },
       ...(virtType === 'fake' ? {} : libvirtConfigSections(virtType)),
-      // nova-compute gets a longer timeout, because creating and binding ports can be slow and does not block other
-      // requests.
+      // Give nova-compute a longer timeout for calls to Neutron. Creating and binding ports can be slow, and the wait
+      // does not block other requests.
       neutron: { ...neutronOptions, ...apiCallTimeoutOptions(scope, 120) },
       vnc: computeVncConfigSection(scope.cr.spec),
       ...sharedSections,

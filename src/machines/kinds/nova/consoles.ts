@@ -41,8 +41,9 @@ export function hasVncConsoles(spec: VncConsoleSpec): boolean {
 }
 
 /**
- * QEMU loads its certificate when the instance starts, and a renewal does not reach a running instance. The certificate
- * is therefore valid for three years and renewed after one, so every instance starts with at least two years left.
+ * The Secrets with the CA and the certificate for VNC connections to QEMU. A running instance never loads a renewed
+ * certificate. The certificate is therefore valid for three years and renewed after one, so every instance starts with
+ * at least two years left.
  */
 export const consoleCertificateSecrets: readonly ManagedResource<VncConsoleSpec>[] =
   certificateWithDedicatedCA<VncConsoleSpec>({
@@ -115,8 +116,8 @@ export function proxyVncConfigSection(spec: VncConsoleSpec): IniSections[string]
 /**
  * Returns the environment variable that enables VNC in nova-compute.
  *
- * The setting is in the Pod spec and not in the configuration file. A restarted nova-compute container reads the latest
- * file, while the libvirt container in the same Pod could still serve consoles without authentication.
+ * A variable takes effect only when the whole Pod is replaced. With an option in the configuration file, a restarted
+ * nova-compute container could enable VNC while the old libvirt container still served consoles without authentication.
  */
 export function computeVncEnv(spec: VncConsoleSpec): Readonly<Record<string, string>> {
   return hasVncConsoles(spec) ? { OS_VNC__ENABLED: 'true' } : {};
@@ -146,7 +147,8 @@ export function qemuVncTlsConfig(scope: RenderContext<VncConsoleSpec>): {
   kollaFileMappings: KollaFile[];
 } {
   const secret = transportSecretName(scope);
-  // Keep the settings after consoles are disabled, because an instance keeps its VNC console across a soft reboot.
+  // Keep QEMU's TLS settings as long as the certificate exists, even if consoles are now disabled. An existing instance
+  // keeps its VNC console across a soft reboot.
   const hasCertificate = secretDigest(scope, { secret, key: 'tls.key' }) !== undefined;
   if (!hasVncConsoles(scope.cr.spec) && !hasCertificate) return { qemuConfLines: '', files: {}, kollaFileMappings: [] };
   return {

@@ -14,14 +14,17 @@ import {
 } from '../../openstack/ovn-client.ts';
 
 /**
- * The file that the script creates after it has registered the chassis. It is in `/dev/shm`, which is writable in every
- * container.
+ * The file that `fake_chassis.py` creates after it has registered the chassis in OVN. It is in `/dev/shm`, which is
+ * writable in every container.
  */
 const registeredMarkerPath = '/dev/shm/chassis-registered';
 
 const fakeChassisScript = asset(import.meta.url, 'scripts/fake_chassis.py');
 
-/** Returns the OVNNetwork that the fake computes register with. Nova finds it through the spec of its Neutron. */
+/**
+ * Returns the connection details of the OVNNetwork in which Nova's fake-driver compute hosts register. It is the
+ * OVNNetwork that Nova's Neutron dependency refers to.
+ */
 function findOvnNetwork<Spec>(scope: RenderContext<Spec>): OvnConnectionInfo | undefined {
   const neutron: ResolvedDependency<OvnClientSpec> = scope.dependency('network');
   const ovnRef = neutron.object?.spec?.ovnRef;
@@ -31,8 +34,9 @@ function findOvnNetwork<Spec>(scope: RenderContext<Spec>): OvnConnectionInfo | u
 }
 
 /**
- * Blocks updates of the configuration while an existing OVNNetwork reports no address, for example after a restore
- * without statuses. Rendering the configuration in that state would remove the client certificate of the chassis.
+ * Blocks updates of Nova's configuration while the OVNNetwork exists but reports no southbound address, for example
+ * after a restore that omitted statuses. A configuration rendered in that state would lack the OVN client certificate
+ * of the fake compute hosts.
  */
 export function checkFakeChassisAddress<Spec>(scope: RenderContext<Spec>): UndeterminedState | undefined {
   const network = findOvnNetwork(scope);
@@ -49,7 +53,7 @@ export function fakeChassisCertificateFiles<Spec>(scope: RenderContext<Spec>): F
   return network === undefined ? {} : ovnClientCertificateFiles(network);
 }
 
-/** Adds the fake chassis as a sidecar container to the Pod of a fake compute host. */
+/** Adds a sidecar container that registers a fake-driver compute host as an OVN chassis. */
 export function withFakeChassisSidecar<Spec>(
   scope: RenderContext<Spec>,
   pod: V1PodSpec,

@@ -16,7 +16,7 @@ const namespace = buildLiveObject(Builtin.Namespace, 'ns', {
 });
 
 interface ComputeNodes {
-  /** The nodes whose compute Pod is ready. `notReady` lists the nodes whose Pod is not. */
+  /** The nodes whose compute Pod is ready. `notReady` lists the nodes whose compute Pod exists but is not ready. */
   readonly ready: readonly string[];
   readonly notReady?: readonly string[];
   /** The number of nodes that the DaemonSet selects. Defaults to the number of Pods. */
@@ -25,8 +25,8 @@ interface ComputeNodes {
 }
 
 /**
- * Simulates one Nova resource across reconciles. It keeps the checkpoint and lets the test decide how each Job
- * completes.
+ * Simulates one Nova resource across reconciles. It carries over the checkpoint (the record of completed Jobs) and lets
+ * the test decide how each Job completes.
  */
 class NovaHarness {
   checkpoint: Checkpoint = { ...emptyCheckpoint, jobOutputs: { 'cell-setup': 'cell' } };

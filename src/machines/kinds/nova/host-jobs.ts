@@ -22,8 +22,8 @@ interface ComputeHostJobOptions<Spec> {
   /** Returns the hosts that have a Pod in any state, or are expected to get one. */
   readonly presentHosts: (scope: RenderContext<Spec>) => readonly string[];
   /**
-   * Returns true if every expected compute Pod is ready. Only then does a missing Pod mean that its host was
-   * permanently removed.
+   * Returns true if every expected compute Pod is ready. A host without a Pod is treated as permanently removed only
+   * while this is true.
    */
   readonly isComplete: (scope: RenderContext<Spec>) => boolean;
   /** The workload that runs the compute Pods. */
@@ -67,21 +67,31 @@ function getCellUuid<Spec>(scope: RenderContext<Spec>): string {
   return scope.checkpoint.jobOutputs['cell-setup'] ?? '';
 }
 
-/** The state of the compute hosts according to the checkpoint. */
+/**
+ * Which compute hosts are mapped to the Nova cell or deregistered, according to the operator's record of completed Jobs
+ * (the checkpoint).
+ */
 interface HostMappingState {
-  /** All hosts that the last discovery Job mapped. */
+  /** The hosts that the last `-discover-hosts` Job mapped to the Nova cell. */
   readonly mapped: readonly string[];
-  /** The mapped hosts for which a deregistration has started since. Nova may or may not have deleted them. */
+  /**
+   * The hosts for which a deregistration Job has started since the last host discovery. The Job may not have deleted
+   * all of them from Nova.
+   */
   readonly deregistrationRequested: readonly string[];
   /** The hosts in `deregistrationRequested` that Nova has definitely deleted. */
   readonly deregistered: readonly string[];
-  /** The hosts that could not be deregistered, each with the reason (`servers` or `up`). */
+  /**
+   * The hosts that could not be deregistered, each with the reason: it still has instances (`servers`), or its compute
+   * service is still running (`up`).
+   */
   readonly retained: ReadonlyMap<string, string>;
   /**
-   * Increases with each discovery that follows a deregistration, so that the Job runs again even for the same hosts.
+   * A counter in the inputs of the discovery Job. It increases when a discovery follows a deregistration, which makes
+   * the Job run again even if the host list is unchanged.
    */
   readonly round: number;
-  /** The inputs of the last deregistration Job in this round. */
+  /** The inputs of the last deregistration Job, or undefined if none has started in the current `round`. */
   readonly lastDeregistration: JobInputs | undefined;
 }
 
@@ -119,8 +129,8 @@ function buildJobInputs(cell: string, hosts: readonly string[], round: number): 
 }
 
 /**
- * Returns the inputs of the discovery Job. They stay unchanged while all desired hosts are mapped and none of them was
- * deregistered since, so removing a host does not rerun the Job.
+ * Returns the inputs of the Job that maps compute hosts to the cell. They change, and rerun the Job, only if a desired
+ * host is unmapped or its deregistration has started. Removing a host therefore does not rerun the Job.
  */
 function discoveryJobInputs<Spec>(scope: RenderContext<Spec>, desiredHosts: readonly string[]): JobInputs {
   const cell = getCellUuid(scope);
@@ -136,11 +146,11 @@ function discoveryJobInputs<Spec>(scope: RenderContext<Spec>, desiredHosts: read
 }
 
 /**
- * Returns the Job `-deregister-hosts`, which removes permanently deleted compute hosts from Nova's service list, the cell
- * and Placement. The Job does not block readiness.
+ * Returns the Job `-deregister-hosts`, which removes permanently deleted compute hosts from Nova's service list, the
+ * cell and Placement. The Job does not block readiness.
  *
- * The run is written to the checkpoint before the Job is created. A host that returns is therefore mapped again,
- * whatever the outcome of the Job.
+ * The operator records the hosts before it creates the Job. If one of them returns, it is therefore mapped to the cell
+ * again, whether or not the Job succeeded.
  */
 function deregistrationJob<Spec>(
   options: ComputeHostJobOptions<Spec>,
@@ -156,7 +166,8 @@ function deregistrationJob<Spec>(
     after: discoveryJob,
     inputs: (scope) => {
       const { retained, round, lastDeregistration } = readHostMappingState(scope);
-      // After moving the instances off a host, the administrator requests another attempt with the retry annotation.
+      // Include the retry annotation in the Job inputs while some hosts could not be deregistered. An administrator can
+      // then rerun the Job after moving the instances off those hosts.
       const canRetry = lastDeregistration === undefined || retained.size > 0;
       const retry = canRetry ? scope.cr.metadata.annotations?.[Annotation.retry] : lastDeregistration['retry'];
       return {
@@ -191,7 +202,8 @@ function deregistrationJob<Spec>(
           ? {}
           : { checkpointPatch: { jobs: { [baseJob.id]: invalidateJobRun(lastDeregistration) } } };
       if (live === undefined || live.metadata.deletionTimestamp !== undefined) return { ...notNeeded, ...invalidation };
-      // Delete the Job. It would otherwise delete the service record of a compute host that has just started.
+      // Cancel the deregistration Job, because one of its hosts has returned. The Job would delete the service record
+      // of that running host.
       return {
         ...notNeeded,
         ...invalidation,

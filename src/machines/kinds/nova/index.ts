@@ -120,7 +120,7 @@ const libvirtComputes: ManagedResource<Spec> = computeNodeDaemonSet<Spec>({
   ports: messagingProbePorts,
 });
 
-/** Observes whichever compute workload `spec.virtType` selects: the fake computes or the libvirt DaemonSet. */
+/** The compute workload that `spec.virtType` selects: either the fake-driver Pods or the libvirt DaemonSet. */
 const activeComputes: ManagedResource<Spec> = {
   ...fakeComputes,
   observe: (scope) => (usesFakeDriver(scope) ? fakeComputes : libvirtComputes).observe(scope),
@@ -265,7 +265,8 @@ export const nova = defineServiceKind({
   }),
   controlPlane: {
     isRequired: true,
-    // Nova does not find Neutron in the catalog. See `pinnedNeutronEndpoint`.
+    // The catalog types of the services that Nova calls. Neutron is omitted, because Nova uses a fixed URL for it
+    // instead of the catalog.
     calls: ['placement', 'image', 'key-manager'],
     managedFields: { ephemeralStorage: () => undefined },
   },
@@ -418,7 +419,8 @@ function apiDeployment(id: 'api' | 'metadata', port: number): ManagedResource<Sp
       ini: novaUwsgiFileName(id),
       isEventlet: eventletReleases.includes(desiredRelease(scope)),
     });
-    // Only the compute API gets the larger CPU request of a highly available control plane.
+    // Remove the CPU request from the metadata API. Only the compute API needs the larger request of a highly available
+    // control plane.
     const { cpu: _, ...withoutCpu } = server.requests ?? {};
     return {
       ...server,

@@ -8,11 +8,11 @@ import { metadataAgentId } from '../neutron/metadata-agent.ts';
 import { listReadyComputeHosts } from './compute-node.ts';
 
 /**
- * Returns the ready compute hosts that are not network nodes. Neutron cannot bind a port on such a host.
+ * Returns the ready compute hosts that are not also network nodes. Neutron cannot bind a port on such a host.
  *
- * Neutron's metadata agent runs on every network node, so its Pods identify those nodes. A change of Neutron's
- * `status.nodes` triggers a reconcile of Nova. Returns undefined while the agent is disabled or one of its Pods is
- * missing.
+ * Network nodes are identified by the Pods of Neutron's metadata agent, which runs on each of them. Returns undefined
+ * while the agent is disabled or one of its Pods is missing. Nova is reconciled again when Neutron's `status.nodes`
+ * changes.
  */
 export function findComputesWithoutNetwork<Spec>(scope: RenderContext<Spec>): UnusableNodes | undefined {
   const { namespace, lookup } = scope;

@@ -9,18 +9,22 @@ const scriptFileName = 'sitecustomize.py';
 /** Python module that clears OpenSSL's error queue before each TLS read and write. */
 export const opensslErrorWorkaroundScript = asset(import.meta.url, 'scripts/sitecustomize.py');
 
-/** The workaround script, as a file for the configuration Secret. */
+/** The Python module that clears OpenSSL's error queue, as a file for the configuration Secret. */
 export const opensslErrorWorkaroundFiles: FileTemplates = { [scriptFileName]: [opensslErrorWorkaroundScript] };
 
 interface WorkaroundContainerOptions {
   readonly env: Readonly<Record<string, string>>;
   readonly mounts: readonly ContainerMount[];
-  /** Use these instead of `mounts` for a container that starts through Kolla's entrypoint. */
+  /**
+   * The files for Kolla's entrypoint to copy into place. A container that starts through that entrypoint uses them
+   * instead of `mounts`.
+   */
   readonly files: readonly KollaFile[];
 }
 
 /**
- * Returns the environment and files that make Python load the workaround script when a process of this service starts.
+ * Returns the environment and files that make each Python process of a service load `sitecustomize.py`, which clears
+ * OpenSSL's error queue before each TLS read and write.
  */
 export function opensslErrorWorkaround<Spec>(scope: RenderContext<Spec>, service: string): WorkaroundContainerOptions {
   const directory = `/etc/${service}`;

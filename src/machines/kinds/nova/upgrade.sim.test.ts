@@ -45,7 +45,10 @@ async function recordUpgrade(release: string): Promise<string[]> {
   return [...events.values()];
 }
 
-/** Makes the version check fail as it does for a compute node that is down. Returns a function that ends the fault. */
+/**
+ * Makes the `compute-versions` Job fail, as it does when a compute node is down during an upgrade. Returns a function
+ * that removes the fault.
+ */
 const reportOutdatedCompute = () =>
   cloud.world.overridePodBehavior((pod) => pod.metadata.name.startsWith('c-nova-compute-versions'), {
     exitCode: 1,

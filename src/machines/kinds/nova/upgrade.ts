@@ -38,8 +38,8 @@ function isUpgrading<Spec extends ImageSpec>(scope: RenderContext<Spec>): boolea
 }
 
 /**
- * Returns an environment variable for the control services. Nova does not read it. When all compute services are
- * upgraded, its value changes and restarts the Pods, which lifts the RPC version pin.
+ * Returns an environment variable whose only purpose is to restart Nova's control services after all compute services
+ * are upgraded. The restart makes them stop using the older RPC version.
  */
 export function rpcPinEnv<Spec extends ImageSpec>(scope: RenderContext<Spec>): Record<string, string> {
   return { COMPUTE_RELEASE: computeRelease(scope) };
@@ -65,7 +65,10 @@ export function withUpgradeHeldUntil<Spec extends ImageSpec>(
   };
 }
 
-/** Returns `workload`, which records a new release in the checkpoint before it receives that release. */
+/**
+ * Wraps `workload` so that the operator records a new release in its checkpoint (the persisted record of progress)
+ * before it updates the workload to that release.
+ */
 export function withReleaseRecorded<Spec extends ImageSpec>(workload: ManagedResource<Spec>): ManagedResource<Spec> {
   return {
     ...workload,
@@ -79,7 +82,10 @@ export function withReleaseRecorded<Spec extends ImageSpec>(workload: ManagedRes
   };
 }
 
-/** Returns true if a Nova service may have registered with a later release. Older services then refuse to start. */
+/**
+ * Returns true if a Nova service may already have run a release newer than the desired one. Services of the older
+ * release then refuse to start.
+ */
 export function hasRunLaterRelease<Spec extends ImageSpec>(scope: RenderContext<Spec>): boolean {
   return (scope.checkpoint.jobOutputs[controlReleaseEntry] ?? computeRelease(scope)) > desiredRelease(scope);
 }
@@ -178,7 +184,8 @@ export function onlineDataMigrationResources<Spec extends ImageSpec & DatabaseSp
   });
   const findBlocker = (scope: RenderContext<Spec>): Observation['involvedObject'] | undefined => {
     if (isUpgrading(scope)) return { kind: 'Job', name: managedResourceName(scope, versionsJobId) };
-    // A new deployment has no older services.
+    // The first run of the online migrations does not wait, because a new deployment has no services of an older
+    // release.
     if (scope.checkpoint.jobs[migrationsJobId] === undefined) return undefined;
     const computes = options.computes.observe(scope);
     if (!computes.completed) return computes.involvedObject;
@@ -197,8 +204,8 @@ export function onlineDataMigrationResources<Spec extends ImageSpec & DatabaseSp
 }
 
 /**
- * Removes the pending action from an observation while there is a blocker. The health is set to `absent`, the least
- * severe value, so that the status reports the blocker instead.
+ * Removes the pending action from an observation if `blocker`, the object that the Job must wait for, is set. The
+ * health becomes `absent`, the least severe value, so that the status reports the blocking object instead.
  */
 function withholdActionIfBlocked(
   observation: Observation,
@@ -213,5 +220,8 @@ function withholdActionIfBlocked(
 /** Python program that waits until every compute service has the service version of this release. */
 export const computeVersionCheckScript = asset(import.meta.url, 'scripts/check_compute_versions.py');
 
-/** Python program that names the compute hosts that are too old for the target release, or runs `nova-status`. */
+/**
+ * Python program for the pre-upgrade check. It reports any compute hosts that are too old for the target release, and
+ * runs `nova-status` if there are none.
+ */
 export const novaUpgradeCheckScript = asset(import.meta.url, 'scripts/upgrade_check.py');

@@ -82,9 +82,10 @@ const nodeResources = ovnNodeAgentResources<Spec>({
 });
 
 /**
- * Follows OVN's rolling upgrade order: https://docs.ovn.org/en/latest/intro/install/ovn-upgrades.html. A rollback uses
- * the reverse order, so ovn-controller is always at least as new as ovn-northd. ovn-controller becomes ready only if
- * Open vSwitch and a database are running.
+ * Updates the OVN workloads in OVN's rolling upgrade order:
+ * https://docs.ovn.org/en/latest/intro/install/ovn-upgrades.html. A rollback uses the reverse order, so ovn-controller
+ * is always at least as new as ovn-northd. Open vSwitch and unavailable databases do not wait for their turn, because
+ * ovn-controller cannot become ready without them.
  */
 const inUpgradeOrder = orderWorkloadUpgrades<Spec>(
   [
@@ -157,7 +158,7 @@ export const ovnNetwork = defineKind(
   },
   {
     version: 1,
-    // Nova needs the southbound port because its fake computes register themselves as OVN chassis.
+    // Allow Nova to reach the southbound database, because its fake-driver compute hosts register there as OVN chassis.
     allowFrom: {
       dependents: [northboundDb.port, southboundDb.port],
       otherKinds: { Nova: [southboundDb.port] },
@@ -218,7 +219,8 @@ export const ovnNetwork = defineKind(
       southboundDBEndpoint: `ssl:${managedResourceName(scope, southboundDb.id)}.${scope.namespace}.svc:${southboundDb.port}`,
       ...optionalField('northboundDBAddresses', databaseAddresses(scope, northboundDb)),
       ...optionalField('southboundDBAddresses', databaseAddresses(scope, southboundDb)),
-      // When this value changes, Neutron resynchronizes its networks into the northbound database.
+      // `dataID` identifies the volume of the northbound database. When it changes, Neutron resynchronizes its networks
+      // into that database.
       ...optionalField('dataID', scope.checkpoint.volumes[`${northboundDb.id}-data`]),
       nodes: toNodesStatus(countReadyNodes(scope, ovnController())),
     }),
@@ -289,8 +291,8 @@ function memberServices({ id, port, replicas }: OvnDatabaseServer): ManagedResou
   const single = serviceResource<Spec>({ ...common, id: `${id}-member`, suffix: `${id}-0` });
   const perMember = resourcePerName<Spec>({
     id: `${id}-member`,
-    // Create at least three Services, the usual cluster size, so that scaling between one and three members does not
-    // change the address list of the clients.
+    // Create at least three per-member Services, even for a smaller cluster. The clients' address list then stays the
+    // same when the cluster scales between one and three members.
     names: (cr) => [...Array(Math.max(replicas(cr), 3)).keys()].map(String),
     resourceFor: (childId, name) =>
       serviceResource({ ...common, id: childId, suffix: `${id}-${name}`, podIndex: name }),

@@ -164,9 +164,10 @@ function vswitchdContainer(image: string): KollaContainer {
       '--pidfile=/run/openvswitch/ovs-vswitchd.pid',
       `--unixctl=${controlSocketPath('ovs-vswitchd')}`,
     ],
-    // Kolla's start script would load the kernel module again, and exit on a node that does not have it.
+    // Skip Kolla's extended start script. It would try to load the Open vSwitch kernel module again, and exit on a node
+    // that lacks the module.
     env: { KOLLA_SKIP_EXTEND_START: 'true' },
-    // ovs-vswitchd creates network devices.
+    // The container must be privileged, because ovs-vswitchd creates network devices.
     privileged: true,
     mounts: [openVSwitchRunMount],
     readiness: execProbe(['ovs-appctl', '-t', controlSocketPath('ovs-vswitchd'), 'version'], 5),

@@ -38,11 +38,11 @@ export function raftMemberContainer<Spec>(
     // Allow a long startup, because a member may have to wait for the other members.
     startup: { ...probe, periodSeconds: 3, failureThreshold: 86_400 },
     readiness: { ...probe, periodSeconds: 5, failureThreshold: 2 },
-    // On `exit`, a leader transfers leadership first. On SIGTERM it exits immediately, and clients back off until a new
-    // leader is elected.
+    // Stop the server with `ovs-appctl exit`, which makes a Raft leader transfer its leadership first. On SIGTERM it
+    // would exit immediately, and clients would back off until a new leader is elected.
     preStop: ['sh', '-c', 'ovs-appctl --timeout=5 -t "/run/ovn/$DB_FILE_PREFIX"_db.ctl exit || true'],
-    // Reserve CPU so that Raft heartbeats are sent every second, even while the Pods of a failed node start on the same
-    // node.
+    // Reserve CPU so that the server can send its Raft heartbeat every second, even while replacement Pods from a
+    // failed node are starting on its node.
     requests: { ...minimalResourceRequests, cpu: '100m' },
   };
 }

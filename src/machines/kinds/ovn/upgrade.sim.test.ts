@@ -22,7 +22,10 @@ afterEach(() => {
 });
 
 const releaseOf = (pod: KubeObject): string => /:(\d{4}\.\d)-/.exec(JSON.stringify(pod['spec']))?.[1] ?? '';
-/** MariaDB and RabbitMQ also have a component named `server`, so only Pods of OVN and Neutron count. */
+/**
+ * Returns the component label of an OVN or Neutron Pod, and an empty string for other Pods. MariaDB and RabbitMQ must
+ * be excluded, because they also have a component named `server`.
+ */
 const componentOf = ({ metadata }: KubeObject): string =>
   /^(c-)?(ovn|neutron)-/.test(metadata.name) ? (metadata.labels?.[Label.component] ?? '') : '';
 const podsOf = (component: string): KubeObject[] =>
@@ -61,7 +64,10 @@ async function deploy(spec: object): Promise<void> {
   await waitForReady();
 }
 
-/** Records, for each component, which components already ran only `release` when its first such Pod was created. */
+/**
+ * Records the upgrade order. For each component, it lists the components that were fully upgraded when its first Pod of
+ * `release` was created.
+ */
 function recordOrder(release: string, names = components): Record<string, string[]> {
   const finishedBefore: Record<string, string[]> = {};
   cloud.world.api.store.subscribe(undefined, ({ type, object }) => {

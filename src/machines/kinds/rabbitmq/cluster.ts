@@ -20,7 +20,10 @@ export function isRabbitmqClustered(spec: RabbitmqClusterSpec): boolean {
   return spec.clusterEnabled;
 }
 
-/** The StatefulSet options that the server, its volumes and the member count share. */
+/**
+ * The options of the RabbitMQ StatefulSet. The declarations of the StatefulSet, its PVCs and the member count Secret
+ * all use them.
+ */
 export const rabbitmqStatefulSetOptions = {
   id: 'server',
   suffix: '',
@@ -42,9 +45,9 @@ export const rabbitmqClusterSecrets: readonly ManagedResource<RabbitmqClusterSpe
 ];
 
 /**
- * One headless Service per member, and the PodDisruptionBudget. RabbitMQ stores its node name, which is the Pod name,
- * in its data. Each Service has the name of its Pod, so a standalone server keeps its node name when it becomes a
- * cluster member.
+ * The PodDisruptionBudget of a RabbitMQ cluster, and one headless Service per member. Each Service is named after its
+ * Pod, so that the Pod name resolves and can remain the RabbitMQ node name. RabbitMQ stores that name in its data, so
+ * it must not change when a standalone server becomes a cluster member.
  */
 export const rabbitmqMemberResources: readonly ManagedResource<RabbitmqClusterSpec>[] = [
   resourcePerName<RabbitmqClusterSpec>({
@@ -78,7 +81,8 @@ export function rabbitmqMemberContainer(
     ...standalone,
     command: ['bash', '/etc/rabbitmq/start_member.sh'],
     mounts: [...standalone.mounts, ...clusterMemberMounts(scope, '/etc/rabbitmq')],
-    // Draining moves clients and queue leaders to the other members, if any exist.
+    // Drain the broker before it stops, which moves its clients and queue leaders to the other cluster members, if any
+    // exist.
     preStop: ['sh', '-c', 'PATH=/usr/lib/rabbitmq/bin:$PATH timeout 20 rabbitmq-upgrade -q drain || true'],
     env: {
       ...standalone.env,
@@ -102,8 +106,8 @@ quorum_queue.continuous_membership_reconciliation.target_group_size = 3
 export function rabbitmqClusterFiles(): FileTemplates {
   const directory = '/etc/rabbitmq-transport';
   const certificateOptions = `{certfile, "${directory}/tls.crt"}, {keyfile, "${directory}/tls.key"}, {cacertfile, "${directory}/ca.crt"}`;
-  // Erlang supports Ed25519 certificates only with TLS 1.3. All members share one certificate, so the client does not
-  // check the server name.
+  // Require TLS 1.3, the only version with which Erlang supports Ed25519 certificates. All members share one
+  // certificate, so the connecting side does not check the server name.
   const commonOptions = `${certificateOptions}, {versions, ['tlsv1.3']}, {verify, verify_peer}`;
   return {
     'cluster.conf': [clusterConfig],

@@ -171,7 +171,8 @@ function brokerContainer(scope: RenderContext<Spec>): ServerContainer {
     // A TCP probe is sufficient. RabbitMQ opens the port last, and does not log connections that send no data.
     startup: { tcpSocket: { port: amqpPort }, timeoutSeconds: 5, periodSeconds: 1, failureThreshold: 300 },
     readiness: { exec: { command: checkBrokerAndDisk }, periodSeconds: 10, timeoutSeconds: 5 },
-    // The command starts a separate Erlang VM, which is slow when CPU is scarce, so the probe runs infrequently.
+    // Run the liveness probe only once a minute. Its command starts a separate Erlang VM, which is slow when CPU is
+    // scarce.
     liveness: { exec: { command: ping }, periodSeconds: 60, failureThreshold: 5, timeoutSeconds: 60 },
     gracePeriodSeconds: 60,
     requests: { cpu: '100m' },
@@ -187,7 +188,10 @@ const amqpTlsOptions = [
   'ssl_options.versions.1 = tlsv1.3',
 ];
 
-/** The TLS listener is always enabled, because Jobs remove the users of services after `leastPrivilege` is disabled. */
+/**
+ * The options of the management API's TLS listener. It stays enabled without `leastPrivilege`, because Jobs use it to
+ * remove the per-service users after that setting is turned off.
+ */
 const managementTlsOptions = amqpTlsOptions.map((line) =>
   line.startsWith('listeners')
     ? `management.ssl.port = ${rabbitmqManagementTlsPort}`
@@ -205,7 +209,8 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
     'rabbitmq.conf': [
       [
         'loopback_users = none',
-        // RabbitMQ loads the definitions on every start, which also applies a rotated password.
+        // Load the users from the definitions file. RabbitMQ does this on every start, so a restart also applies a
+        // rotated password.
         'load_definitions = /etc/rabbitmq/definitions.json',
         'log.console = true',
         'log.file = false',
@@ -232,9 +237,9 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
 }
 
 /**
- * Returns the option that sets the memory usage at which RabbitMQ blocks publishers. A relative watermark refers to the
- * node's memory, so a cluster member with a memory limit gets an absolute one. It would otherwise be OOM-killed before
- * it reaches the watermark.
+ * Returns the option that sets the memory usage at which RabbitMQ blocks publishers. A cluster member with a memory
+ * limit gets an absolute value. A relative value refers to the node's memory, so the container could be OOM-killed
+ * before reaching it.
  */
 function memoryWatermarkOption(cr: Spec): string {
   const limit = isRabbitmqClustered(cr) ? parseQuantity(cr.resources?.limits?.['memory']) : undefined;

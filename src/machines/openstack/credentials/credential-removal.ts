@@ -17,14 +17,17 @@ export function mayCredentialExist<Spec>(scope: RenderContext<Spec>, id: string)
 }
 
 /**
- * Returns the inputs of the removal Job. They include the generation, so the Job runs again if the credential is
- * re-enabled and then disabled a second time.
+ * Returns the inputs of the Job that removes a disabled credential. They include `metadata.generation`, so that the Job
+ * runs again if the credential is re-enabled and then disabled a second time.
  */
 export function credentialRemovalInputs<Spec>({ cr: { metadata } }: RenderContext<Spec>): JobInputs {
   return { removal: `${metadata.uid}/${metadata.generation}` };
 }
 
-/** Returns the next action or checkpoint change for the Secret of a credential that is being removed. */
+/**
+ * Returns the next action for the Secret of a disabled credential, or an update to the operator's record of it (the
+ * checkpoint). The Secret is deleted after the removal Job has completed.
+ */
 export function observeRemovedCredentialSecret<Spec>(
   scope: RenderContext<Spec>,
   id: string,
@@ -32,7 +35,8 @@ export function observeRemovedCredentialSecret<Spec>(
   const { jobs, digests } = scope.checkpoint;
   const grantJobId = `${id}-grant`;
   if (serializeJobInputs(jobs[`${id}-revoke`] ?? {}) !== serializeJobInputs(credentialRemovalInputs(scope))) {
-    // If the credential is requested again, the removal may already have run, so the grant Job must run again.
+    // Invalidate the last run of the grant Job while the removal is pending. The removal may already have taken effect,
+    // so the grant Job must run again if the credential is re-enabled.
     return { checkpointPatch: { jobs: { [grantJobId]: jobs[grantJobId] && invalidateJobRun(jobs[grantJobId]) } } };
   }
   const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: managedResourceName(scope, id) });

@@ -14,12 +14,12 @@ import { mayCredentialExist, observeRemovedCredentialSecret, credentialRemovalIn
 
 /**
  * A credential that a service uses to authenticate to Keystone or RabbitMQ. A rotation causes no downtime, because the
- * old and the new credential are both valid until all Pods are replaced (ADR 25):
+ * old and the new credential are both valid until all Pods are replaced (ADR 25). It has four stages, in this order:
  *
- * 1. The Secret is regenerated.
- * 2. The `-grant` Job makes the new credential valid.
- * 3. The Pods are replaced in a rolling update.
- * 4. The `-revoke` Job deletes all other credentials of the service.
+ * - The Secret is regenerated.
+ * - The `-grant` Job makes the new credential valid.
+ * - The Pods are replaced in a rolling update.
+ * - The `-revoke` Job deletes all other credentials of the service.
  */
 export interface RotatableCredential<Spec> {
   /** The name suffix of the Secret. It is also the rotation target in the `openstack.k8s.io/rotate` annotation. */
@@ -27,16 +27,19 @@ export interface RotatableCredential<Spec> {
   /** The keys of the Secret. Each key holds a generated password. */
   readonly keys: readonly string[];
   readonly isEnabled: (spec: Spec) => boolean;
-  /** The dependency that stores the credential. */
+  /** The dependency in which the credential is created: Keystone (`identity`) or RabbitMQ (`messaging`). */
   readonly issuer: 'identity' | 'messaging';
   /** Returns the reason why the credential cannot be issued until a user changes the configuration, or undefined. */
   readonly blocker?: (scope: RenderContext<Spec>) => BlockedResult['blocked'] | undefined;
   /**
-   * Returns the Job inputs that identify the issuer and its data. If that data is replaced, the credential is granted
-   * again.
+   * Returns the Job inputs that identify the Keystone or RabbitMQ instance and its stored data. If that data is
+   * replaced, the inputs change and the grant Job creates the credential again.
    */
   readonly issuerInputs: (scope: RenderContext<Spec>) => JobInputs | BlockedResult;
-  /** `revoke` deletes all credentials of the service except the current one. `remove` deletes all of them. */
+  /**
+   * Returns the container of the Job that performs `verb`. `grant` makes the current credential valid, `revoke` deletes
+   * the service's other credentials, and `remove` deletes all of them.
+   */
   readonly container: (scope: RenderContext<Spec>, verb: CredentialVerb | 'remove') => Omit<ContainerOptions, 'name'>;
 }
 
@@ -54,8 +57,8 @@ export function credentialTimestamp<Spec>(scope: RenderContext<Spec>, id: string
 }
 
 /**
- * Declares the Secret of a credential. The Secret is generated or rotated only while the credential can be granted
- * immediately, because every Pod that starts afterwards reads the new value.
+ * Declares the Secret of a credential. The Secret is generated or rotated only when the grant Job can make the new
+ * value valid immediately, because every Pod that starts afterwards uses that value.
  */
 export function credentialSecret<Spec>({
   id,
@@ -87,8 +90,8 @@ export function credentialSecret<Spec>({
 }
 
 /**
- * Returns the `-grant` Jobs of the credentials, followed by `resources`. Workloads are not created or updated until
- * those Jobs have completed.
+ * Prepends to `resources` a `-grant` Job for each credential, which makes the credential valid. Workloads in
+ * `resources` are not created or updated until those Jobs have completed.
  */
 export function withGrantJobs<Spec>(
   credentials: readonly RotatableCredential<Spec>[],
@@ -117,8 +120,8 @@ export function revokeJobs<Spec>(
       const pending = prerequisites
         .map((resource) => resource.observe(scope))
         .find(({ health, action }) => health !== 'ready' || action !== undefined);
-      // A rollout can be complete while old Pods are still finishing requests, so wait for terminating Pods. Skip Pods
-      // on unreachable nodes, which never finish terminating. Their replacements read the new credential.
+      // Delay the revocation while old Pods are terminating, because they can still be finishing requests with the old
+      // credential. Ignore Pods on unreachable nodes, which never finish terminating.
       const pods = workloads.flatMap(({ id }) => listComponentPods(scope, id));
       const terminatingPod = pods.find((pod) => isPodTerminating(pod) && !isPodNodeDown(scope, pod));
       return pending?.involvedObject ?? (terminatingPod && { kind: 'Pod', name: terminatingPod.metadata.name });
@@ -128,8 +131,8 @@ export function revokeJobs<Spec>(
 }
 
 /**
- * Adds both the grant and the revoke Jobs to `resources`. Use it if all workloads that use the credentials are in one
- * step.
+ * Adds to `resources` the Jobs that grant new credentials and revoke old ones. Use this function if all workloads that
+ * use the credentials belong to the same provisioning step.
  */
 export function withCredentialRotation<Spec>(
   credentials: readonly RotatableCredential<Spec>[],
@@ -144,7 +147,8 @@ function credentialJob<Spec>(
 ): ManagedResource<Spec> {
   const baseJob = jobResource<Spec>({
     id: `${id}-${verb}`,
-    // Grant and revoke must not run concurrently, because a running revoke Job would also delete the next credential.
+    // Prevent the grant and revoke Jobs from running concurrently, because a running revoke Job would also delete a
+    // newly granted credential.
     mutex: id,
     inputs: (scope) => {
       const isRemoval = !isEnabled(scope.cr.spec);

@@ -38,7 +38,8 @@ export function rabbitmqUserCredential(access: BrokerAccess): RotatableCredentia
     },
     issuerInputs: (scope) => {
       const { name, object } = scope.dependency('messaging');
-      // If RabbitMQ does not report a data ID, use the recorded one so that the Job does not run again.
+      // The data ID identifies the volume that holds RabbitMQ's data. If RabbitMQ's status has none, reuse the ID of
+      // the Job's last run, so that the Job does not run again.
       const recordedDataID = scope.checkpoint.jobs[`${id}-grant`]?.['data'] ?? '';
       return { broker: name, data: object?.status?.dataID ?? recordedDataID };
     },

@@ -103,7 +103,7 @@ function checkMediaType(contentType: string | undefined): void {
   throw new StatusError('Unsupported', detail, 415, undefined, 'UnsupportedMediaType');
 }
 
-/** A custom resource must specify a `kind` and an `apiVersion` that match the URL. */
+/** Throws unless the body of a custom resource has a `kind` and an `apiVersion` that match the request URL. */
 function checkCustomType(value: JsonObject, requestedType: ResourceType, text: string): void {
   const { kind, apiVersion, metadata } = value as Partial<KubeObject>;
   if (kind === undefined || kind === '') {

@@ -65,7 +65,7 @@ function applyJsonPatch(live: KubeObject, operations: readonly Operation[]): unk
   return patched;
 }
 
-/** The API server's JSON patch library accepts `replace` on a missing path, so convert that case to `add`. */
+/** Converts a `replace` operation on a missing path to `add`, because the real API server accepts such a `replace`. */
 function replaceMissingAsAdd(target: KubeObject, operation: Operation): Operation {
   if (operation.op !== 'replace') return operation;
   return Pointer.fromJSON(operation.path).get(target) === undefined ? { ...operation, op: 'add' } : operation;

@@ -30,7 +30,7 @@ const MAGIC = 'k8s\0';
 const EMPTY_BUFFER = Buffer.alloc(0);
 
 interface FieldDescriptor {
-  /** Empty for an embedded message, whose fields are inlined into the parent. */
+  /** The field's JSON name. Empty for an embedded message, whose fields are inlined into the parent. */
   readonly name: string;
   readonly type: string;
 }
@@ -69,7 +69,8 @@ function addField(object: Record<string, unknown>, { name, type }: FieldDescript
   } else {
     const value = decodeValue(inner, wireValue);
     if (name === '') Object.assign(object, value);
-    // Go encodes unset non-pointer fields as zero values, so keep a zero value only for a pointer field.
+    // Drop zero values, because Go encodes an unset field as its zero value. Pointer fields are the exception: their
+    // zero value was set explicitly.
     else if (value !== null && (type.startsWith('*') || !isZero(value))) object[name] = value;
   }
 }

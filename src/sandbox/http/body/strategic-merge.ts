@@ -86,14 +86,18 @@ function listAt(record: JsonObject, field: string): readonly unknown[] {
   return Array.isArray(list) ? list : [];
 }
 
-/** Strategic merge uses only the first key of a list. For example, ports merge by number regardless of protocol. */
+/**
+ * Returns the field by which a strategic merge patch matches list items. Only the list's first key is used, so ports
+ * match by number regardless of protocol.
+ */
 function mergeKeyOf({ keys }: MergeTopology): string | undefined {
   return keys?.[0];
 }
 
 /**
- * Orders a merged list. Items in the patch keep the patch's order, and the other items keep their own. The two groups
- * are interleaved by position in the live list. If an item has no live position, the patch item comes first.
+ * Sorts the items of a merged list. Items that the patch mentions keep the patch's order, and the remaining items keep
+ * their existing order. The two sequences are interleaved by their position in `live`, the list before the patch. A
+ * newly added item goes before the next remaining item.
  */
 function orderMergedList(
   list: readonly unknown[],

@@ -7,7 +7,10 @@ import {
   QUANTITY_FIELD_NAMES,
 } from './models.ts';
 
-/** Derives the decoding shapes of built-in kinds from the model classes of `@kubernetes/client-node`. */
+/**
+ * Builds the shape (field names and Go types) that is used to decode each built-in kind. The data comes from the model
+ * classes of `@kubernetes/client-node`.
+ */
 export async function loadBuiltInShapes(types: readonly ResourceType[]): Promise<Map<ResourceType, BuiltInTypeShape>> {
   const models = await loadKubernetesClientModels();
   const shapeCache = new Map<string, BuiltInTypeShape>();
@@ -69,7 +72,8 @@ function mapShape(values: BuiltInTypeShape): BuiltInTypeShape {
 }
 
 /**
- * Returns a shape that accepts any value, or a map of any values. A quantity, for example, can be a string or a number.
+ * Returns the shape of a field whose JSON type is not checked, such as a quantity, which can be a string or a number.
+ * If `type` is a map, only its values are unchecked.
  */
 function untypedShape(type: string): BuiltInTypeShape {
   return type.startsWith('{') ? mapShape(ANY) : ANY;
@@ -97,5 +101,8 @@ const ANY: BuiltInTypeShape = { ...EMPTY, name: 'any', preservesUnknownFields: t
 const BYTES: BuiltInTypeShape = { ...EMPTY, name: '[]uint8', types: ['string'], zeroValue: '' };
 /** Fields that accept more than one JSON type. */
 const UNTYPED_FIELDS = new Set(['fieldsV1', 'default', 'example']);
-/** Models whose content is not checked here. CRD schemas have their own validation. */
+/**
+ * Client library models whose content the decoder does not check. CRD schemas (`V1JSONSchemaProps`) are validated
+ * separately.
+ */
 const UNTYPED_MODELS = new Set(['V1JSONSchemaProps', 'V1MicroTime', 'RawExtension']);

@@ -11,7 +11,8 @@ interface Model {
 
 let modelsPromise: Promise<KubernetesClientModels> | undefined;
 
-// The library is large, so it is loaded lazily and only by processes that serve HTTP.
+// Loads the model classes of `@kubernetes/client-node` on first use. The library is large, and only processes that
+// serve HTTP need it.
 export function loadKubernetesClientModels(): Promise<KubernetesClientModels> {
   modelsPromise ??= import('@kubernetes/client-node').then(extractModels);
   return modelsPromise;

@@ -33,12 +33,18 @@ export async function buildCrdOpenApiSchemas(
   return schemas;
 }
 
-/** Returns the schema name, which starts with the group in reverse domain notation. */
+/**
+ * Returns the OpenAPI schema name of a custom resource type: its group in reverse domain notation, then its version and
+ * kind.
+ */
 function schemaNameOf({ group, version, kind }: ResourceType): string {
   return [...group.split('.').reverse(), version, kind].join('.');
 }
 
-/** Converts a CRD schema node for publication, expanding its Kubernetes extensions into plain OpenAPI. */
+/**
+ * Converts a node of a CRD schema to the form that the OpenAPI endpoint serves. Kubernetes extensions are expanded into
+ * plain OpenAPI.
+ */
 function toPublishedSchema(schema: unknown): OpenApiSchema {
   if (!isRecord(schema)) return {};
   const { properties, items, additionalProperties, ...rest } = schema;

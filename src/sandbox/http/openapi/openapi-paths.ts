@@ -47,7 +47,10 @@ export function buildOpenApiPaths(served: ServedResourceType): Paths {
 
 type Parameter = readonly [name: string, type: 'string' | 'boolean' | 'integer'];
 
-/** kubectl uses server-side validation of unknown fields if the operation lists `fieldValidation`. */
+/**
+ * The query parameters that write operations advertise. Listing `fieldValidation` makes kubectl leave the check for
+ * unknown fields to the server.
+ */
 const WRITE_PARAMETERS: readonly Parameter[] = [
   ['dryRun', 'string'],
   ['fieldManager', 'string'],
@@ -80,8 +83,9 @@ function pathParameters(names: readonly string[]): object[] {
   return names.map((name) => parameter(name, 'path', 'string'));
 }
 
-// Strategic merge patch is supported but not advertised. Otherwise kubectl would read list merge keys from these
-// schemas, which do not have them. Without it, kubectl uses its compiled-in merge keys.
+// The patch types that the OpenAPI document advertises. Strategic merge patch works but is deliberately left out. If it
+// were listed, kubectl would read list merge keys from the sandbox's schemas, which have none, instead of using its
+// built-in keys.
 const PATCH_MEDIA_TYPES = [
   'application/apply-patch+yaml',
   'application/json-patch+json',

@@ -1,6 +1,6 @@
 import type { ResourceType } from '../../../kube/object.ts';
 
-/** OpenAPI building blocks that built-in and custom kinds share. */
+/** An OpenAPI schema object, for a built-in or a custom kind. */
 
 export type OpenApiSchema = Record<string, unknown>;
 export type OpenApiSchemasByName = Record<string, OpenApiSchema>;

@@ -51,7 +51,7 @@ interface CachedDocument {
   readonly hash: string;
 }
 
-// One entry per group version. An entry is rebuilt when a CRD in it changes.
+// Caches the OpenAPI document of each group version. A document is rebuilt when one of its CRDs changes.
 const DOCUMENT_CACHE = new Map<string, CachedDocument>();
 
 async function documentFor(

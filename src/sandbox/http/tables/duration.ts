@@ -9,7 +9,8 @@ export function formatTimestampAge(timestamp: unknown, now: number): string {
 
 export function formatHumanDuration(ms: number): string {
   const seconds = Math.trunc(ms / 1000);
-  // Tolerate a small clock skew.
+  // A negative age means that the timestamp is in the future. Allow one second of clock skew before reporting it as
+  // invalid.
   if (seconds < -1) return '<invalid>';
   if (seconds < 0) return '0s';
   if (seconds < 2 * MINUTE) return `${seconds}s`;

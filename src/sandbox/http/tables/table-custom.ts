@@ -24,7 +24,8 @@ export function crdTablePrinter(definition: KubeObject): TablePrinter {
   return printer;
 }
 
-// Parsing the JSONPaths is expensive. Stored CRD objects are immutable, so they are safe cache keys.
+// Caches the table printer of each CRD, because parsing its JSONPaths is expensive. Stored CRD objects are immutable,
+// so they are safe cache keys.
 const PRINTER_CACHE = new WeakMap<KubeObject, TablePrinter>();
 
 const DEFAULT_AGE_COLUMN = { name: 'Age', type: 'date', jsonPath: '.metadata.creationTimestamp' };
@@ -41,7 +42,10 @@ function columnOf({ name, type, format, description, jsonPath, priority }: JsonO
   };
 }
 
-/** Returns null if the value does not match the column's type. */
+/**
+ * Converts a value to the table cell for a printer column of the given type. Returns null if the value is missing or
+ * has another type.
+ */
 function cellFor(type: unknown, value: unknown, now: number): unknown {
   if (value === undefined || value === null) return null;
   switch (type) {

@@ -79,7 +79,10 @@ function summarizePod(pod: KubeObject): PodSummary {
 }
 
 interface InitContainerSummary extends PodSummary {
-  /** Restarts of sidecars only. Restarts of other init containers no longer count after initialization. */
+  /**
+   * The restarts of sidecar containers. Once the Pod is initialized, the RESTARTS column includes these but not the
+   * restarts of other init containers.
+   */
   readonly sidecars: Pick<PodSummary, 'restarts' | 'lastRestart'>;
 }
 
@@ -162,7 +165,10 @@ function isTerminalPhase(pod: KubeObject): boolean {
   return podConditions(pod).length > 0;
 }
 
-/** Returns the row condition that lets clients filter out completed Pods. */
+/**
+ * Returns the `conditions` of a Pod's table row. Only a finished Pod has one, which lets clients filter out completed
+ * Pods.
+ */
 function podConditions(pod: KubeObject): object[] {
   const phase = recordAt(pod, 'status')['phase'];
   if (phase !== 'Succeeded' && phase !== 'Failed') return [];

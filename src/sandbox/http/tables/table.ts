@@ -11,11 +11,14 @@ import { WORKLOAD_PRINTERS } from './table-workload.ts';
 export type IncludeObject = 'Metadata' | 'Object' | 'None';
 
 export interface TableOptions {
-  /** How much of its object each row includes. */
+  /** Whether each table row embeds the full object, only its metadata, or nothing. */
   readonly includeObject: IncludeObject;
   /** The current time in epoch milliseconds, used to compute ages. */
   readonly now: number;
-  /** The list's metadata, or only the `resourceVersion` for a single object. */
+  /**
+   * The table's metadata. For a list, this is the list's metadata. For a single object, it holds only the
+   * `resourceVersion`.
+   */
   readonly metadata: object;
   /** Omits the column definitions. A watch sends them only in its first event. */
   readonly withoutColumns?: boolean;
@@ -52,7 +55,7 @@ const BUILT_IN_PRINTERS: TablePrintersByKind = {
   Pod: POD_PRINTER,
 };
 
-/** Used for kinds that have no printer of their own. */
+/** The table printer for kinds that have no printer of their own. It shows the name and the creation time. */
 const DEFAULT_PRINTER: TablePrinter = {
   columns: [NAME_COLUMN, tableColumn('Created At', 'date')],
   cells: ({ metadata }) => [metadata.name, metadata.creationTimestamp ?? null],
