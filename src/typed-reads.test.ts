@@ -33,7 +33,9 @@ describe('the check for type assertions on Kubernetes objects', () => {
     const assertions = files.flatMap((file) =>
       readFileSync(file, 'utf8')
         .split('\n')
-        .flatMap((line, index) => (untypedRead.test(line) && !/^\s*(\*|\/[/*])/.test(line) ? `${file}:${index + 1}` : [])),
+        .flatMap((line, index) =>
+          untypedRead.test(line) && !/^\s*(\*|\/[/*])/.test(line) ? `${file}:${index + 1}` : [],
+        ),
     );
     expect(files.length).toBeGreaterThan(100);
     expect(assertions, 'Read the object through its ResourceType, or narrow it with ofType').toEqual([]);
@@ -54,7 +56,9 @@ type StatusOf<Type> = NonNullable<ObjectOf<Type>['status']>;
 describe('the type of a read', () => {
   it('has the JSON form of timestamps and reserved words', () => {
     expectTypeOf<StatusOf<typeof Builtin.Job>['startTime']>().toEqualTypeOf<string | undefined>();
-    expectTypeOf<keyof NonNullable<SpecOf<typeof Builtin.NetworkPolicy>['ingress']>[number]>().toEqualTypeOf<'from' | 'ports'>();
+    expectTypeOf<keyof NonNullable<SpecOf<typeof Builtin.NetworkPolicy>['ingress']>[number]>().toEqualTypeOf<
+      'from' | 'ports'
+    >();
   });
 
   it('reflects the fields that the cache removes', () => {
@@ -70,6 +74,8 @@ describe('the type of a read', () => {
     expectTypeOf<StatusOf<typeof nova.type>['computes']>().toEqualTypeOf<string | undefined>();
     expectTypeOf<StatusOf<typeof mariadb.type>>().toExtend<DatabaseServerStatus>();
     expectTypeOf<StatusOf<typeof mariadb.type>['acceptedData']>().toEqualTypeOf<string | undefined>();
-    expectTypeOf<StatusOf<typeof ovnNetwork.type>['southboundDBAddresses']>().toEqualTypeOf<OvnConnectionInfo['southboundDBAddresses']>();
+    expectTypeOf<StatusOf<typeof ovnNetwork.type>['southboundDBAddresses']>().toEqualTypeOf<
+      OvnConnectionInfo['southboundDBAddresses']
+    >();
   });
 });

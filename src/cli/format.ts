@@ -227,7 +227,7 @@ function formatRecentChange(
   const change = `${changed.type === 'spec' ? 'The spec was changed' : 'A rotation was requested'} by ${changed.by}`;
   if (leadTimeMs < 0) return `${change} at ${formatTimeWithAge(changed.at, now)}.`;
   const duration = formatDuration(leadTimeMs);
-  return `${change}. ` + `The custom resource stopped being Ready ${duration} after that change.`;
+  return `${change}. The custom resource stopped being Ready ${duration} after that change.`;
 }
 
 /** A change counts as a possible cause if it occurred at most this long before the resource became not Ready. */

@@ -1,6 +1,6 @@
 import { Builtin } from '../../src/kube/object.ts';
 import type { ManagedResource } from '../../src/machines/engine/managed-resource.ts';
-import { applyPatch, type Checkpoint } from '../../src/machines/engine/checkpoint.ts';
+import { applyCheckpointPatches, type Checkpoint } from '../../src/machines/engine/checkpoint.ts';
 import type { StepProgress } from '../../src/machines/engine/machine/machine-input.ts';
 import { selectorLabels } from '../../src/machines/engine/ownership.ts';
 import { API_GROUP } from '../../src/machines/engine/custom-resource.ts';
@@ -107,7 +107,10 @@ export function describeManagedResource(resource: ManagedResource<unknown>): str
  * managed resource.
  */
 export function withoutCheckpointEntry(checkpoint: Checkpoint, resource: ManagedResource<unknown>): Checkpoint {
-  return applyPatch(checkpoint, { jobs: { [resource.id]: undefined }, completed: { [resource.id]: undefined } });
+  return applyCheckpointPatches(checkpoint, {
+    jobs: { [resource.id]: undefined },
+    completed: { [resource.id]: undefined },
+  });
 }
 
 /**
@@ -116,5 +119,7 @@ export function withoutCheckpointEntry(checkpoint: Checkpoint, resource: Managed
  */
 export function withStaleJobInputs(checkpoint: Checkpoint, resource: ManagedResource<unknown>): Checkpoint {
   const inputs = Object.keys(checkpoint.jobs[resource.id] ?? {}).map((input) => [input, 'something else']);
-  return applyPatch(checkpoint, { jobs: { [resource.id]: Object.fromEntries(inputs) as Record<string, string> } });
+  return applyCheckpointPatches(checkpoint, {
+    jobs: { [resource.id]: Object.fromEntries(inputs) as Record<string, string> },
+  });
 }

@@ -174,7 +174,7 @@ const specialWorkloads: readonly SimulationWorkload[] = [
   specChangeWorkload('compute scale-up', { nova: { virtType: 'fake', computeReplicas: 2 } }),
   controlPlaneWorkload('network switch', {
     // Generations are not compared between runs, because the number of updates to Neutron varies. With a stale cache,
-    // the operator can write the old `ovnRef` to Neutron once more before it writes the new one.
+    // the operator can write the old `ovnRef` to Neutron again before it writes the new one.
     ignoreGenerations: true,
     // Allows the finished ovn-sync Job to be deleted, but not to run again. A delayed write can restore Neutron's
     // previous `ovnRef`, which makes the operator delete that Job.

@@ -21,8 +21,8 @@ export function shellCommand(script: string, ...args: readonly (string | number)
   return ['sh', '-ec', script, 'sh', ...args.map(String)];
 }
 
-/** Matches a line end with its comment (group 1), a string literal, an escaped line end or any other character. */
-const pythonToken = /([ \t]*(?:#[^\n]*)?\n)|("""|'''|"|')(?:\\.|[^\\])*?\2|\\\n|./gs;
+/** Matches a line end with its comment (group 1), a string, an escaped line end, spaces or any other character. */
+const pythonToken = /([ \t]*(?:#[^\n]*)?\n)|("""|'''|"|')(?:\\.|[^\\])*?\2|\\\n|[ \t]+|./gsy;
 
 /**
  * Removes comments, docstrings and blank lines from Python source. It does not support f-strings that nest their own

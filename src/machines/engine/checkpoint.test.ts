@@ -11,7 +11,7 @@ import {
   isSameInputValue,
   needsPersisting,
   serializeJobInputs,
-  applyPatch,
+  applyCheckpointPatches,
   serializeCheckpoint,
   invalidateJobRun,
   parseJobInputs,
@@ -48,9 +48,9 @@ const recorded: Checkpoint = {
   handledRequests: { retry: '1' },
 };
 
-describe('applyPatch', () => {
+describe('applyCheckpointPatches', () => {
   it('adds new entries, replaces existing ones and removes undefined ones', () => {
-    const next = applyPatch(
+    const next = applyCheckpointPatches(
       recorded,
       { dataID: 'data-2', jobs: { 'db-sync': undefined, bootstrap: { url: 'u' } } },
       { handledRequests: { rotate: 'x=1' }, completed: { api: 'keystone:2' } },
@@ -65,22 +65,26 @@ describe('applyPatch', () => {
   });
 
   it('keeps top-level fields that the patch sets to undefined', () => {
-    expect(applyPatch(recorded, { owner: undefined, dataID: undefined, release: undefined })).toEqual(recorded);
+    expect(applyCheckpointPatches(recorded, { owner: undefined, dataID: undefined, release: undefined })).toEqual(
+      recorded,
+    );
   });
 
   it('gives the same result for batched and sequential patches, and is idempotent', () => {
     fc.assert(
       fc.property(checkpoints, checkpoints, checkpoints, (a, b, c) => {
-        expect(serializeCheckpoint(applyPatch(a, b, c))).toBe(serializeCheckpoint(applyPatch(applyPatch(a, b), c)));
-        expect(serializeCheckpoint(applyPatch(a, a))).toBe(serializeCheckpoint(a));
-        expect(applyPatch(a, b).jobs).toMatchObject(b.jobs);
+        expect(serializeCheckpoint(applyCheckpointPatches(a, b, c))).toBe(
+          serializeCheckpoint(applyCheckpointPatches(applyCheckpointPatches(a, b), c)),
+        );
+        expect(serializeCheckpoint(applyCheckpointPatches(a, a))).toBe(serializeCheckpoint(a));
+        expect(applyCheckpointPatches(a, b).jobs).toMatchObject(b.jobs);
       }),
     );
   });
 
   it('does not mutate its arguments', () => {
     const before = structuredClone(recorded);
-    applyPatch(recorded, { jobs: { 'db-sync': undefined }, digests: { a: 'b' } });
+    applyCheckpointPatches(recorded, { jobs: { 'db-sync': undefined }, digests: { a: 'b' } });
     expect(recorded).toEqual(before);
   });
 });
@@ -98,8 +102,8 @@ describe('serializeCheckpoint', () => {
   });
 
   it('does not depend on the order of the patches', () => {
-    const a = applyPatch(emptyCheckpoint, { jobs: { a: { x: '1', y: '2' }, b: {} } });
-    const b = applyPatch(emptyCheckpoint, { jobs: { b: {} } }, { jobs: { a: { y: '2', x: '1' } } });
+    const a = applyCheckpointPatches(emptyCheckpoint, { jobs: { a: { x: '1', y: '2' }, b: {} } });
+    const b = applyCheckpointPatches(emptyCheckpoint, { jobs: { b: {} } }, { jobs: { a: { y: '2', x: '1' } } });
     expect(serializeCheckpoint(a)).toBe(serializeCheckpoint(b));
   });
 });
@@ -163,7 +167,7 @@ describe('needsPersisting', () => {
     { patch: { digests: { a: 'b' } }, expected: false },
     { patch: {}, expected: false },
   ])('returns $expected for $patch', ({ patch, expected }) => {
-    expect(needsPersisting(applyPatch(recorded, patch), serializeCheckpoint(recorded))).toBe(expected);
+    expect(needsPersisting(applyCheckpointPatches(recorded, patch), serializeCheckpoint(recorded))).toBe(expected);
   });
 
   it('returns true for a missing or invalid annotation unless the checkpoint is empty', () => {

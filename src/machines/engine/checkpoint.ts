@@ -52,7 +52,7 @@ export const emptyCheckpoint: Checkpoint = {
 /**
  * Applies patches to a checkpoint, entry by entry. Later patches win, and a map entry that is `undefined` is removed.
  */
-export function applyPatch(checkpoint: Checkpoint, ...patches: readonly CheckpointPatch[]): Checkpoint {
+export function applyCheckpointPatches(checkpoint: Checkpoint, ...patches: readonly CheckpointPatch[]): Checkpoint {
   const next = { ...checkpoint };
   for (const patch of patches) {
     if (patch.owner !== undefined) next.owner = patch.owner;
@@ -115,7 +115,7 @@ export function sanitizeUnsignedCheckpoint(annotation: string | undefined): stri
 export function readCheckpoint(annotation: string | undefined, statusCopy: unknown): Checkpoint {
   const fromStatus = parseCheckpoint(statusCopy);
   const fromAnnotation = parseCheckpoint(parseJson(annotation));
-  return applyPatch(emptyCheckpoint, fromStatus, {
+  return applyCheckpointPatches(emptyCheckpoint, fromStatus, {
     ...fromAnnotation,
     owner: fromStatus.owner ?? fromAnnotation.owner,
     completed: { ...fromAnnotation.completed, ...fromStatus.completed },
@@ -177,7 +177,7 @@ export function stripInvalidationMarker({ [invalidationMarker]: _, ...inputs }: 
 
 /** Returns true if applying the patch would not change the checkpoint. */
 export function containsPatch(checkpoint: Checkpoint, patch: CheckpointPatch): boolean {
-  return serializeCheckpoint(applyPatch(checkpoint, patch)) === serializeCheckpoint(checkpoint);
+  return serializeCheckpoint(applyCheckpointPatches(checkpoint, patch)) === serializeCheckpoint(checkpoint);
 }
 
 /**

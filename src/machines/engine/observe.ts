@@ -16,7 +16,7 @@ import { observeWithImagePolicy, describeToleratedImage } from './images.ts';
 import { resolveIngressRules, type KindDefinition, type ConditionInput } from './kind.ts';
 import {
   serializeJobInputs,
-  applyPatch,
+  applyCheckpointPatches,
   invalidateForNewData,
   invalidateJobRun,
   type JobInputs,
@@ -100,7 +100,7 @@ export function observeCustomResource(
   const deletion = lifecycle === 'deleting' ? planDeletion(kind, scope, snapshot) : noDeletion;
   for (const [step, stepActions] of Object.entries(deletion.actions)) actions.set(step, stepActions);
   const all = [...observations, ...deletion.observations];
-  const nextCheckpoint = applyPatch(
+  const nextCheckpoint = applyCheckpointPatches(
     checkpoint,
     { owner: cr.metadata.uid },
     deletion.checkpointPatch ?? {},
@@ -172,7 +172,8 @@ function createPatchedRenderContext(
     ...(kind.plan.onDataReplaced ?? []),
   ]) {
     const patch = hook(scope);
-    if (patch !== undefined) scope = createRenderContext(kind, cr, snapshot, applyPatch(scope.checkpoint, patch));
+    if (patch !== undefined)
+      scope = createRenderContext(kind, cr, snapshot, applyCheckpointPatches(scope.checkpoint, patch));
   }
   return scope;
 }

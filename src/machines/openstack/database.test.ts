@@ -9,7 +9,7 @@ import {
   createRenderContext,
 } from '../../../test/support/render-context.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
-import { applyPatch, type Checkpoint } from '../engine/checkpoint.ts';
+import { applyCheckpointPatches, type Checkpoint } from '../engine/checkpoint.ts';
 import { renderTemplate } from '../engine/secret-template.ts';
 import {
   checkpointPatchForAcceptedData,
@@ -204,7 +204,7 @@ describe('checkpointPatchForAcceptedData', () => {
     objects: readonly KubeObject[] = [],
   ) => {
     const initial = { ...baseCheckpoint, ...overrides };
-    return applyPatch(
+    return applyCheckpointPatches(
       initial,
       checkpointPatchForAcceptedData(createScope({ ...withMariadbStatus(status), checkpoint: initial, objects })) ?? {},
     );

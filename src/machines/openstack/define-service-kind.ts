@@ -40,7 +40,7 @@ import {
   type BrokerAccess,
 } from './messaging.ts';
 import type { ExtraConfigEntry } from './oslo-config.ts';
-import type { ControlPlaneIntegration, OpenStackService, ServiceDescriptor } from './service-descriptor.ts';
+import type { ControlPlaneIntegration, OpenStackServiceKind, ServiceDescriptor } from './service-descriptor.ts';
 import { commonServiceDependencies, commonServiceFields, databaseServiceRules } from './spec-fields.ts';
 import { servicePodDefaults } from './timeouts.ts';
 import { omitUndefined } from '../../kube/object.ts';
@@ -60,7 +60,7 @@ export interface ServiceSchemas<Fields, Status> {
  * An OpenStack service definition with static types for its spec and status. The types combine the standard fields with
  * the service's own `Fields` and `Status`.
  */
-export type TypedService<Fields extends z.ZodRawShape, Status extends z.ZodRawShape> = OpenStackService<
+export type TypedService<Fields extends z.ZodRawShape, Status extends z.ZodRawShape> = OpenStackServiceKind<
   ServiceSpec<Fields>,
   z.output<z.ZodObject<typeof apiStatusFields & Status>>
 >;
@@ -240,7 +240,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
     restrictedOptions,
     controlPlane: options.controlPlane ?? {},
   };
-  const untyped: OpenStackService = { ...serviceKind, service };
+  const untyped: OpenStackServiceKind = { ...serviceKind, service };
   return untyped as TypedService<Fields, Status>;
 }
 

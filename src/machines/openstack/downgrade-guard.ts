@@ -1,7 +1,7 @@
 import { type StatefulSet, Builtin } from '../../kube/object.ts';
 import type { ManagedResource, Observation } from '../engine/managed-resource.ts';
 import type { RenderContext, CachedPod } from '../engine/render-context.ts';
-import { withCheckpointOutputs, withWriteAheadOutputs } from '../resources/checkpoint-outputs.ts';
+import { addJobOutputsToObservation, withWriteAheadOutputs } from '../resources/checkpoint-outputs.ts';
 import { usesOnDeleteStrategy, isPodUnableToStart, liveReplicas } from '../resources/cluster-members.ts';
 import { hasAnyPodStarted, isPodTerminating, listComponentPods } from '../resources/pods.ts';
 import { workloadImage, specReplicas } from '../resources/rollout.ts';
@@ -57,7 +57,7 @@ function observeWithDowngradeGuard<Spec>(
   const template =
     live !== undefined && (liveReplicas({ live }) > 0 || !isSameData) ? versionsIn(workloadImage(live)) : [];
   const applied = areAllStartsObserved(live, pods) ? [] : [...recorded(keys.applied), ...template];
-  const withVersions = withCheckpointOutputs(observation, {
+  const withVersions = addJobOutputsToObservation(observation, {
     [keys.claims]: claims.map(({ uid }) => uid).join(' '),
     [keys.started]: started.join(' '),
     ...(isSameData ? {} : { [keys.applied]: template.join(' ') }),

@@ -65,7 +65,12 @@ describe('privileged node agent', () => {
       description: 'the node label value would be too long',
       context: createRenderContext({ ...allowed, objects: [privileged], name: 'a'.repeat(61) }),
       reason: 'LabelTooLong',
-      expectedMentions: [`DaemonSet/${'a'.repeat(61)}-switch`, `openstack.k8s.io/network=ns.${'a'.repeat(61)}`, '63'],
+      expectedMentions: [
+        `DaemonSet/${'a'.repeat(61)}-switch`,
+        'openstack.k8s.io/network',
+        `ns.${'a'.repeat(61)}`,
+        '63',
+      ],
     },
   ])(
     'is disabled if $description, completes its step and reports the reason',

@@ -54,10 +54,10 @@ export interface CloudSettings {
 }
 
 /** A kind that deploys an OpenStack API service. */
-export interface OpenStackService<Spec = unknown, Status = unknown> extends TypedKind<Spec, Status> {
+export interface OpenStackServiceKind<Spec = unknown, Status = unknown> extends TypedKind<Spec, Status> {
   readonly service: ServiceDescriptor;
 }
 
-export function isOpenStackService(kind: KindDefinition): kind is OpenStackService {
+export function isOpenStackService(kind: KindDefinition): kind is OpenStackServiceKind {
   return 'service' in kind;
 }

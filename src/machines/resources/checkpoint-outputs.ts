@@ -6,7 +6,7 @@ type JobOutputs = Readonly<Record<string, string>>;
  * Returns the observation with additional key-value entries to save in the checkpoint, the operator's persisted record
  * for the custom resource.
  */
-export function withCheckpointOutputs(observation: Observation, jobOutputs: JobOutputs): Observation {
+export function addJobOutputsToObservation(observation: Observation, jobOutputs: JobOutputs): Observation {
   return {
     ...observation,
     checkpointPatch: {

@@ -4,7 +4,7 @@ import { Annotation, Label, MANAGED_BY } from '../engine/annotations.ts';
 import type { ManagedResource, Action, Observation } from '../engine/managed-resource.ts';
 import { selectorLabels } from '../engine/ownership.ts';
 import { managedResourceName, type RenderContext, type CachedPod } from '../engine/render-context.ts';
-import { withCheckpointOutputs, withWriteAheadOutputs } from './checkpoint-outputs.ts';
+import { addJobOutputsToObservation, withWriteAheadOutputs } from './checkpoint-outputs.ts';
 import { buildDeleteAction } from './delete-action.ts';
 import { persistentVolumeClaimSpec, listStatefulSetClaims, findMissingClaim, type StorageSpec } from './volume.ts';
 import { findPodWithUnusableCertificate } from './pod-certificates.ts';
@@ -105,7 +105,7 @@ function withRecordedSize(observation: Observation, id: string, cluster: QuorumC
   if (next === 0 && replicas === 0) return observation;
   const entry = { [sizeCheckpointKey(id)]: String(next || currentClusterSize(cluster)) };
   const isCurrent = next === replicas || (replicas === 0 && cluster.recorded === undefined);
-  return isCurrent ? withCheckpointOutputs(observation, entry) : withWriteAheadOutputs(observation, entry);
+  return isCurrent ? addJobOutputsToObservation(observation, entry) : withWriteAheadOutputs(observation, entry);
 }
 
 /** Returns the number of PVCs that a cluster needs now. During a scale-down, this exceeds the replicas in the spec. */

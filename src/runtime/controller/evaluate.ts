@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { removeFinalizer } from '../../effects/finalizer.ts';
 import type { KubeObject } from '../../kube/object.ts';
-import { containsPatch, applyPatch, type CheckpointPatch } from '../../machines/engine/checkpoint.ts';
+import { containsPatch, applyCheckpointPatches, type CheckpointPatch } from '../../machines/engine/checkpoint.ts';
 import { nextState, type MachineDecision } from '../../machines/engine/machine/next-state.ts';
 import { observeCustomResource, type ObservedState } from '../../machines/engine/observe.ts';
 import type { CustomResource } from '../../machines/engine/custom-resource.ts';
@@ -78,7 +78,7 @@ export async function evaluateResource(
   state.appendTransitions(buildTransitionRecords(kind, decision, observed, state.trigger, context.clock.now()));
   state.machineState = { version: kind.plan.version, value: decision.value };
   const writeAhead = pendingWriteAhead(observed, decision);
-  observed = { ...observed, checkpoint: applyPatch(observed.checkpoint, ...writeAhead) };
+  observed = { ...observed, checkpoint: applyCheckpointPatches(observed.checkpoint, ...writeAhead) };
   state.progress = { checkpoint: observed.checkpoint, attempts: observed.attempts };
   return { cr, parsed, snapshot, observed, decision, writeAhead };
 }

@@ -143,7 +143,7 @@ export async function readApiCheckResults(namespace: string, since: number): Pro
 }
 
 /**
- * Returns the outage of each API check that failed in a time range. A failed request counts if it ended between `from`
+ * Returns the outage of each API check that failed in a time range. A failed request counts if it finished between `from`
  * and `to`.
  */
 export function findApiOutages(

@@ -1,7 +1,7 @@
 import type { KubeObject, ResourceType } from '../../../kube/object.ts';
 import { managedResourceName, type RenderContext, type Cached } from '../../engine/render-context.ts';
 import { releaseForNewResources, type ImageSpec } from '../../openstack/releases.ts';
-import { isOpenStackService, type OpenStackService } from '../../openstack/service-descriptor.ts';
+import { isOpenStackService, type OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
 import { keystone } from '../keystone/index.ts';
 import { mariadb } from '../mariadb/index.ts';
 import { memcached } from '../memcached.ts';
@@ -28,7 +28,7 @@ export const infrastructureComponents: readonly ComponentSection[] = [
 ];
 
 /** Returns the infrastructure components, followed by the services. */
-export function listComponentSections(services: readonly OpenStackService[]): readonly ComponentSection[] {
+export function listComponentSections(services: readonly OpenStackServiceKind[]): readonly ComponentSection[] {
   const serviceSections = services.map((kind) => {
     const { name, controlPlane } = kind.service;
     return { kind, section: name, id: name, isOptional: controlPlane.isRequired !== true };
@@ -56,7 +56,7 @@ export function targetRelease(scope: Scope): string {
 }
 
 /** Defines the workflow that switches the infrastructure components and the given services to high availability. */
-export function haRolloutFor(services: readonly OpenStackService[]): HaRollout {
+export function haRolloutFor(services: readonly OpenStackServiceKind[]): HaRollout {
   const sections = new Map(listComponentSections(services).map((section) => [section.kind.type.kind, section]));
   return defineHaRollout(haRolloutOrder(services), (scope, kind) => {
     const section = sections.get(kind);
@@ -69,14 +69,14 @@ export function haRolloutFor(services: readonly OpenStackService[]): HaRollout {
  * fields that the control plane sets. `services` must be in upgrade order.
  */
 export function defineComponents(
-  services: readonly OpenStackService[],
+  services: readonly OpenStackServiceKind[],
   apis: readonly PublicApi[],
   haRollout: HaRollout,
 ): readonly ControlPlaneComponent<ControlPlaneSpec>[] {
   const sections = listComponentSections(services);
   const callersFirst = sortCallersFirst(services);
 
-  const serviceFields = (scope: Scope, { service }: OpenStackService): object => {
+  const serviceFields = (scope: Scope, { service }: OpenStackServiceKind): object => {
     const managed = Object.entries(service.controlPlane.managedFields ?? {}).map(([name, get]) => [name, get(scope)]);
     return {
       ...buildServiceTlsSpec(scope, service.name, getLiveServices(scope, callersFirst), () =>
@@ -123,13 +123,13 @@ export function defineComponents(
 }
 
 /** Returns the existing custom resources of the services, keyed by component ID in the given order. */
-function getLiveServices(scope: Scope, services: readonly OpenStackService[]): Record<string, KubeObject> {
+function getLiveServices(scope: Scope, services: readonly OpenStackServiceKind[]): Record<string, KubeObject> {
   const entries = services.map((kind) => [kind.service.name, getComponent(scope, kind, kind.service.name)]);
   return Object.fromEntries(entries.filter(([, live]) => live !== undefined));
 }
 
 /** Returns true if an enabled service uses messaging and has no external message queue. */
-function needsRabbitMQ(spec: ControlPlaneSpec, services: readonly OpenStackService[]): boolean {
+function needsRabbitMQ(spec: ControlPlaneSpec, services: readonly OpenStackServiceKind[]): boolean {
   return services.some(({ service }) => {
     const section = sectionOf(spec, service.name);
     return service.usesMessaging && section !== undefined && section.messageQueue?.secretName === undefined;
@@ -140,7 +140,7 @@ function needsRabbitMQ(spec: ControlPlaneSpec, services: readonly OpenStackServi
  * Returns the reason why a service must not move to the target release yet, or undefined if nothing blocks it. A
  * service whose section sets its own `release` or `image` is not part of the upgrade order.
  */
-function findUpgradeHold(scope: Scope, services: readonly OpenStackService[], id: string): UpgradeHold | undefined {
+function findUpgradeHold(scope: Scope, services: readonly OpenStackServiceKind[], id: string): UpgradeHold | undefined {
   const following = services.filter(({ service }) => {
     const section = sectionOf(scope.cr.spec, service.name);
     return section !== undefined && section.release === undefined && section.image === undefined;
@@ -155,7 +155,11 @@ function findUpgradeHold(scope: Scope, services: readonly OpenStackService[], id
 }
 
 /** Returns the `release` field for a component's spec. */
-function releaseFields(scope: Scope, services: readonly OpenStackService[], { kind, id }: ComponentSection): ImageSpec {
+function releaseFields(
+  scope: Scope,
+  services: readonly OpenStackServiceKind[],
+  { kind, id }: ComponentSection,
+): ImageSpec {
   const release = currentComponentRelease(scope, { kind, id });
   // A component that does not exist is created at its last known release, which matches its existing data. A new
   // component gets the target release.

@@ -3,7 +3,7 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
 import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
 import { clusterEnabledFields, specFields } from '../../openstack/availability.ts';
-import type { OpenStackService } from '../../openstack/service-descriptor.ts';
+import type { OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
 
 interface AvailabilitySpec {
   readonly availability?: string | undefined;
@@ -61,7 +61,7 @@ const apiStep = (haReplicas: number): HaRolloutStep => ({
 });
 
 /** Returns the default number of API Pods of a service in a highly available control plane. */
-export const haReplicasOf = ({ service }: OpenStackService): number => service.controlPlane.haReplicas ?? 2;
+export const haReplicasOf = ({ service }: OpenStackServiceKind): number => service.controlPlane.haReplicas ?? 2;
 
 const missingTolerations = ({ tolerations = [] }: ComponentSpec) =>
   immediateEvictionTolerations.filter(({ key }) => tolerations.every((configured) => configured.key !== key));
@@ -76,7 +76,7 @@ export type HaRolloutOrder = Readonly<Record<string, HaRolloutStep>>;
  * Returns the order in which components switch to high availability: the clustered infrastructure, the `services` in
  * the given order, and then Memcached.
  */
-export const haRolloutOrder = (services: readonly OpenStackService[]): HaRolloutOrder => ({
+export const haRolloutOrder = (services: readonly OpenStackServiceKind[]): HaRolloutOrder => ({
   MariaDB: clusterStep(clusterEnabledFields.database),
   RabbitMQ: clusterStep(clusterEnabledFields.messaging),
   OVNNetwork: {

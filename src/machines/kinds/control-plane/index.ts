@@ -9,7 +9,7 @@ import type { ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { readStoredStatus } from '../../engine/status/stored-status.ts';
 import { identityCatalogType } from '../../openstack/identity.ts';
-import { isOpenStackService, type OpenStackService } from '../../openstack/service-descriptor.ts';
+import { isOpenStackService, type OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
 import { immutableRegionRule, keystone } from '../keystone/index.ts';
 import { mariadb } from '../mariadb/index.ts';
 import { nova } from '../nova/index.ts';
@@ -105,7 +105,7 @@ function phaseOf({ kind }: ControlPlaneComponent<Spec>) {
  * Defines the OpenStackControlPlane kind, which deploys a complete cloud. It creates one custom resource per component,
  * in dependency order. `services` must be sorted with `sortByUpgradeOrder`.
  */
-export function defineControlPlane(services: readonly OpenStackService[]): KindDefinition {
+export function defineControlPlane(services: readonly OpenStackServiceKind[]): KindDefinition {
   const sections = listComponentSections(services);
   const apis = listPublicApis(services);
   const haRollout = haRolloutFor(services);

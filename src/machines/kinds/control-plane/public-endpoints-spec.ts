@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { CelValidationRule, KindDefinition } from '../../engine/kind.ts';
-import type { OpenStackService } from '../../openstack/service-descriptor.ts';
+import type { OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
 import { annotationsField } from '../../openstack/spec-fields.ts';
 import { celValidations, objectNameField, patternStringField } from '../../resources/field-validation.ts';
 import { noVncProxyPort } from '../nova/consoles.ts';
@@ -99,7 +99,7 @@ const routesByHost = '(has(self.gateway) || has(self.ingress))';
 const hasLoadBalancer = "(has(self.service) && self.service.type == 'LoadBalancer')";
 
 /** Returns the schema of `spec.endpoints.public`. The name of each service is also the subdomain of its API. */
-export function publicEndpointsSchema(services: readonly OpenStackService[]) {
+export function publicEndpointsSchema(services: readonly OpenStackServiceKind[]) {
   const apiNames = services.map(({ service }) => service.name);
   const requiredNames = services.flatMap(({ service }) =>
     service.controlPlane.isRequired ? [`'${service.name}'`] : [],
@@ -225,7 +225,7 @@ export interface PublicApi {
 const consoleId = 'novnc';
 
 /** Returns the API of each service, followed by Nova's console proxy. */
-export function listPublicApis(services: readonly OpenStackService[]): readonly PublicApi[] {
+export function listPublicApis(services: readonly OpenStackServiceKind[]): readonly PublicApi[] {
   const apis = services.map((kind): PublicApi => {
     const id = kind.service.name;
     const { scaleTarget: workload = '', api } = kind.plan;

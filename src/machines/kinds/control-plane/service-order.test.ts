@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest';
-import type { OpenStackService, ServiceDescriptor } from '../../openstack/service-descriptor.ts';
+import type { OpenStackServiceKind, ServiceDescriptor } from '../../openstack/service-descriptor.ts';
 import { barbican, glance, keystone, neutron, nova, placement } from '../services.ts';
 import { sortByUpgradeOrder, sortCallersFirst } from './service-order.ts';
 
-const names = (services: readonly OpenStackService[]): string => services.map(({ service }) => service.name).join(' ');
-const withService = (kind: OpenStackService, changes: Partial<ServiceDescriptor>): OpenStackService => ({
+const names = (services: readonly OpenStackServiceKind[]): string =>
+  services.map(({ service }) => service.name).join(' ');
+const withService = (kind: OpenStackServiceKind, changes: Partial<ServiceDescriptor>): OpenStackServiceKind => ({
   ...kind,
   service: { ...kind.service, ...changes },
 });

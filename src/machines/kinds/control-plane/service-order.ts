@@ -1,5 +1,5 @@
 import { identityCatalogType } from '../../openstack/identity.ts';
-import type { OpenStackService } from '../../openstack/service-descriptor.ts';
+import type { OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
 
 /**
  * Returns the services in upgrade order: each after its dependencies and its `upgradeAfter` kinds. Services without
@@ -7,8 +7,8 @@ import type { OpenStackService } from '../../openstack/service-descriptor.ts';
  *
  * @throws Error if the constraints form a cycle.
  */
-export function sortByUpgradeOrder(services: readonly OpenStackService[]): readonly OpenStackService[] {
-  const rank = ({ service }: OpenStackService) =>
+export function sortByUpgradeOrder(services: readonly OpenStackServiceKind[]): readonly OpenStackServiceKind[] {
+  const rank = ({ service }: OpenStackServiceKind) =>
     `${['supported', 'until-first-pod', 'unsupported'].indexOf(service.rollback)} ${service.name}`;
   return sortTopologically(
     services.toSorted((a, b) => (rank(a) < rank(b) ? -1 : 1)),
@@ -24,7 +24,7 @@ export function sortByUpgradeOrder(services: readonly OpenStackService[]): reado
  *
  * @throws Error if services call each other in a cycle.
  */
-export function sortCallersFirst(inUpgradeOrder: readonly OpenStackService[]): readonly OpenStackService[] {
+export function sortCallersFirst(inUpgradeOrder: readonly OpenStackServiceKind[]): readonly OpenStackServiceKind[] {
   return sortTopologically(inUpgradeOrder.toReversed(), ({ service: caller }, { service: callee }) =>
     [identityCatalogType, ...(caller.controlPlane.calls ?? [])].includes(callee.catalogType),
   );
@@ -35,9 +35,9 @@ export function sortCallersFirst(inUpgradeOrder: readonly OpenStackService[]): r
  * where possible.
  */
 function sortTopologically(
-  services: readonly OpenStackService[],
-  mustPrecede: (first: OpenStackService, second: OpenStackService) => boolean,
-): readonly OpenStackService[] {
+  services: readonly OpenStackServiceKind[],
+  mustPrecede: (first: OpenStackServiceKind, second: OpenStackServiceKind) => boolean,
+): readonly OpenStackServiceKind[] {
   if (services.length === 0) return [];
   const next = services.find((service) => !services.some((other) => other !== service && mustPrecede(other, service)));
   if (next === undefined) {

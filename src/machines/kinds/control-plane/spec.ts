@@ -4,7 +4,7 @@ import { clusterEnabledFields } from '../../openstack/availability.ts';
 import { leastPrivilegeField } from '../../openstack/credentials/least-privilege.ts';
 import type { MessagingSpec } from '../../openstack/messaging.ts';
 import { defaultRelease, type ImageSpec } from '../../openstack/releases.ts';
-import { isOpenStackService, type OpenStackService } from '../../openstack/service-descriptor.ts';
+import { isOpenStackService, type OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
 import { deletionPolicyField, releaseField } from '../../openstack/spec-fields.ts';
 import { celValidations } from '../../resources/field-validation.ts';
 import { networkPolicyField } from '../../resources/network-policy.ts';
@@ -55,7 +55,7 @@ export function controlPlaneSpecSchema(components: readonly ComponentSection[]) 
   });
 }
 
-const cloudFields = (services: readonly OpenStackService[]) => ({
+const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
   region: keystone.declaration.spec.shape['region'] as z.ZodDefault<z.ZodString>,
   release: releaseField.describe(
     `OpenStack release of all services. To upgrade OpenStack, set this field to a newer release. If omitted, an existing control plane keeps its current release, and a new one uses the operator's default release (${defaultRelease} unless the operator runs with the --release flag).`,
@@ -143,7 +143,7 @@ const ovnReplicasDescription =
  * Returns the descriptions of the component fields that have no default in the control plane spec, because the control
  * plane chooses their value.
  */
-const describeFieldsWithoutDefault = (services: readonly OpenStackService[]) => ({
+const describeFieldsWithoutDefault = (services: readonly OpenStackServiceKind[]) => ({
   deletionPolicy:
     'Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.',
   release:
@@ -155,13 +155,13 @@ const describeFieldsWithoutDefault = (services: readonly OpenStackService[]) => 
     'Number of ovn-northd Pods. One Pod is active, and the others are on standby. Defaults to 2 if spec.availability is HA, and to 1 otherwise.',
 });
 
-function describeReplicasField(services: readonly OpenStackService[]): string {
+function describeReplicasField(services: readonly OpenStackServiceKind[]): string {
   const threePodComponents = joinWithAnd(['MariaDB', 'RabbitMQ', ...kindsWithHaReplicas(services, 3)]);
   const twoPodComponents = joinWithAnd(kindsWithHaReplicas(services, 2));
   return `Number of Pods for this component. If spec.availability is HA, the default is 3 for ${threePodComponents}, and 2 for ${twoPodComponents}. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.`;
 }
 
-function describeHaReplicas(services: readonly OpenStackService[]): string {
+function describeHaReplicas(services: readonly OpenStackServiceKind[]): string {
   const threePodComponents = joinWithAnd([
     'MariaDB',
     'RabbitMQ',
@@ -173,7 +173,7 @@ function describeHaReplicas(services: readonly OpenStackService[]): string {
   return `If spec.availability is HA, ${threePodComponents} run 3 replicas each. ${twoPodComponents} run 2 replicas each. ${onePodComponents} keep 1 replica.`;
 }
 
-function kindsWithHaReplicas(services: readonly OpenStackService[], replicas: number): string[] {
+function kindsWithHaReplicas(services: readonly OpenStackServiceKind[], replicas: number): string[] {
   return services.filter((service) => haReplicasOf(service) === replicas).map(({ type }) => type.kind);
 }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { readyMariaDbWithStatus, createRenderContext } from '../../../../test/support/render-context.ts';
-import { applyPatch, type JobInputs } from '../../engine/checkpoint.ts';
+import { applyCheckpointPatches, type JobInputs } from '../../engine/checkpoint.ts';
 import { resyncOvnOnDataAccepted, ovnDatabaseSyncJob } from './ovn-sync.ts';
 
 const syncJob = ovnDatabaseSyncJob(() => ({ name: 'ovn-sync', image: 'i', user: 1, command: ['sync'], mounts: [] }));
@@ -51,7 +51,7 @@ describe('OVN sync Job', () => {
     const database = { dataID: 'd2', acceptedData: `d2=${acceptance}` };
     for (const recordedInputs of [currentInputs, undefined]) {
       const scope = buildScope(recordedInputs, 'n1', database);
-      const { dataID, jobs } = applyPatch(scope.checkpoint, resyncOvnOnDataAccepted(scope) ?? {});
+      const { dataID, jobs } = applyCheckpointPatches(scope.checkpoint, resyncOvnOnDataAccepted(scope) ?? {});
       expect(dataID).toBe('d2');
       const after = { ...scope, checkpoint: { ...scope.checkpoint, dataID, jobs } };
       expect(syncJob.observe(after as typeof scope)).toMatchObject({ health: 'lost', action: { verb: 'create' } });

@@ -38,7 +38,7 @@ function findOvnNetwork<Spec>(scope: RenderContext<Spec>): OvnConnectionInfo | u
  * after a restore that omitted statuses. A configuration rendered in that state would lack the OVN client certificate
  * of the fake compute hosts.
  */
-export function checkFakeChassisAddress<Spec>(scope: RenderContext<Spec>): UndeterminedState | undefined {
+export function southboundAddressBlocker<Spec>(scope: RenderContext<Spec>): UndeterminedState | undefined {
   const network = findOvnNetwork(scope);
   if (network === undefined || network.southboundDBAddresses !== undefined) return undefined;
   const networkRef = { kind: 'OVNNetwork', name: network.name };

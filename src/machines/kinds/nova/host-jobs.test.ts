@@ -8,7 +8,12 @@ import {
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
 import type { Observation } from '../../engine/managed-resource.ts';
-import { emptyCheckpoint, isJobRunInvalidated, applyPatch, type Checkpoint } from '../../engine/checkpoint.ts';
+import {
+  emptyCheckpoint,
+  isJobRunInvalidated,
+  applyCheckpointPatches,
+  type Checkpoint,
+} from '../../engine/checkpoint.ts';
 import { nova } from './index.ts';
 
 const namespace = buildLiveObject(Builtin.Namespace, 'ns', {
@@ -56,7 +61,7 @@ class NovaHarness {
     if (action?.verb !== 'create') throw new Error('no DaemonSet');
     const daemonSet = buildLiveObject(Builtin.DaemonSet, 'a-compute', { ...action.object, status });
     const observation = observeResource(id, [daemonSet, ...pods, ...this.#jobs.values()]);
-    this.checkpoint = applyPatch(this.checkpoint, observation.checkpointPatch ?? {});
+    this.checkpoint = applyCheckpointPatches(this.checkpoint, observation.checkpointPatch ?? {});
     return observation;
   }
 
@@ -69,7 +74,7 @@ class NovaHarness {
     for (let action = this.observe(id, nodes).action; action !== undefined; action = this.observe(id, nodes).action) {
       if (action.verb === 'delete') for (const jobKey of [id, `${id} Pod`]) this.#jobs.delete(jobKey);
       if (action.verb !== 'create') continue;
-      this.checkpoint = applyPatch(this.checkpoint, action.writeAhead ?? {});
+      this.checkpoint = applyCheckpointPatches(this.checkpoint, action.writeAhead ?? {});
       const { spec } = action.object as unknown as { spec: { template: { spec: { containers: Container[] } } } };
       hosts = spec.template.spec.containers[0]?.env?.find(({ name }) => name === 'HOSTS')?.value;
       this.startJob(id, action.object);

@@ -41,7 +41,7 @@ import {
   renderNovaConfigFiles,
 } from './config.ts';
 import { consoleCertificateSecrets, consoleProxyContainer, consoleProxyService, noVncProxyPort } from './consoles.ts';
-import { checkFakeChassisAddress, withFakeChassisSidecar } from './fake-chassis.ts';
+import { southboundAddressBlocker, withFakeChassisSidecar } from './fake-chassis.ts';
 import { computeHostJobs } from './host-jobs.ts';
 import { findComputesWithoutNetwork } from './network-label.ts';
 import { opensslErrorWorkaround } from './openssl-workaround.ts';
@@ -180,7 +180,7 @@ export const nova = defineServiceKind({
   secrets: consoleCertificateSecrets,
   files: renderNovaConfigFiles,
   configFileNames: ['nova.conf'],
-  configBlocker: (scope) => (usesFakeDriver(scope) ? checkFakeChassisAddress(scope) : undefined),
+  configBlocker: (scope) => (usesFakeDriver(scope) ? southboundAddressBlocker(scope) : undefined),
   restrictedOptions: [novaOptions, castellanOptions],
   migration: {
     rollback: 'until-first-pod',
