@@ -1,9 +1,10 @@
 /**
- * `node bench/bounds.ts` measures how much load a user with write access to one namespace can put on the operator.
+ * `node bench/bounds.ts` measures how much load one user can put on the operator. The user has write access to one
+ * namespace.
  *
- * Each load profile is created on a real API server. The operator runs with the heap size and the memory limit of its
- * manifest. The benchmark prints the memory usage over time, the startup time, and the time to deploy a control plane
- * in another namespace. It asserts nothing, and each profile takes one or two minutes.
+ * The benchmark creates each load profile on a real API server. The operator runs with the heap size and the memory
+ * limit of its manifest. The output shows memory usage, startup time, and the time to deploy a control plane in another
+ * namespace. The benchmark asserts nothing. Each profile takes one or two minutes.
  *
  * `--only NAME` selects one profile. `--before COMMIT` also measures the operator of that commit. See
  * bench/noisy-neighbor.ts for the effect on other tenants.

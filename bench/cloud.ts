@@ -50,9 +50,11 @@ const jobs = [
   'online-migrations',
 ];
 /**
- * The minimum duration of a deployment with `realisticDelays`. It adds up the delays of the steps that must run in
- * sequence: the infrastructure, then Keystone's three Jobs and its API, then Nova's databases, schema, cell, APIs,
- * compute service and host mapping.
+ * The minimum duration of a deployment with `realisticDelays`. It is the sum of the sequential delays:
+ *
+ * - the infrastructure
+ * - Keystone's three Jobs and its API
+ * - Nova's databases, schema, cell, APIs, compute service and host mapping
  */
 const criticalPathSeconds = 3 + (4 + 4 + 3 + 4) + (4 + 4 + 4 + 3 + 3 + 4);
 const realisticDelays = {
@@ -157,8 +159,8 @@ async function measureConcurrentDeployments(harness: BenchHarness, count: number
     `  CPU-s each of ${cpuCosts.map(({ name, cost }) => `${name} ${cost}`).join(', ')}: ${totalCpu} together`,
   );
   console.log(`  ${formatFlowControlStats(harness)}`);
-  // Wait until the operator stops sending requests. It delays a status update by one or two seconds if only a message
-  // changed.
+  // Wait until the operator stops sending requests. The operator delays message-only status updates by one or two
+  // seconds.
   for (let requestCount = -1; requestCount !== readOperatorRequests().length; await sleep(2500))
     requestCount = readOperatorRequests().length;
   const before = readOperatorRequests().length;

@@ -32,8 +32,8 @@ const { values, positionals } = parseArgs({
 const counts = values.counts.split(',').map(Number);
 const replicas = Number(values.replicas);
 /**
- * The benchmark spreads its resources over namespaces of this size. Large namespaces are slow, because the Kubernetes
- * controllers match each Pod against each Service in the namespace.
+ * The number of resources in each namespace. Large namespaces are slow, because Kubernetes matches each Pod against
+ * each Service in the namespace.
  */
 const resourcesPerNamespace = 100;
 const podsPerNode = 1000;

@@ -29,8 +29,8 @@ export function buildOperatorBundle(folder: string): void {
 }
 
 /**
- * Returns the Node.js arguments that run the operator bundle with the same flags as in production (the Dockerfile and
- * the Deployment manifest). `extraFlags` override those flags.
+ * Returns the Node.js arguments for running the operator bundle. The flags come from the Dockerfile and the Deployment
+ * manifest. `extraFlags` override them.
  */
 export function productionNodeArgs(folder: string, ...extraFlags: readonly string[]): string[] {
   const entry = /^ENTRYPOINT (.*)$/m.exec(readFileSync(join(folder, 'Dockerfile'), 'utf8'))?.[1] ?? '';
@@ -142,8 +142,8 @@ export async function createSimulatedNamespace(
   const annotations = {
     'sim/ready-delay': '0s',
     'sim/run-time': '0s',
-    // Sets the output that the simulated Nova cell-setup Job reports. A simulated Pod runs no process, so its output
-    // comes from this annotation.
+    // Set the output of Nova's simulated cell-setup Job. Simulated Pods run no process, so this annotation supplies
+    // their output.
     'cell-setup.sim/message': '0c9d4f0e-6f0f-4a55-9d3c-5b2f3f6f1a77',
     ...delays,
   };

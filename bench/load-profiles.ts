@@ -3,15 +3,13 @@ import { Label, MANAGED_BY } from '../src/machines/engine/annotations.ts';
 import { API_GROUP } from '../src/machines/engine/custom-resource.ts';
 import { kinds } from '../src/machines/index.ts';
 
-/**
- * A load scenario for the benchmarks: large or numerous objects that a user with access to one namespace can create.
- */
+/** A load scenario for the benchmarks. It consists of large or numerous objects in one namespace. */
 export interface LoadProfile {
   readonly description: string;
   readonly count: number;
   /**
-   * The rate at which the objects are created while the benchmark times a deployment in another namespace. An API
-   * server with half a CPU core can sustain this rate.
+   * The rate at which the load objects are created during a timed deployment. An API server with half a CPU core can
+   * sustain this rate.
    */
   readonly objectsPerSecond: number;
   readonly build: (index: number, namespace: string) => LoadObject;

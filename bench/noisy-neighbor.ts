@@ -1,10 +1,10 @@
 /**
- * `node bench/noisy-neighbor.ts` measures how much the operator slows down a deployment while a user in another namespace
- * writes large or numerous objects.
+ * `node bench/noisy-neighbor.ts` measures how much one tenant's load delays another tenant's deployment. The load
+ * consists of large or numerous objects.
  *
- * When all processes share the CPUs, most of the slowdown comes from the API server and affects every client. To
- * exclude that part, each run is paired with a run that writes equivalent unwatched objects at the same rate (see
- * `toUnwatchedObject`). The benchmark prints the ratio of the two durations and asserts nothing.
+ * When all processes share the CPUs, the API server causes most of the delay. To isolate the operator's share, each run
+ * has a control run. The control run writes unwatched objects at the same rate (see `toUnwatchedObject`). The benchmark
+ * prints the ratio of the two durations and asserts nothing.
  *
  * Options: `--only NAME`, `--pairs N`.
  */
@@ -61,7 +61,7 @@ for (const name of Object.keys(loadProfiles)) {
   });
 }
 
-/** Returns the number of seconds that a control plane takes to become Ready while the load profile is written. */
+/** Deploys a control plane under load, and returns the seconds until it is Ready. */
 async function measureUnderLoad(
   harness: BenchHarness,
   operator: MonitoredOperator,

@@ -1,9 +1,8 @@
 import { readFileSync } from 'node:fs';
 
 /**
- * The time that the operator's own reactions add to the deployment of a control plane, according to the API server's
- * audit log. For each step on the critical path, it counts the delay from the triggering write to the operator's next
- * write.
+ * The delay that the operator adds to a control plane deployment, according to the API server's audit log. It is the
+ * sum of the operator's reaction times on the critical path.
  */
 export interface OperatorLatency {
   readonly seconds: number;
@@ -12,15 +11,15 @@ export interface OperatorLatency {
 }
 
 /**
- * Returns a pattern for the audit log writes that report a Job's completion. It matches the Job and its Pod, because
- * the Pod status reports completion first.
+ * Returns a pattern that matches a Job and its Pod in the audit log. The Pod is included because its status reports
+ * completion first.
  */
 const jobCompletionPattern = (job: string): RegExp => new RegExp(`^(jobs ${job}|pods ${job}-[a-z0-9]+)$`);
 
 /**
- * The steps on the critical path of a deployment. Each pairs an object that the operator writes with a pattern for the
- * objects whose changes trigger that write. Objects are written as `RESOURCE NAME`, without the control plane's name
- * prefix.
+ * The steps on the critical path of a deployment. In each pair, `reaction` is an object that the operator writes.
+ * `trigger` matches the objects that cause this write. Objects have the form `RESOURCE NAME`, without the control
+ * plane's name prefix.
  */
 const criticalPath: readonly (readonly [reaction: string, trigger: RegExp])[] = [
   ['keystones keystone', /^(statefulsets|deployments) (mariadb|rabbitmq|memcached|ovn-.*)$/],
@@ -51,8 +50,8 @@ export function measureOperatorLatency(auditLog: string, namespace: string, name
       ? writes.findLast(({ subject, isByOperator }) => isByOperator && subject === target)
       : findCreation(target);
     if (reaction === undefined) throw new Error(`the audit log has no entry for ${target}`);
-    // Find the write that triggered the operator's reaction: the last matching write by another client before it. If
-    // there is none, use the operator's own first matching write.
+    // Find the write that triggered the operator's reaction. Prefer the last earlier match from another client. Fall
+    // back to the operator's own first match.
     const trigger =
       writes.findLast(({ subject, isByOperator, at }) => !isByOperator && cause.test(subject) && at < reaction.at) ??
       writes.find(({ subject, isByOperator }) => isByOperator && cause.test(subject));

@@ -1,6 +1,6 @@
 /**
- * A measurement probe that the benchmarks preload into the operator process. On SIGUSR2, it runs a full garbage
- * collection, then prints the heap size and the event loop lag since the previous signal.
+ * The benchmarks preload this probe into the operator process. On SIGUSR2, the probe runs a full garbage collection. It
+ * then prints the heap size and the event loop lag since the previous signal.
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 

@@ -12,8 +12,7 @@ export async function buildOperator(outdir: string): Promise<Metafile> {
     platform: 'node',
     target: 'node24',
     format: 'esm',
-    // Define `require` in the ES module bundle, because the bundled CommonJS packages call it to load Node.js built-in
-    // modules.
+    // Define `require` in the ES module bundle. Bundled CommonJS packages need it to load Node.js built-in modules.
     banner: { js: "import { createRequire } from 'node:module';\nconst require = createRequire(import.meta.url);" },
     define: { 'process.env.NODE_ENV': '"production"' },
     plugins: [inlineAssets],

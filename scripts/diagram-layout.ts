@@ -36,15 +36,13 @@ export async function layoutGraph(graph: StateMachineGraph): Promise<DiagramLayo
 }
 
 /**
- * Arranges the top-level nodes from left to right and the children of each compound state from top to bottom. Following
- * the statechart convention, a transition to the initial state of a compound state ends at the border of the compound
- * state.
+ * Arranges top-level states from left to right, and nested states from top to bottom. By statechart convention, an
+ * arrow to a nested initial state ends at the parent's border.
  */
 async function runElkLayout(graph: StateMachineGraph): Promise<ElkNode> {
   const nodes = new Map(graph.nodes.map((node) => [node.id, node]));
   for (const { id, from, to } of graph.edges) {
-    // Reject an edge to an unknown state before ELK runs, because ELK's own error message for that case contains ELK's
-    // entire source code.
+    // Reject an edge to an unknown state before ELK runs. ELK's own error message would contain its entire source code.
     if (!nodes.has(from) || !nodes.has(to))
       throw new Error(`${graph.id}: the transition ${id} refers to an unknown state`);
   }

@@ -6,8 +6,8 @@ import { asset } from '../src/machines/engine/asset.ts';
 const assetCall = /\basset\(\s*import\.meta\.url,\s*'([^']+)',?\s*\)/g;
 
 /**
- * An esbuild plugin that replaces each `asset()` call with the script text that it loads, so that the bundle reads no
- * source files at run time. The build fails unless the arguments are `import.meta.url` and a string literal.
+ * An esbuild plugin that replaces each `asset()` call with the text of the script file. The bundle then reads no source
+ * files at run time. The arguments must be `import.meta.url` and a string literal, or the build fails.
  */
 export const inlineAssets: Plugin = {
   name: 'inline-assets',

@@ -13,14 +13,14 @@ const runtimeLicenses = ['MIT', 'Apache-2.0', 'ISC', 'BSD-3-Clause', 'PSF-2.0', 
 /** Additional licenses that are allowed for development dependencies. */
 const devOnlyLicenses = ['MPL-2.0', 'EPL-2.0 OR GPL-3.0-or-later'];
 /**
- * Maps each package that has an install script to the reason why the script is not needed. `allowScripts` in
- * package.json must deny each of these scripts.
+ * Explains, by package name, why each install script is unnecessary. `allowScripts` in package.json must deny each of
+ * these scripts.
  */
 const reviewedInstallScripts: Readonly<Record<string, string>> = {
   esbuild: 'the script only reduces the startup time slightly',
 };
 
-/** Returns one message for each license or install script that is not approved, and for each unused allowlist entry. */
+/** Returns one message for each unapproved license, unapproved install script and unused allowlist entry. */
 export function findPackagePolicyViolations(
   packages: Readonly<Record<string, LockfilePackage>>,
   allowScripts: Readonly<Record<string, boolean>>,

@@ -40,7 +40,7 @@ export const sandboxFlagGroups: FlagGroups = {
   ],
 };
 
-/** The operator's command-line flags that the sandbox (the simulated cluster) accepts too. */
+/** The command-line flags that the sandbox (the simulated cluster) shares with the operator. */
 const sharedFlags = new Set<string>([
   'workers',
   'release',

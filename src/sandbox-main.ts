@@ -38,8 +38,8 @@ function printFaultHelp(): void {
 }
 
 /**
- * Starts a simulated cluster with an API server on the loopback interface, and runs the operator against it as against
- * a real cluster. Applies the manifests and prints each state transition. Ctrl+C removes all temporary files.
+ * Starts a simulated cluster and runs the operator against its API server on the loopback interface. Applies the
+ * manifests and prints each state transition. Ctrl+C removes all temporary files.
  *
  * @returns The exit code of the process.
  */
@@ -149,8 +149,8 @@ function usageHint(kubeconfig: string): string {
 }
 
 /**
- * Renews the leader Lease so that the CLI can detect the running operator. Unlike in production, the operator keeps
- * running if the Lease is lost, because the developer's machine may be suspended for hours.
+ * Renews the leader Lease so that the CLI can detect the running operator. Losing the Lease does not stop the sandbox
+ * operator, because a developer's machine may sleep for hours.
  */
 async function renewOperatorLease(world: SimulatedCluster, signal: AbortSignal): Promise<void> {
   const noop = (): void => {};
@@ -215,7 +215,7 @@ function onAllReady(world: SimulatedCluster, manifests: readonly TypedManifest[]
   const unsubscribe = world.api.store.subscribe(undefined, () => {
     if (!crs.every(isReady)) return;
     unsubscribe();
-    // Wait briefly, so that the transition of the last resource to Ready is printed first.
+    // Wait briefly, so that the last Ready transition is printed before `callback` runs.
     systemClock.after(50, callback);
   });
 }
@@ -238,8 +238,8 @@ function renderKubeconfig(server: string): string {
 }
 
 /**
- * Expands a path to manifest files. For a directory, returns the resources of its kustomization.yaml, or all of its
- * YAML files if it has no kustomization.yaml.
+ * Expands a path to manifest files. A directory expands to the resources in its kustomization.yaml. Without that file,
+ * it expands to all of its YAML files.
  */
 function listManifestFiles(path: string): string[] {
   if (!existsSync(path)) throw new Error(`--file: ${path} does not exist (working directory: ${process.cwd()})`);

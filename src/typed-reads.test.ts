@@ -12,8 +12,8 @@ import type { DatabaseServerStatus } from './machines/openstack/database.ts';
 import type { OvnConnectionInfo, OvnClientSpec } from './machines/openstack/ovn-client.ts';
 
 /**
- * Matches a type assertion (`as`) on the `spec` or `status` of an object. It deliberately does not match `cr.spec as
- * NamedType`, because code that all kinds share uses that form to read optional fields of a validated spec.
+ * Matches a type assertion (`as`) on the `spec` or `status` of an object. The form `cr.spec as NamedType` is
+ * deliberately exempt. Code shared by all kinds uses that form to read optional fields of a validated spec.
  */
 const untypedRead = /(?:\['(?:spec|status)'\]|\.status|(?<!\bcr)\.spec|\.spec(?= as \{))(?: \?\? \{\})?\)?\s+as\s/;
 

@@ -47,8 +47,7 @@ export interface CommandDefinition<Flags = never> {
   readonly arguments?: readonly Argument[];
   readonly options?: readonly Option[];
   /**
-   * Usage examples for the help. Each key describes an example, and its value holds the arguments that follow `kubectl
-   * openstack`.
+   * Usage examples for the help. Each key is a description. Each value holds the arguments after `kubectl openstack`.
    */
   readonly examples: Readonly<Record<string, string>>;
   /** Runs the command and resolves to its exit code. */

@@ -112,8 +112,8 @@ export function listMissingCapabilities(entries: readonly ResourceEntry[]): stri
 }
 
 /**
- * Returns the summary with the failing Pod as its cause instead of the Pod's workload, which allows more specific
- * advice. If the Pod's node is unreachable, the reason is replaced too, because the Pod's status is stale.
+ * Returns a summary that names the failing Pod as the cause, rather than its workload. This allows more specific
+ * advice. If the node is unreachable, the Pod's status is stale, so the reason is replaced too.
  */
 function withPodCause(summary: ResourceSummary, pod: PodReport | undefined): ResourceSummary {
   const { cause } = summary;
@@ -168,17 +168,17 @@ function findReadyEndTime({ cr, summary }: ResourceEntry): string | undefined {
   if (lastOutage !== undefined && lastOutage.endTime === undefined && lastOutage.startTime !== undefined)
     return lastOutage.startTime;
   const since = status.conditions.find(({ type }) => type === 'Ready')?.lastTransitionTime;
-  // Treat the resource as never having been Ready if its Ready condition last changed within 5 seconds of its creation.
-  // A resource that is recreated over retained data starts as Degraded, which normally implies that it was Ready
-  // before.
+  // Assume that a resource was never Ready if its Ready condition last changed within 5 seconds of creation. The
+  // Degraded state normally implies earlier readiness. However, a resource that is recreated over retained data starts
+  // as Degraded.
   const isNew = Date.parse(since ?? '') - Date.parse(cr.metadata.creationTimestamp ?? '') < 5_000;
   const hasBeenReady = status.state === 'Degraded' || status.machine.history.some(({ to }) => to === 'Ready');
   return hasBeenReady && !isNew ? since : undefined;
 }
 
 /**
- * Returns the latest spec change or rotation request made after the resource last became Ready. If another custom
- * resource owns this one, a spec change is attributed to the client that last wrote the owner's spec.
+ * Returns the latest spec change or rotation request since the resource last became Ready. For a child custom resource,
+ * a spec change is attributed to the last writer of the parent's spec.
  */
 function findRecentChange(
   { cr, summary }: ResourceEntry,
@@ -198,8 +198,8 @@ function findRecentChange(
 }
 
 /**
- * Returns when the resource last became Ready, or NaN if there is no record of that. It ignores visits to the Ready
- * state after the Ready condition became False, because the state machine passes through Ready on its way to Degraded.
+ * Returns when the resource last became Ready, or NaN if that is unknown. The state machine passes through Ready on its
+ * way to Degraded. Transitions are therefore ignored once the Ready condition is False.
  */
 function lastReadyTimeMs(cr: KubeObject): number {
   const { machine, conditions = [] } = readStoredStatus(cr) ?? {};
@@ -286,10 +286,7 @@ function buildSubtree(
   };
 }
 
-/**
- * Returns the custom resources that a resource creates, in the order of its reconcile steps, followed by those that it
- * depends on.
- */
+/** Returns a resource's child custom resources in reconcile order, followed by its dependencies. */
 function listComponentsAndDependencies(
   entry: ResourceEntry,
   entries: readonly ResourceEntry[],

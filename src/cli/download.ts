@@ -24,8 +24,8 @@ export async function streamCommandOutput(
   output: Writable & { readonly fd: number },
 ): Promise<{ code: number; tail: string }> {
   const isFile = fstatSync(output.fd).isFile();
-  // Write to a regular file through a new write stream. `process.stdout` does not continue after a partial write to a
-  // file, so it could silently lose the end of the output.
+  // Use a new write stream for a regular file. `process.stdout` stops after a partial write, so it could silently lose
+  // the end of the output.
   const sink = isFile ? createWriteStream('', { fd: output.fd, autoClose: false }) : output;
   // Ignore the stream's error event, because the `write` callback below receives the same error.
   sink.on('error', () => {});

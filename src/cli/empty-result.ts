@@ -5,8 +5,8 @@ import type { KindDefinition } from '../machines/engine/kind.ts';
 import { CommandError, ExitCode } from './command.ts';
 
 /**
- * Returns the error to report when a command finds no custom resources. The message states whether the CRDs or the
- * namespace are missing.
+ * Returns the error for a command that found no custom resources. If the CRDs or the namespace are missing, the message
+ * explains that.
  */
 export async function explainEmptyResult(
   client: KubeClient,

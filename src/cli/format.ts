@@ -76,8 +76,8 @@ function formatHeadline(entries: readonly ResourceEntry[]): string {
 }
 
 /**
- * Formats each warning about a capability that the control plane lacks as a `Note:` line. These lines are printed even
- * if all resources are Ready.
+ * Formats one `Note:` line for each capability that the control plane lacks. These lines appear even if all resources
+ * are Ready.
  */
 export function formatMissingCapabilities(messages: readonly string[]): string {
   return messages.length === 0 ? '' : `\n${messages.map((line) => `Note: ${sanitizeForTerminal(line)}\n`).join('')}`;
@@ -230,7 +230,7 @@ function formatRecentChange(
   return `${change}. The custom resource stopped being Ready ${duration} after that change.`;
 }
 
-/** A change counts as a possible cause if it occurred at most this long before the resource became not Ready. */
+/** A change is a possible cause if the resource stops being Ready within this time after it. */
 const recentChangeWindowMs = 10 * 60_000;
 
 /** Formats a timestamp as `12:34:56Z (5m0s ago)`. Includes the date if the timestamp is at least 20 hours old. */

@@ -25,9 +25,8 @@ export function getOperatorNamespace({ metadata }: KubeObject): string {
 }
 
 /**
- * Determines whether the operator is running from its leader Lease, which it renews every two seconds. A Lease that
- * appears expired is polled for four seconds before the operator is reported as unresponsive, because the local clock
- * may be wrong.
+ * Checks whether the operator is running. A running operator renews its leader Lease every two seconds. If the Lease
+ * appears expired, the function polls it for four seconds, because the local clock may be wrong.
  */
 export async function checkOperatorHealth(
   client: KubeClient,
@@ -59,7 +58,10 @@ function isLeaseFresh({ spec = {} }: Lease, now: number): boolean {
   return !!holderIdentity && ageMs > -2000 && ageMs < leaseDurationSeconds * 1000;
 }
 
-/** Returns advice for an operator that does not renew its Lease, based on the state of its Deployment. */
+/**
+ * Returns advice for when the operator does not renew its Lease. The advice depends on the state of the operator's
+ * Deployment.
+ */
 export async function adviceForMissingLeader(client: KubeClient, namespace: string): Promise<SuggestedAction> {
   const logsCommand = `kubectl -n ${namespace} logs deployment/${operatorName} --tail=50`;
   const noLeaderAdvice = {

@@ -7,7 +7,7 @@ import type { ResourceRef } from '../web/root-cause.ts';
 import { findFailingContainer } from '../web/children.ts';
 import { summarizeEvents } from '../web/events.ts';
 
-/** Live details of a failing Pod that the status of its custom resource does not contain. */
+/** Live details of a failing Pod. They supplement the status of the custom resource. */
 export interface PodReport {
   readonly name: string;
   /** The Pod's `deletionTimestamp`, which is the end of its termination grace period. */
@@ -22,10 +22,7 @@ export interface PodReport {
   readonly unreachableNode?: { readonly name: string; readonly since: string };
 }
 
-/**
- * A probe failure counts as the cause of an unready Pod only if it occurred at most this long before the Pod became
- * unready.
- */
+/** A probe failure explains an unready Pod only if the Pod became unready within this time after the failure. */
 const probeLagMs = 60_000;
 
 /**

@@ -16,8 +16,8 @@ export interface ResourceEntry {
 }
 
 /**
- * Lists the custom resources of all kinds in `namespace`, or in all namespaces if it is undefined. Kinds whose CRD is
- * not installed are skipped. If `now` is given, outdated statuses are reported with unknown health.
+ * Lists the custom resources of all installed kinds. An undefined `namespace` selects all namespaces. If `now` is
+ * given, a resource with an outdated status gets the health `unknown`.
  */
 export async function listCustomResources(
   client: KubeClient,
@@ -88,8 +88,8 @@ export function selectResourceByArgs(
 }
 
 /**
- * Returns the custom resource of the given kind that the command-line arguments identify. They may name the resource
- * itself or the control plane that owns it. Without arguments, returns the only resource of that kind.
+ * Selects one custom resource of the given kind. The command-line arguments may name the resource or its control plane.
+ * Without arguments, selects the only resource of that kind.
  *
  * @throws UsageError if there is no such resource, or more than one.
  */

@@ -38,8 +38,8 @@ export async function loadResources(
 }
 
 /**
- * Lists the custom resources in the selected namespace, and returns them together with the one that the command-line
- * arguments name. Prints a warning if their status may be stale.
+ * Returns all custom resources in the selected namespace, and the one named on the command line. Prints a warning if
+ * their status may be stale.
  */
 export async function loadResource(
   context: CommandContext,

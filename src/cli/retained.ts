@@ -3,7 +3,7 @@ import { isApiError } from '../kube/errors.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from '../machines/engine/annotations.ts';
 
-/** The built-in object types that the CLI searches for objects that belong to a custom resource. */
+/** The CLI searches these built-in types to find a custom resource's objects. */
 export const managedObjectTypes = [
   Builtin.Secret,
   Builtin.PersistentVolumeClaim,

@@ -304,7 +304,8 @@ describe('kubectl openstack', () => {
     await cliTestCluster.clock.advance(2000);
     expect(await exitCode).toBe(0);
     expect(capturedStdout).toMatch(/^\S+ {3}Keystone\/keystone /m);
-    // Snapshot the watch output lines that have no status symbol. They report the deleted resource and the summary.
+    // Compare only the lines without a status symbol against the snapshot. These lines report the deleted resource and
+    // the summary.
     expect(capturedStdout.match(/(?<=^\d\S+ {3})\S.*/gm)).toMatchSnapshot();
   });
 
@@ -378,8 +379,8 @@ describe('kubectl openstack', () => {
 });
 
 /**
- * Returns true if the resource was changed at most 10 minutes before it stopped being Ready, so that the change counts
- * as the cause.
+ * Returns true if a change counts as the cause of the outage. The change must be at most 10 minutes older than the
+ * outage.
  */
 function isCausedByChange({ wasReadyUntil, changed }: ResourceDiagnosis): boolean {
   expect(wasReadyUntil).toBeDefined();

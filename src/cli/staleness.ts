@@ -21,8 +21,8 @@ export async function listWithStaleness(
   readonly lastHeartbeat: string | undefined;
 }> {
   const all = await listCustomResources(client, kinds, namespace, clock.now());
-  // Skip newly created resources when finding the operators to check. They do not have the annotation that names their
-  // operator's namespace yet.
+  // Find the operators to check, and skip new resources. A new resource still lacks the annotation that names its
+  // operator's namespace.
   const isNew = ({ cr: { metadata } }: ResourceEntry): boolean =>
     clock.now() - Date.parse(metadata.creationTimestamp ?? '') < reconcileGracePeriodMs;
   const operatorNamespaces = new Set(all.filter((entry) => !isNew(entry)).map(({ cr }) => getOperatorNamespace(cr)));

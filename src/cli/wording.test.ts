@@ -14,8 +14,8 @@ import {
 import { ApiError } from '../kube/errors.ts';
 import { Builtin } from '../kube/object.ts';
 
-// These snapshots pin the wording of the commands that operate on a control plane. The snapshots of run*.test.ts cover
-// the other commands. After you change a message, run `vitest -u` and review the diff.
+// These snapshots pin the wording of the control plane commands. run*.test.ts covers the other commands. After you
+// change a message, run `vitest -u` and review the diff.
 
 beforeEach(() => resetCliFixture());
 afterEach(() => cliTestCluster.world.stop());

@@ -47,8 +47,8 @@ function* walkSchema(schema: Schema, path: string): Generator<[string, Schema]> 
 }
 
 /**
- * Returns the regular expressions in a field's CEL `matches` rules. Also asserts that the field's OpenAPI `pattern`, if
- * set, equals one of them.
+ * Returns the regular expressions in a field's CEL `matches` rules. If the field has an OpenAPI `pattern`, asserts that
+ * it equals one of them.
  */
 function patternsIn(schema: Schema): string[] {
   const rules = schema['x-kubernetes-validations'] ?? [];
@@ -195,7 +195,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
 });
 
 it('keeps the CRDs within the 1 MiB limit of a Helm release Secret', () => {
-  // A release holds each CRD twice: as a base64-encoded chart file, and in the rendered manifest.
+  // A Helm release stores each CRD twice: as a base64-encoded chart file, and in the rendered manifest.
   const manifests = kinds.map((kind) => stringify(buildCrd(kind), { lineWidth: 0, aliasDuplicateObjects: false }));
   const files = manifests.map((manifest) => Buffer.from(manifest).toString('base64'));
   const stored = gzipSync(JSON.stringify({ files, manifests })).toString('base64');

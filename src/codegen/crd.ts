@@ -63,8 +63,8 @@ export function buildCrd(kind: KindDefinition): KubeObject {
                 metadata: { type: 'object', properties: { name: { type: 'string' } } },
                 spec: {
                   ...spec,
-                  // Give `spec` a default with all nested defaults filled in. The API server checks a default against
-                  // the CEL rules before it applies nested defaults.
+                  // Set a default for `spec` that includes all nested defaults. The API server runs the CEL rules on a
+                  // default before it fills in nested defaults.
                   ...(declaration.minimalSpec === undefined ? { default: declaration.spec.parse({}) } : {}),
                   description: `Desired state of the ${type.kind} resource.`,
                   ...validations(rules),
@@ -148,8 +148,8 @@ function toStructuralSchema(input: Schema, path: string, bounded: boolean): Sche
   if (typeof out['pattern'] === 'string' && /\(\?[=!<]/.test(out['pattern'])) {
     throw new Error(`${path}: the pattern must not use lookaround, which RE2 does not support`);
   }
-  // Check the size limit of an int-or-string field as for a string. The range of its integer form is limited by CEL
-  // rules instead.
+  // Treat an int-or-string field as a string when checking its size limit. CEL rules limit the range of its integer
+  // form.
   switch (out['x-kubernetes-int-or-string'] === true ? 'string' : out['type']) {
     case 'object': {
       if (properties !== undefined) {

@@ -7,12 +7,10 @@ import { buildCrdSchema } from './crd.ts';
 const name = `allowed-images.${API_GROUP}`;
 
 /**
- * Builds a ValidatingAdmissionPolicy and its binding, which make the API server reject images outside the operator's
- * allow list.
+ * Builds a ValidatingAdmissionPolicy and its binding. Together they reject images outside the operator's allow list.
  *
- * The list is embedded in the policy instead of passed as a ConfigMap parameter. After the last binding with such a
- * parameter is deleted, an API server stops reading these parameters and keeps using the old list
- * (kubernetes/kubernetes#130887).
+ * The policy embeds the list, because ConfigMap parameters can go stale. An API server stops refreshing them once the
+ * last binding with such a parameter is deleted (kubernetes/kubernetes#130887).
  */
 export function buildImageAdmissionPolicy(kinds: readonly KindDefinition[], images: string): readonly object[] {
   const fields = [
@@ -60,15 +58,16 @@ export function buildImageAdmissionPolicy(kinds: readonly KindDefinition[], imag
 
 const allowedPrefixesExpression = "variables.list.split(',').map(prefix, prefix.trim()).filter(prefix, prefix != '')";
 
-/**
- * Returns a CEL expression for two maps from field path to image: one for the new object and one for the old object.
- */
+/** Returns a CEL expression that yields two maps, for the new and the old object. Each maps field paths to images. */
 function imagesExpression(fields: readonly string[]): string {
   const entries = fields.map((field) => `  '${field}': it.?${field.replaceAll('.', '.?')}.orValue(''),`);
   return `[dyn(object), dyn(oldObject)].map(it, it == null ? {} : {\n${entries.join('\n')}\n})`;
 }
 
-/** A CEL expression for the fields whose image has changed and whose normalized name matches no allowed prefix. */
+/**
+ * A CEL expression that lists the rejected image fields. A field is rejected if its image changed and matches no
+ * allowed prefix.
+ */
 const rejectedFieldsExpression = `variables.images[0].filter(field,
   variables.images[0][field] != '' &&
   !(field in variables.images[1] && variables.images[1][field] == variables.images[0][field]) &&

@@ -20,8 +20,8 @@ export interface PolicyRule {
 }
 
 /**
- * The RBAC verbs that the operator needs for each way of managing an object, such as generating a Secret or running a
- * Job. `apply` includes `create`, because a server-side apply may create the object.
+ * Maps each operator action, such as `generate` or `run`, to the RBAC verbs that it needs. `apply` includes `create`,
+ * because a server-side apply may create the object.
  */
 const apiVerbsByEffect: Readonly<Record<ManagedResource<unknown>['verb'], readonly string[]>> = {
   generate: ['get', 'list', 'watch', 'create', 'patch', 'delete'],
@@ -32,7 +32,7 @@ const apiVerbsByEffect: Readonly<Record<ManagedResource<unknown>['verb'], readon
 };
 
 /**
- * The types that the operator manages by server-side apply and also needs permission to delete.
+ * The operator needs the `delete` permission for these server-side-applied types:
  *
  * - Workloads: to recreate them with a larger volume, and before their data is removed.
  * - PodDisruptionBudgets: when fewer than two Pods remain.
@@ -107,8 +107,8 @@ export function buildRbacRules(kinds: readonly KindDefinition[]): RbacRules {
       .filter(({ resources }) => resources.length > 0)
       .map((rule) => ({ apiGroups: [API_GROUP], ...rule })),
     { apiGroups: [API_GROUP], resources: plurals.map((plural) => `${plural}/status`), verbs: ['update'] },
-    // Grant `update` on finalizers, because some clusters require it before a client may set `blockOwnerDeletion` in an
-    // owner reference.
+    // Grant `update` on finalizers. Some clusters require this permission to set `blockOwnerDeletion` in an owner
+    // reference.
     { apiGroups: [API_GROUP], resources: plurals.map((plural) => `${plural}/finalizers`), verbs: ['update'] },
     ...builtinRules(true),
   ];
@@ -140,8 +140,8 @@ export const leaderElectionRules: readonly PolicyRule[] = [
 ];
 
 /**
- * The RBAC rules for the operator's own namespace when no control plane runs there. They cover the leader Lease and the
- * Secret that holds the operator's key for digests and signatures.
+ * The RBAC rules for the operator's own namespace, if it has no control plane. They cover the leader Lease and the
+ * Secret with the operator's signing and digest key.
  */
 export const operatorNamespaceRules: readonly PolicyRule[] = [
   ...leaderElectionRules,

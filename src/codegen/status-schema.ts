@@ -3,8 +3,8 @@ import { blockerCategories } from '../machines/engine/status/blocker-category.ts
 type Schema = Record<string, unknown>;
 type Properties = Record<string, Schema>;
 
-// Length limits for the strings in a status. They are far above what the operator writes, and exist to restrict other
-// clients that may update a status.
+// Length limits for the strings in a status. They restrict other clients that can update a status. The operator's own
+// values are far shorter.
 const MAX_NAME_LENGTH = 1024;
 const MAX_MESSAGE_LENGTH = 32_768;
 /** The length limit for a Job input recorded in the status. It is high because an input can be a list of nodes. */
@@ -173,8 +173,8 @@ export function buildStatusSchema(kindFields: Properties): Schema {
   return {
     type: 'object',
     description: 'Observed state of the custom resource. Only the operator updates the status.',
-    // Give a new resource a default status that marks it as not yet reconciled. Tools that wait for a resource would
-    // consider it ready if it had no status.
+    // Default to a status that means "not yet reconciled". Without a status, tools that wait for readiness would treat
+    // a new resource as ready.
     default: { observedGeneration: -1 },
     properties: {
       conditions: {

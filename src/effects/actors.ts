@@ -56,8 +56,7 @@ export type EffectInvocation = {
 }[EffectVerb];
 
 /**
- * Returns a function that maps a kind to its state machine, with `actors` provided as the actor logic. Each machine is
- * built on first use.
+ * Returns a function that builds a kind's state machine on first use. Each machine gets its actor logic from `actors`.
  */
 export function provideActors(actors: EffectActors): (kind: KindDefinition) => KindMachine {
   const machines = new WeakMap<KindDefinition, KindMachine>();
@@ -69,8 +68,8 @@ export function provideActors(actors: EffectActors): (kind: KindDefinition) => K
 }
 
 /**
- * Runs one of the machine's actors to completion, and rejects if the actor fails. The result is not sent to the
- * machine, which changes state only on the next observation of the cluster.
+ * Runs one of the machine's actors to completion, and rejects if the actor fails. The machine does not receive the
+ * result. Only the next observation of the cluster changes its state.
  */
 export async function invokeActor(
   machine: KindMachine,

@@ -1,5 +1,5 @@
-// Load node:tls first to work around a bug in Node 24. Calling `X509Certificate.toLegacyObject` before node:tls is
-// loaded leaves that module incomplete for the whole process.
+// Load node:tls first to work around a bug in Node 24. An earlier call to `X509Certificate.toLegacyObject` would leave
+// node:tls incomplete for the whole process.
 import 'node:tls';
 import { execFileSync } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';

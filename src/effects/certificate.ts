@@ -126,8 +126,8 @@ function distinguishedName(x509: X509, subject: CertificateSubject) {
     OU: subject.organizationalUnits,
     CN: [subject.commonName],
   };
-  // Pass each name attribute as an object instead of a string, so that the X.509 library does not interpret quotes,
-  // backslashes or a leading '#'.
+  // Pass each name attribute as an object. In a string, the X.509 library would interpret quotes, backslashes and a
+  // leading '#'.
   return new x509.Name(
     Object.entries(attributes).flatMap(([type, values = []]) =>
       values.map((value) => ({ [type]: [type === 'C' ? { printableString: value } : { utf8String: value }] })),
@@ -160,8 +160,8 @@ const curves: Readonly<Record<string, { namedCurve: string; hash: string }>> = {
 };
 
 /**
- * Returns the WebCrypto algorithm for a key, and a provider that signs with it on the calling thread. Node's own
- * WebCrypto uses the thread pool, which would make the order of events in a simulation depend on real time.
+ * Returns the WebCrypto algorithm for a key, and a provider that signs synchronously. Node's own WebCrypto uses the
+ * thread pool, which would make simulations nondeterministic.
  */
 function synchronousSigner(key: KeyObject) {
   const algorithm = algorithmOf(key);

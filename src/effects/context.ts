@@ -8,14 +8,14 @@ export interface EffectContext {
   readonly client: KubeClient;
   readonly random: Random;
   /**
-   * Computes a digest with the operator's secret key. This is the operator-wide function, from which `namespacedDigest`
-   * derives the function for one namespace.
+   * Computes a digest with the operator's secret key. The digest is the same in all namespaces. `namespacedDigest`
+   * derives a per-namespace function.
    */
   readonly digest: KeyedDigestFn;
   /** Stores an API response in the cache, so that later reconciles never act on an older version of the object. */
   readonly updateCache: (type: ResourceType, object: KubeObject) => void;
   readonly signal: AbortSignal;
-  /** Reads the custom resource from the API server and returns true if it has not changed since it was observed. */
+  /** Returns true if the observed custom resource still matches the version on the API server. */
   readonly isOwnerUpToDate?: () => Promise<boolean>;
 }
 

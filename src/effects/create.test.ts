@@ -65,8 +65,8 @@ describe('createObject', () => {
     const ctx = createTestEffectContext();
     const spec = { template: buildPodTemplate('j', { restartPolicy: 'Never' }) };
     const { metadata, ...rest } = ownedObject(Builtin.Job, 'j', { spec });
-    // Create the Job as the operator does, simulating a request whose response was lost. The operator then owns the
-    // Job's spec, so a metadata-only apply would remove the spec.
+    // Simulate an earlier create request from the operator whose response was lost. The operator now owns the Job's
+    // spec, so a metadata-only apply would remove the spec.
     await ctx.client.apply(Builtin.Job, { ...rest, metadata: { ...metadata, labels: {} } });
     const other = { ...spec, backoffLimit: 0, activeDeadlineSeconds: 5 };
     await createObject(createAction(Builtin.Job, ownedObject(Builtin.Job, 'j', { spec: other })), ctx);

@@ -8,14 +8,14 @@ import { patchOwnershipMetadata } from './readopt.ts';
 import { renderObjectFiles } from './render.ts';
 
 /**
- * A resourceVersion that no real object has, used to make a server-side apply create-only. The apply then creates a
- * missing object and fails with Conflict if the object exists.
+ * This resourceVersion makes a server-side apply create-only, because no real object has it. The apply creates a
+ * missing object, and fails with Conflict for an existing one.
  */
 const unusedResourceVersion = '1';
 
 /**
- * Creates an object by server-side apply. If an owned object with that name exists, for example because its labels were
- * removed and the cache missed it, the object is re-adopted and the result is `'skipped'`.
+ * Creates an object by server-side apply. If the operator already owns an object with that name, re-adopts it and
+ * returns `'skipped'`. The cache can miss such an object, for example after its labels were removed.
  * @throws NameConflictError if the name belongs to an object that the operator does not own. That object is not
  * modified.
  */
@@ -40,9 +40,9 @@ export async function createObject(
       await patchOwnershipMetadata(action.type, live, withOnlyOwnershipAnnotations(object), ctx);
       return 'skipped';
     }
-    // Before restoring a missing owner reference, confirm that the cached custom resource is current. It may have been
-    // deleted with `--cascade=orphan`, in which case a restored reference would make the garbage collector delete the
-    // object.
+    // Confirm that the cached custom resource is current before restoring a missing owner reference. A user may have
+    // deleted the resource with `--cascade=orphan`. A restored reference would then make the garbage collector delete
+    // the object.
     const isOrphaned = getControllerRef(live) === undefined && object.metadata.ownerReferences !== undefined;
     if (isOrphaned && (await ctx.isOwnerUpToDate?.()) === false) throw error;
     const uid = live.metadata.uid ?? '';
@@ -54,7 +54,7 @@ export async function createObject(
   }
 }
 
-/** Returns a copy of the object without any annotations except the owner and the ownership signature. */
+/** Returns a copy of the object that keeps only two annotations: the owner and the ownership signature. */
 function withOnlyOwnershipAnnotations({ metadata, ...object }: KubeObject): KubeObject {
   const annotations = Object.fromEntries(
     Object.entries(metadata.annotations ?? {}).filter(

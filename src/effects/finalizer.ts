@@ -3,10 +3,10 @@ import { Annotation, FINALIZER, OMITTED_FINALIZERS_MARKER } from '../machines/en
 import type { EffectContext } from './context.ts';
 
 /**
- * Adds the operator's finalizer to a custom resource, together with the annotation that makes other operator instances
- * ignore it. Does nothing if the resource is terminating.
- * @throws ApiError `Conflict` if the resource changed after it was read, so only one of two competing operators
- * succeeds.
+ * Adds the operator's finalizer to a custom resource, unless the resource is terminating. Also adds an annotation that
+ * makes other operator instances ignore the resource.
+ * @throws ApiError `Conflict` if the resource changed after it was read. Only one of two competing operators can
+ * therefore succeed.
  */
 export async function addFinalizer(
   type: ResourceType,

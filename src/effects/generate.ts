@@ -30,9 +30,9 @@ export async function createGeneratedSecret(
 }
 
 /**
- * Reads the Secrets that are needed to generate another Secret, such as the source of a copied value or a signing CA.
- * They are read from the API server, because the cache holds no Secret data.
- * @throws ApiError `Conflict` if one of them changed after the action was planned.
+ * Reads the Secrets that a generated Secret depends on, such as its signing CA. The cache holds no Secret data, so the
+ * reads go to the API server.
+ * @throws ApiError `Conflict` if one of the Secrets changed after the action was planned.
  */
 export async function readSourceSecrets(
   keys: SecretGenerators,

@@ -4,8 +4,8 @@ import { isOwned, metadataPatch, unownedObjectMessage } from '../machines/engine
 import type { EffectContext } from './context.ts';
 
 /**
- * Restores the labels of an operator-owned object that dropped out of the cache when its labels were removed. The
- * object's content is not changed, and a missing object is not an error.
+ * Restores the labels of an operator-owned object, so that the cache includes it again. The object's content stays
+ * unchanged. Does nothing if the object is missing.
  * @throws NameConflictError if the object is not owned by the operator.
  */
 export async function relabelObject(

@@ -22,8 +22,8 @@ export async function rotateSecret(
       `The operator did not rotate the values in Secret/${action.ref.name}, because the Secret was deleted and recreated during reconciliation`,
     );
   }
-  // Skip the rotation if the Secret's rotation time has changed since the action was planned. The times are not
-  // compared by order, because the stored one may come from a clock that is ahead.
+  // Skip the rotation if the Secret's rotation time has changed since the action was planned. Compare the times only
+  // for equality, because the stored time may come from a fast clock.
   if (live.metadata.annotations?.[Annotation.rotatedAt] !== action.previous) {
     updateCache(Builtin.Secret, live);
     return 'skipped';

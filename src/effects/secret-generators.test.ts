@@ -100,8 +100,8 @@ describe('Fernet keys', () => {
             expect(numbers).toHaveLength(Math.min(keep, round + 2));
             expect(numbers.at(-1)).toBe(round + 1);
             expect(data[primary]).toBe(before['0']);
-            // The previous primary key must survive the rotation, because Keystone Pods that have not received the new
-            // keys still encrypt with it.
+            // The previous primary key must survive the rotation. Keystone Pods encrypt with it until they receive the
+            // new keys.
             if (keep > 2) expect(Object.values(data)).toContain(before[String(round)]);
             expect(new Set(Object.values(data)).size).toBe(numbers.length);
           }

@@ -13,8 +13,8 @@ const passwordAlphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz01
 export type SourceSecretData = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
 /**
- * Returns references to the existing Secrets that are needed to generate `keys`: the sources of copied values and the
- * CAs that sign certificates.
+ * Returns references to the Secrets that the generators in `keys` read. These Secrets hold values to copy or CAs for
+ * signing.
  */
 export function listSourceSecrets(keys: SecretGenerators): readonly SecretVersionRef[] {
   const sources = Object.values(keys).map((generator) =>
@@ -74,8 +74,8 @@ export async function buildSecretRotationPatch(
 }
 
 /**
- * Generates the value of one Secret key. `generated` holds the base64 values of the keys generated before it, so that a
- * certificate can use its private key.
+ * Generates the value of one Secret entry. `generated` holds the earlier entries in base64, so that a certificate can
+ * use its private key.
  */
 function generateValue(
   generator: Exclude<SecretGenerator, { generate: 'fernet' }>,

@@ -17,12 +17,12 @@ export interface KubeClient {
   /** Creates an object. Fails with `AlreadyExists` if the name is in use. */
   create<T extends KubeObject>(type: ResourceType<T>, object: KubeObject, options?: WriteOptions): Promise<T>;
   /**
-   * Performs a forced server-side apply. It creates the object, or takes ownership of exactly the fields that `object`
-   * sets and releases the fields that it set earlier.
+   * Performs a forced server-side apply, which creates the object if necessary. The caller then owns exactly the fields
+   * that `object` sets.
    *
-   * `metadata.resourceVersion` and `metadata.uid` are preconditions. An existing object with a different
-   * resourceVersion causes a `Conflict`, so `resourceVersion: '1'`, which no object has, means "create only". If a UID
-   * is given, a missing object or a different UID also causes a `Conflict`. Verified against kube-apiserver 1.36.
+   * `metadata.resourceVersion` and `metadata.uid` are preconditions. The call fails with `Conflict` if an existing
+   * object has a different resourceVersion. No object has `resourceVersion: '1'`, so that value means "create only". If
+   * a UID is given, a missing object or a different UID also causes a `Conflict`. Verified against kube-apiserver 1.36.
    */
   apply<T extends KubeObject>(type: ResourceType<T>, object: KubeObject, options?: WriteOptions): Promise<T>;
   /** Replaces an object (PUT). Fails with `Conflict` unless `metadata.resourceVersion` is current. */
@@ -58,7 +58,7 @@ export interface ListOptions extends CallOptions {
   limit?: number;
   continue?: string;
   /**
-   * Transforms each item while the response is parsed, so that only one full item is in memory at a time. Return
+   * Transforms each item while the response is parsed. This keeps only one full item in memory at a time. Return
    * undefined to drop the item.
    */
   transformItem?: (item: KubeObject) => KubeObject | undefined;

@@ -32,8 +32,7 @@ describe('findFirstDifference', () => {
     { desired: { limits: { cpu: 2 } }, live: { limits: { cpu: '2' } } },
     // The API server rounds quantities up to a multiple of 1m.
     { desired: { limits: { cpu: '0.0685' } }, live: { limits: { cpu: '69m' } } },
-    // Appended list items and a digest appended to an image tag are not differences, because admission policies may add
-    // them.
+    // Admission policies may append list items, or append a digest to an image tag. Neither counts as a difference.
     {
       desired: { tolerations: [{ key: 'a' }, { key: 'b' }] },
       live: { tolerations: [{ key: 'c' }, { key: 'b' }, { key: 'a' }] },
@@ -43,8 +42,7 @@ describe('findFirstDifference', () => {
       desired: { containers: [{ name: 'a', image: 'r:1/x:2' }] },
       live: { containers: [{ name: 'a', image: 'r:1/x:2@sha256:0' }] },
     },
-    // Extra items and a different order are not differences in a list whose items are matched by a merge key, such as
-    // `name`.
+    // If a list has a merge key such as `name`, the comparison ignores extra items and item order.
     {
       desired: { containers: [{ name: 'a', image: 'x' }] },
       live: { containers: [{ name: 'side' }, { name: 'a', image: 'x', tty: true }] },

@@ -1,8 +1,8 @@
 import { toStoredMilliValue } from './quantity.ts';
 
 /**
- * A field whose live value differs from the desired value. It holds the path, such as `spec.replicas`, and both values
- * truncated for display.
+ * A field whose live value differs from the desired value. `path` names the field, such as `spec.replicas`. Both values
+ * are truncated for display.
  */
 export interface FieldDifference {
   readonly path: string;
@@ -53,8 +53,8 @@ export function findDifferentPaths(desired: unknown, live: unknown): string[] {
 }
 
 /**
- * Maps the name of a list field to its possible merge keys, which are the properties that identify a list item. The
- * comparison uses the first key that every desired item has.
+ * Maps each list field to its possible merge keys. A merge key is a property that identifies a list item. The
+ * comparison uses the first key that all desired items have.
  */
 const mergeKeys: Readonly<Record<string, readonly string[]>> = {
   containers: ['name'],
@@ -113,7 +113,10 @@ export function isSemanticallyEqual(a: unknown, b: unknown): boolean {
   return findFirstDifference(a, b) === undefined && findFirstDifference(b, a) === undefined;
 }
 
-/** Compares two image references. A digest that an admission policy appended to the desired tag is ignored. */
+/**
+ * Compares two image references. Ignores a digest that only the live reference has, because an admission policy may
+ * append one.
+ */
 export function isSameImage(desired: unknown, live: unknown): boolean {
   return (
     desired === live || (typeof live === 'string' && !String(desired).includes('@') && live.split('@')[0] === desired)
@@ -142,8 +145,8 @@ function describeDifference(desired: unknown, live: unknown, path: string): Fiel
   const [a, b] = texts;
   let commonPrefixLength = 0;
   while (commonPrefixLength < a.length && a[commonPrefixLength] === b[commonPrefixLength]) commonPrefixLength += 1;
-  // Show long values starting 20 characters before their first difference, so that truncation does not hide it. Short
-  // values are shown in full.
+  // Start a long value 20 characters before the first difference, so that truncation does not hide the difference. Show
+  // short values in full.
   const startIndex = Math.max(a.length, b.length) > maxValueLength ? Math.max(0, commonPrefixLength - 20) : 0;
   return { path, desired: truncate(a, startIndex), actual: truncate(b, startIndex) };
 }

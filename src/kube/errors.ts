@@ -72,8 +72,8 @@ export class TerminalError extends Error {
 }
 
 /**
- * Thrown when the operator needs to create an object whose name is taken by an object that it does not own. The message
- * identifies the existing object's owner and explains how to resolve the conflict.
+ * Thrown when the operator cannot create an object, because a foreign object has the same name. The message identifies
+ * that object's owner and explains how to resolve the conflict.
  */
 export class NameConflictError extends TerminalError {
   readonly object: KubeObject;

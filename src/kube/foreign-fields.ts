@@ -8,23 +8,23 @@ import {
 } from './difference.ts';
 
 /**
- * Defines whether other field managers (users or controllers) may set a field that the operator's desired object omits.
- * If a field has no policy, anyone may set it.
+ * Controls whether other field managers (users or controllers) may set a field. The policy applies where the operator's
+ * desired object omits the field. Anyone may set a field that has no policy.
  */
 export interface FieldPolicy {
   /** Only the operator may set the field. Values from other managers are removed. */
   readonly isExclusive?: true;
   /**
-   * The default that the API server sets for the field. This value is tolerated, and any other value from another field
-   * manager is removed.
+   * The API server's default for the field. The operator tolerates this value, and removes any other value that another
+   * field manager sets.
    */
   readonly defaultValue?: unknown;
   /** If the operator sets the field, it owns the entire value. Nested fields that others add are removed. */
   readonly isAtomic?: true;
   /**
-   * The name of the field that selects the variant of a union, such as `type` in a rollout strategy. If the live object
-   * is of another variant, it is replaced entirely, because the API server rejects a mix of variants. If it is of the
-   * desired variant, the policies in `fields` apply.
+   * The field that selects a union's variant, such as `type` in a rollout strategy. If the live and desired variants
+   * match, the policies in `fields` apply. If they differ, the operator replaces the whole union, because the API
+   * server rejects mixed variants.
    */
   readonly discriminator?: string;
   /** The policies for the fields of an object, or for the fields of each item of a list. */
@@ -46,12 +46,12 @@ export interface ForeignFields {
 type DescriptionsByPath = Map<string, string>;
 
 /**
- * Finds the fields that other field managers added to `live` in violation of `policy`, and builds a merge patch that
- * removes them. A server-side apply cannot remove fields that another manager owns. Returns undefined if there are
- * none.
+ * Finds the fields that other field managers added to `live` in violation of `policy`. Returns them with a merge patch
+ * that removes them, or undefined if there are none. A server-side apply cannot remove fields that another manager
+ * owns.
  *
- * The patch also restores missing desired fields, because a volume or environment variable must have exactly one source
- * at all times.
+ * The patch also restores missing desired fields, because a volume or environment variable must always have exactly one
+ * source.
  */
 export function findForeignFields(desired: unknown, live: object, policy: FieldPolicy): ForeignFields | undefined {
   const found: DescriptionsByPath = new Map();
@@ -92,8 +92,8 @@ function restoreValue(
 }
 
 /**
- * Chooses the value for a field that another manager changed: the desired value if the field is atomic, and the live
- * value if not. The next server-side apply reverts a kept value and returns ownership of the field to the operator.
+ * Chooses the value for a field that another field manager changed. An atomic field gets the desired value. Any other
+ * field keeps its live value until the next server-side apply reverts it and reclaims ownership.
  */
 function resolveChangedValue(desired: unknown, live: unknown, { isAtomic }: FieldPolicy, path: string): unknown {
   return isAtomic !== true || findFirstDifference(desired, live, path) === undefined ? live : desired;

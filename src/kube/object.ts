@@ -35,9 +35,9 @@ export interface KubeObject {
 }
 
 /**
- * Converts a model type of `@kubernetes/client-node` to the type of the raw JSON, which is what the operator handles.
- * Timestamps become RFC 3339 strings instead of `Date`s. Fields named after a reserved word lose their prefix, so
- * `_from` becomes `from`. The `x-kubernetes-*` fields of a CRD schema are not converted.
+ * Converts a `@kubernetes/client-node` model type to the raw JSON type that the operator uses. Timestamps become RFC
+ * 3339 strings instead of `Date`s. Escaped field names lose their prefix, so `_from` becomes `from`. The
+ * `x-kubernetes-*` fields of a CRD schema are not converted.
  */
 export type Wire<Model> = Model extends Date
   ? string
@@ -64,7 +64,7 @@ export type Ingress = ApiObject<'Ingress', k8s.V1Ingress>;
 export type Lease = ApiObject<'Lease', k8s.V1Lease>;
 export type Workload = Deployment | StatefulSet | DaemonSet;
 
-/** A Kubernetes object of any kind, typed so that its Pod template and replica count can be read if it has them. */
+/** A Kubernetes object of any kind, with an optional Pod template and replica count. */
 export interface WithPodTemplate extends KubeObject {
   spec?: Partial<Pick<Wire<k8s.V1DeploymentSpec>, 'template' | 'replicas'>>;
 }

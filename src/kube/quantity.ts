@@ -15,8 +15,7 @@ const quantityPattern = /^([+-]?[0-9.]+)(?:[eE]([+-]?[0-9]+)|([numkMGTPE]|[KMGTP
 
 /**
  * Parses a Kubernetes quantity (`10Gi`, `500m`, `1e3`) into its base unit. Returns undefined if the input is invalid.
- * Equivalent notations such as `0.7` and `700m` give exactly the same number, because the exponent is parsed with the
- * digits instead of being multiplied in.
+ * The digits and the exponent are parsed together, so `0.7` and `700m` give exactly the same number.
  */
 export function parseQuantity(text: unknown): number | undefined {
   if (typeof text === 'number') return text;
@@ -31,10 +30,10 @@ export function parseQuantity(text: unknown): number | undefined {
 const MAX_BINARY_MILLIS = (2n ** 63n - 1n) * 1000n;
 
 /**
- * Returns the exact value, in thousandths, that the API server stores for a quantity in a resource list. The server rounds
- * up to 1m and caps values with a binary suffix at 2^63-1. Use this function to compare a desired and a live quantity.
+ * Converts a resource quantity to thousandths, exactly as the API server stores it. The server rounds up to 1m. It caps
+ * values with a binary suffix at 2^63-1. Use this function to compare a desired and a live quantity.
  *
- * Returns undefined unless the input is a non-negative quantity. Sources: `ParseQuantity` in k8s.io/apimachinery and
+ * Returns undefined for a negative or invalid quantity. Sources: `ParseQuantity` in k8s.io/apimachinery and
  * `SetDefaults_ResourceList` in k8s.io/kubernetes.
  */
 export function toStoredMilliValue(quantity: unknown): bigint | undefined {

@@ -1,5 +1,5 @@
-// Load node:tls first to work around a bug in Node 24. Calling `X509Certificate.toLegacyObject` before node:tls is
-// loaded leaves that module incomplete for the whole process.
+// Load node:tls first to work around a bug in Node 24. An earlier call to `X509Certificate.toLegacyObject` would leave
+// node:tls incomplete for the whole process.
 import 'node:tls';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { V1PodSpec } from '@kubernetes/client-node';
@@ -83,7 +83,7 @@ function annotate(kind: string, name: string, annotation: string, value: string 
   return cloud.admin.mergePatch(cloud.typeOf(kind), { namespace: 'default', name }, patch);
 }
 
-/** The contents of the Secret files that the containers of a Pod mount. */
+/** Returns the contents of all Secret files that are mounted in a Pod. */
 function mountedFiles(pod: KubeObject): string[] {
   const { containers, volumes = [] } = pod['spec'] as V1PodSpec;
   return containers
@@ -96,9 +96,9 @@ function mountedFiles(pod: KubeObject): string[] {
 }
 
 /**
- * Tracks the certificates that each Pod mounted at startup, to model servers that never reload them. It reads the
- * Secrets instead of relying on the operator's annotation. `failures` collects each client and server pair in which the
- * client trusts a different generation of the CA that issued the server's certificate.
+ * Tracks the certificates that each Pod mounted at startup. This models servers that never reload certificates. The
+ * data comes from the Secrets, not from the operator's annotation. `failures` lists the client and server pairs that
+ * use different generations of a CA.
  */
 function trackPods() {
   const loaded = new Map<string | undefined, { pod: string; certificates: X509Certificate[] }>();
@@ -133,7 +133,7 @@ function trackPods() {
     }
   };
   check();
-  /** The Pods that were started with a certificate that no Secret holds any more. */
+  /** Returns the Pods that still use a replaced certificate. */
   const outdated = (): string[] => {
     const current = new Set(secretsWithCertificates().map((name) => certificateIn(name).fingerprint));
     return (
@@ -266,8 +266,8 @@ describe('the certificates of a control plane', () => {
     const tracker = trackPods();
     const old = new Set(serverPods().map(({ metadata }) => metadata.uid));
     await advanceWithOperatorStopped(downtime);
-    // Collect the StatefulSets that have old and new Pods ready at the same time, which must never happen. A new Pod
-    // cannot join peers whose certificates have expired, so the rollout must replace them without waiting for it.
+    // Collect the StatefulSets whose old and new Pods are ready at the same time. This must never happen. A new Pod
+    // cannot join peers with expired certificates, so the rollout must replace the old Pods without waiting.
     const mixed = new Set<string>();
     await converge(tracker, () => {
       for (const set of sets) {

@@ -76,7 +76,7 @@ async function setUp(overrides: object = {}) {
     acceptRoutes,
     uids: () => objects().map(({ metadata }) => metadata.uid),
     condition: () => conditionOf(getControlPlane(), 'PublicEndpointsReady'),
-    /** Returns the public URL that Glance's last successful `endpoint-create` Job wrote to the Keystone catalog. */
+    /** Returns Glance's public URL in the Keystone catalog, as written by the last successful `endpoint-create` Job. */
     catalogUrl: () => readStatusCheckpoint(cloud.cr('Glance', 'c-glance')!)?.jobs['endpoint-create']?.['public'],
     /** Changes the spec and runs the operator until it is idle. The fake controllers do not run. */
     async change(desired: object | undefined): Promise<void> {

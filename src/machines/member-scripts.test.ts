@@ -6,8 +6,8 @@ import { describe, expect, it } from 'vitest';
 import { asset } from './engine/asset.ts';
 
 /**
- * Runs the real startup scripts of RabbitMQ and OVN database members against stubbed tools, for every combination of
- * states of three members. `test/e2e/ha` covers the behavior of the real tools.
+ * Runs the real startup scripts of RabbitMQ and OVN database members against stubbed tools. The tests cover every
+ * combination of states in a three-member cluster. `test/e2e/ha` covers the real tools.
  */
 
 /**

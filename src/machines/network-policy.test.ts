@@ -102,9 +102,11 @@ it('allows every connection that a Pod is configured for, and no connection that
         .map(({ to, port }) => edge(from, to, port)),
     ),
   );
-  // List the connections that the policies allow but that no Pod's configuration refers to. Three kinds are expected:
-  // Nova's metadata port, which the agents use by default; RabbitMQ's non-TLS port; and OVN's southbound port, which
-  // only fake-driver compute hosts use.
+  // List the allowed connections that appear in no Pod's configuration. Three destinations are expected:
+  //
+  // - Nova's metadata port, which the agents use by default.
+  // - RabbitMQ's non-TLS port.
+  // - OVN's southbound port, for fake-driver compute hosts.
   const unreferenced = [...edges].filter((item) => !used.has(item)).toSorted();
   const plaintextEdges = ['a node', 'neutron', 'nova'].map((from) => `${from} → rabbitmq:5672`);
   expect(unreferenced).toEqual(['a node → nova:8775', ...plaintextEdges, 'nova → ovnnetwork:6642'].toSorted());
@@ -159,7 +161,10 @@ function canReach(from: PodTemplate, to: PodTemplate, port: number): boolean {
     );
 }
 
-/** Returns each Service and port that a Pod's files, environment or commands reference by DNS name or IP address. */
+/**
+ * Returns the Services and ports that a Pod refers to, by DNS name or IP address. It searches the Pod's files,
+ * environment and commands.
+ */
 function referencedServices({ spec }: PodTemplate): [V1ServiceSpec & { name: string }, number][] {
   const files = (spec.volumes ?? []).flatMap(({ secret }) => {
     const data = secrets.get(secret?.secretName ?? '') ?? {};

@@ -21,8 +21,8 @@ const generationOf = (name: string) => templateGeneration(cloud.get(Builtin.Daem
 const tlsModeOf = (kind: string) => recordAt(cloud.cr(kind, `c-${kind.toLowerCase()}`), 'spec', 'tls')['mode'];
 
 /**
- * Applies a change and waits until it is rolled out to exactly `nodes` and the control plane is Ready. Returns the
- * largest number of those nodes that lacked a ready Pod of the same DaemonSet at one time.
+ * Applies a change, then waits until it reaches exactly `nodes` and the control plane is Ready. Returns the peak number
+ * of nodes without a ready Pod, counted per DaemonSet.
  */
 async function rollOut(change: () => Promise<unknown>, daemonSets: string[], nodes: string[], isDone = () => true) {
   const before = daemonSets.map(generationOf);

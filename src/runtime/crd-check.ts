@@ -7,7 +7,10 @@ import type { KindDefinition } from '../machines/engine/kind.ts';
 /** The command that installs the operator's CRDs. */
 export const installCrdsCommand = 'kubectl apply --server-side -k crds/';
 
-/** Names of the CRDs that are not installed, and of those that are being deleted with all their custom resources. */
+/**
+ * The names of unavailable CRDs. `missing` CRDs are not installed. `terminating` CRDs are being deleted, along with
+ * their custom resources.
+ */
 export interface UnavailableCrds {
   readonly missing: readonly string[];
   readonly terminating: readonly string[];

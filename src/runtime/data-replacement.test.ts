@@ -39,8 +39,8 @@ async function remove(harness: Harness, kind: string): Promise<void> {
 }
 
 /**
- * Deletes MariaDB's PVC and then, as an administrator would, confirms that the replacement PVC is empty or holds
- * restored data. Resolves to the UID of the replacement.
+ * Deletes MariaDB's PVC. Then acts as the administrator and confirms the contents of the new PVC: empty or restored.
+ * Resolves to the new PVC's UID.
  */
 async function replaceData({ cluster }: Harness, contents: 'empty' | 'restored'): Promise<string> {
   const claim = () => cluster.get(Builtin.PersistentVolumeClaim, 'data-mariadb-0');

@@ -57,8 +57,8 @@ const networkRetryTimeoutMs = 60_000;
 const TRANSIENT_REASONS = ['Conflict', 'TooManyRequests', 'ServerError', 'Timeout'] as const;
 
 /**
- * Returns a function that retries a single request after transient errors. Retrying a whole sequence of requests
- * instead would almost never succeed if every second request fails.
+ * Returns a function that retries one request after transient errors. Requests are retried individually, because a
+ * whole sequence would rarely succeed when half of all requests fail.
  */
 function createRetryingRunner(options: {
   readonly clock: Clock;

@@ -7,24 +7,24 @@ import { isNewerResourceVersion } from './cache/store.ts';
 /**
  * Elects at most one leader among several processes with a Lease, following the rules of client-go:
  *
- * - Timestamps in the Lease are never trusted. A candidate waits a full lease duration, on its own monotonic clock,
- * after it last observed a change to the Lease. A Lease with an empty holder can be acquired immediately.
- * - A leader that has not renewed within the renew deadline stops leading, regardless of the Lease's content. The
- * deadline is shorter than the lease duration and starts before the renewal is sent, so it expires before another
- * process can take over.
+ * - Timestamps in the Lease are never trusted. A candidate waits until the Lease has been unchanged for a full lease
+ * duration on its own monotonic clock. A Lease with an empty holder can be acquired immediately.
+ * - A leader stops leading when it misses the renew deadline, regardless of the Lease's content. The deadline is
+ * shorter than the lease duration and starts before the renewal is sent. It therefore expires before another process
+ * can take over.
  * - Every write has a resourceVersion precondition.
  * - After an etcd restore, the Lease may name this process although another one leads. A candidate therefore waits for
- * such a Lease to expire, as it does for any other holder.
+ * such a Lease to expire.
  *
- * Deleting the Lease while it is held can result in two leaders for up to one renew deadline.
+ * Deleting a held Lease can result in two leaders for up to one renew deadline.
  */
 export class LeaderElector {
   readonly #options: LeaderElectorOptions;
   readonly #timing: LeaseTiming;
   readonly #ref: { namespace: string; name: string };
-  /** The Lease as last read or written, and the monotonic time at which a change was last observed. */
+  /** The latest known Lease, and when this process last saw it change (in monotonic time). */
   #observed: { lease: Lease; changedAt: number } | undefined;
-  /** True if an etcd restore rolled the Lease back and it has not been written since. */
+  /** True after an etcd restore rolls the Lease back, until the next write to the Lease. */
   #isRolledBack = false;
   /** The monotonic time at which the last successful renewal was sent. Undefined while not leading. */
   #renewedAt: number | undefined;
@@ -245,8 +245,8 @@ export interface LeaderElectorOptions {
   readonly namespace: string;
   readonly name: string;
   /**
-   * The holder name that this process writes to the Lease. It must be unique across all processes, past and present, so
-   * that a restarted process does not inherit its predecessor's Lease.
+   * The holder name that this process writes to the Lease. No other process may ever have used it. A restarted process
+   * would otherwise inherit its predecessor's Lease.
    */
   readonly identity: string;
   readonly timing?: Partial<LeaseTiming>;

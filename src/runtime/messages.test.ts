@@ -9,7 +9,7 @@ import { cacheSyncCheck, eventLoopLagCheck, leaseRenewalCheck, watchActivityChec
 import { createLogger } from './server/log.ts';
 import { warnIfSvcNamespaceExists } from './svc-namespace.ts';
 
-// Snapshots the text of the health checks, logs, Events and conditions that other runtime tests identify by reason.
+// Snapshots the wording of health checks, logs, Events and conditions. Other runtime tests check only their reasons.
 // After you change a message, run `vitest -u` and review the difference.
 
 it('health checks and rejected requests', () => {

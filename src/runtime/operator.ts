@@ -25,7 +25,7 @@ import { WorkQueue, type WorkQueueHooks } from './queue/work-queue.ts';
 import { createOperatorView, type OperatorView } from './server/operator-view.ts';
 
 export interface OperatorOptions {
-  /** The client for reads, and for the writes that a replica may perform without being the leader. */
+  /** The client for reads and for writes that need no leadership. */
   readonly client: KubeClient;
   /** The client for writes that only the leader may perform. It rejects them while this process is not the leader. */
   readonly fencedClient?: KubeClient;
@@ -41,9 +41,8 @@ export interface OperatorOptions {
   readonly namespace?: string;
   readonly workers?: number;
   /**
-   * The interval at which every custom resource is reconciled without a trigger. This is only a safety net, because
-   * watch events and timers should trigger every necessary reconcile. Tests omit it so that a missed trigger is
-   * noticed.
+   * The interval of the periodic resync, which reconciles every custom resource. The resync is only a safety net for
+   * missed watch events and timers. Tests omit it, so that they expose missed triggers.
    */
   readonly resyncPeriodMs?: number;
   readonly log: Logger;
@@ -99,8 +98,8 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
     onRetry: (error) => log.warn(errorLogFields(error), 'A request to the Kubernetes API server failed. Retrying'),
   });
   const onError = (error: unknown): void => {
-    // Do not log the failure to record an Event during shutdown or in a terminating namespace. Such a namespace rejects
-    // new Events and would delete them anyway.
+    // Skip the warning about a failed Event write during shutdown or in a terminating namespace. Such a namespace
+    // rejects new Events and would delete them anyway.
     if (watching.signal.aborted || isNamespaceTerminatingError(error)) return;
     log.warn(
       errorLogFields(error),
@@ -232,8 +231,8 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
     runAsLeader: async () => {
       const freshSince = clock.monotonic() - 5_000;
       await cachesSynced;
-      // Relist before the first reconcile, because a watch may have stalled while this replica was on standby. Skip the
-      // caches that were listed after `freshSince`, which is 5 s before this replica became the leader.
+      // Relist before the first reconcile, because a watch may have stalled during standby. Caches that were listed
+      // after `freshSince` (5 s before leadership began) are skipped.
       await Promise.race([caches.relistStale(clock.monotonic() - freshSince), waitForAbort(working.signal)]);
       void resyncPeriodically();
       await controller.run(workers, working.signal);
@@ -270,8 +269,8 @@ function waitForAbort(signal: AbortSignal): Promise<void> {
 }
 
 /**
- * Returns the log fields for an error: only the message for an API or terminal error, and the stack for an unexpected
- * one.
+ * Returns the log fields for an error. API errors and terminal errors log only their message. Unexpected errors include
+ * the stack.
  */
 export function errorLogFields(error: unknown): { reason: string } | { err: unknown } {
   return isApiError(error) || error instanceof TerminalError ? { reason: error.message } : { err: error };

@@ -10,7 +10,7 @@ const labelsOf = (kind: string, component: string) => ({
   'app.kubernetes.io/managed-by': 'openstack-operator',
 });
 
-/** Returns a Secret that imitates an operator-managed one, as any user with permission to create Secrets could. */
+/** Returns a Secret that imitates an operator-managed one. Any user who can create Secrets could forge it. */
 function forgedSecret(kind: string, id: string, keys: readonly string[]): KubeObject {
   const annotations = {
     'openstack.k8s.io/owner': `${kind}/${kind.toLowerCase()}`,
@@ -50,7 +50,7 @@ describe('a pre-existing data object', () => {
         cloud.world.api.list(type, { namespace }).items.map((item) => item.metadata.labels?.['app.kubernetes.io/name']),
       );
       expect(workloads).not.toContain(kind.toLowerCase());
-      // The forged password must not be copied into the service's configuration Secret, from where it would spread.
+      // The forged password must not reach the service's configuration Secret. It would spread further from there.
       const isUsedInConfig = id === 'root-password' || id === 'db-password';
       if (isUsedInConfig) expect(cloud.get(Builtin.Secret, `${kind.toLowerCase()}-config`)).toBeUndefined();
       await cloud.admin.delete(Builtin.Secret, testObjectRef(object.metadata.name));

@@ -55,8 +55,8 @@ const list = (types: readonly ResourceType[]): TypedObject[] =>
 const resources = (): TypedObject[] => list(kinds.map(({ type }) => type));
 
 /**
- * Returns the built-in objects that the operator recreates after a deletion, which are those that hold no data. Jobs
- * are excluded, because a finished Job is not recreated.
+ * Returns the built-in objects that hold no data. The operator recreates these after a deletion. Jobs are excluded,
+ * because a finished Job is not recreated.
  */
 function recreatable(): TypedObject[] {
   const types = Object.values<ResourceType>(Builtin).filter((type) => type.namespaced && type !== Builtin.Job);
@@ -64,16 +64,16 @@ function recreatable(): TypedObject[] {
 }
 
 /**
- * Returns a string that identifies an object's content. It combines the digest annotations for the applied manifest
- * and, on a Secret, for the data.
+ * Returns a string that identifies an object's content. It joins two digest annotations: one for the applied manifest
+ * and one for Secret data.
  */
 function fingerprintOf({ metadata: { annotations = {} } }: KubeObject): string {
   return `${annotations[Annotation.applied]} ${annotations[Annotation.content]}`;
 }
 
 /**
- * The names of the objects that the operator applied with changed content, even temporarily, and of the Jobs that it
- * ran.
+ * The names of changed objects and of started Jobs. An object counts if the operator applied different content, even
+ * temporarily.
  */
 const changes = new Set<string>();
 let fingerprints: ReadonlyMap<string, string>;
@@ -88,8 +88,8 @@ async function startOperator(): Promise<void> {
 }
 
 /**
- * Runs `damage` and waits until the operator has repaired the cluster. Returns the names of the objects whose content
- * the operator changed and of the Jobs that it ran.
+ * Runs `damage` and waits until the operator has repaired the cluster. Returns the names of the objects that the repair
+ * changed and the Jobs that it ran.
  */
 async function changesAfter(damage: () => Promise<unknown>): Promise<string[]> {
   const children = recreatable();

@@ -43,7 +43,7 @@ async function waitFor(cloud: TestCluster, condition: () => boolean): Promise<vo
   expect(isMet, conditionOf(cloud.cr(controlPlane, 'c'), 'Ready')?.message).toBe(true);
 }
 
-/** Starts an operator on a Ready control plane, and records the Jobs and Pods that are created from then on. */
+/** Starts an operator on a Ready control plane. Records every Job and Pod created afterwards. */
 async function start(spec: object) {
   const cloud = await createReadyCluster([[controlPlane, 'c', spec]], {
     nodes: ['a', 'b', 'c'].map((name) => ({ name })),

@@ -22,8 +22,8 @@ it('reconciles an idle resource once per resync period', async () => {
 });
 
 /**
- * Detects missed reconciles. If a watch event or timer fails to trigger one, the status stays stale. The test restarts
- * the operator, which would then write a different status.
+ * Detects missed reconciles, which leave a status stale. The test restarts the operator to force a fresh reconcile. The
+ * statuses must stay the same.
  */
 it.each(faults)('during and after the fault %s, each status matches the result of a fresh reconcile', async (fault) => {
   const cloud = await createTestCluster({ delays: 'realistic' });

@@ -3,9 +3,9 @@ import type { KubeClient } from '../kube/client.ts';
 import { Builtin } from '../kube/object.ts';
 
 /**
- * Logs a warning if a namespace named `svc` exists. Such a namespace can capture the traffic that Pods in all other
- * namespaces send to names like `mariadb.a.svc`. The admission policy in config/ prevents its creation, but the
- * namespace may be older than the policy, or the policy may not be installed.
+ * Logs a warning if a namespace named `svc` exists. That namespace can capture traffic from all other namespaces to
+ * names like `mariadb.a.svc`. The admission policy in config/ forbids the name. However, the policy may be missing or
+ * newer than the namespace.
  */
 export async function warnIfSvcNamespaceExists(client: KubeClient, log: Logger): Promise<void> {
   // Ignore read errors, because a namespace-scoped operator has no permission to read Namespaces.

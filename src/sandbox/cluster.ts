@@ -50,8 +50,8 @@ export interface SimulatedCluster {
   readonly faults: SandboxFaultInjector;
   readonly snapshot: () => SimulatedClusterSnapshot;
   /**
-   * Replaces all objects and containers with those of a snapshot. Do not call this while the clock shows a time before
-   * the snapshot was taken.
+   * Replaces all objects and containers with those of a snapshot. The clock must be at or after the time of the
+   * snapshot.
    */
   readonly restore: (snapshot: SimulatedClusterSnapshot) => void;
   /** Stops all faults and controllers. The timers of watches that are still open keep running. */

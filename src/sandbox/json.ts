@@ -48,8 +48,8 @@ function defineOwnProperty(record: JsonObject, key: string, value: unknown): voi
 }
 
 /**
- * Returns `next` with every unchanged subtree replaced by the same subtree of `old`, so callers can compare by
- * reference. Returns `old` itself if the values are equal.
+ * Returns a value equal to `next` that reuses the unchanged subtrees of `old`. Callers can then compare subtrees by
+ * reference. Returns `old` itself if nothing changed.
  */
 export function shareUnchanged<T>(old: unknown, next: T): T {
   if (Object.is(old, next)) return next;
@@ -85,8 +85,8 @@ export function deepFreeze<T>(value: T): T {
   return Object.freeze(value);
 }
 
-// Deep-freezes a nested value if it is an unfrozen object. Checking the type here saves a `deepFreeze` call for strings
-// and numbers, which are most values.
+// Deep-freezes a nested value if it is an unfrozen object. Most values are strings or numbers, so the type check avoids
+// many `deepFreeze` calls.
 function freezeChild(part: unknown): void {
   if (typeof part === 'object' && part !== null && !Object.isFrozen(part)) deepFreeze(part);
 }

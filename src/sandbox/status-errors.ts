@@ -23,7 +23,7 @@ export interface StatusDetails {
 /** An API server error that carries the fields needed to build a Kubernetes Status response. */
 export class StatusError extends ApiError {
   readonly details: StatusDetails | undefined;
-  /** Overrides the `reason` in the Status response. If undefined, that value is derived from this error's `reason`. */
+  /** Overrides the `reason` in the Status response. By default, the response derives it from this error's `reason`. */
   readonly statusReason: string | undefined;
 
   constructor(reason: ApiErrorReason, message: string, code: number, details?: StatusDetails, statusReason?: string) {
@@ -38,8 +38,8 @@ export class StatusError extends ApiError {
 }
 
 /**
- * A request body that cannot be decoded, because a value has the wrong type or strict validation found an unknown
- * field.
+ * The error for a request body that cannot be decoded. Either a value has the wrong type, or strict validation found an
+ * unknown field.
  */
 export class DecodeError extends StatusError {
   /** The description of the decoding problem alone. The full error message adds a prefix that names the kind. */
@@ -64,8 +64,8 @@ export function invalidFieldError(type: ResourceType, name: string, field: strin
 }
 
 /**
- * Returns a 422 error for several invalid fields. The Status details list all `causes`, but the message text lists only
- * the causes in `inMessage`.
+ * Returns a 422 error for several invalid fields. The Status details list all `causes`. The message lists only the
+ * causes in `inMessage`.
  */
 export function invalidFieldsError(
   type: ResourceType,
@@ -135,7 +135,7 @@ export function methodNotAllowedError(): StatusError {
   return new StatusError('Unsupported', message, 405, {}, 'MethodNotAllowed');
 }
 
-/** Returns the error for creating a custom resource whose CRD is being deleted. */
+/** Returns the error that rejects a new custom resource while its CRD is terminating. */
 export function crdTerminatingError(): StatusError {
   const message = 'create not allowed while custom resource definition is terminating';
   return new StatusError('Unsupported', message, 405, {}, 'MethodNotAllowed');
@@ -162,7 +162,7 @@ export function badRequestError(message: string): StatusError {
   return new StatusError('BadRequest', message, 400);
 }
 
-/** Returns the 410 error for a watch or paginated list whose resource version has been compacted. */
+/** Returns the 410 error for a compacted resource version. Watches and paginated lists can fail with this error. */
 export function resourceVersionExpiredError(version: number, oldest: number): StatusError {
   return new StatusError('Expired', `too old resource version: ${version} (${oldest})`, 410);
 }

@@ -3,7 +3,7 @@ import { runbookByReason } from '../machines/engine/status/runbook.ts';
 import type { ResourceRef } from './root-cause.ts';
 import type { ResourceSummary } from './summary.ts';
 
-/** Advice from the runbook for a problem, with commands that are filled in for the affected resource. */
+/** The runbook's advice for a problem. Its commands already refer to the affected resource. */
 export const SuggestedAction = z.object({
   description: z.string().describe('Suggested action'),
   commands: z.array(z.string()).describe('Commands that help to diagnose or fix the problem'),
@@ -11,8 +11,8 @@ export const SuggestedAction = z.object({
 export type SuggestedAction = z.infer<typeof SuggestedAction>;
 
 /**
- * Returns the suggested action for the reason in the resource's `status.cause`, or undefined if that reason has no
- * runbook entry. `container` is the name of the failing container and `operator` is the operator's namespace.
+ * Looks up the resource's `status.cause` reason in the runbook and returns the suggested action. Returns undefined if
+ * the runbook has no entry. `container` names the failing container, and `operator` is the operator's namespace.
  */
 export function buildSuggestedAction(
   { kind, namespace, name, cause, owner }: Pick<ResourceSummary, 'kind' | 'namespace' | 'name' | 'cause' | 'owner'>,

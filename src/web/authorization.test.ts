@@ -62,8 +62,8 @@ describe('a user with permission to list Keystones but not all of their owned ob
     expect(body['hidden']).toEqual(['Job', 'Pod', 'Secret']);
     const page = await textOf(keystone);
     expect(page).toContain('Job, Pod, Secret');
-    // Check that every Pod, Job or Secret named on the page is also named in the Keystone resource, which the user may
-    // read.
+    // The user may read the Keystone resource. Check that the page names only the Pods, Jobs and Secrets that this
+    // resource also names.
     const resourceJson = JSON.stringify(cloud.cr('Keystone', 'keystone'));
     const mentionedObjects = page.match(/\b(Pod|Job|Secret)\/[a-z0-9-]+/g) ?? [];
     expect(mentionedObjects.filter((object) => !resourceJson.includes(object))).toEqual([]);

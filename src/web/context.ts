@@ -96,9 +96,8 @@ export function listVisibleSummaries(
 }
 
 /**
- * Returns the objects that a resource owns and that the user may list. `hidden` names the built-in kinds that were
- * omitted for lack of permission. Custom resources that the user may not list are omitted too, but `hidden` does not
- * name them.
+ * Returns a resource's owned objects, limited to those that the user may list. `hidden` names the omitted built-in
+ * kinds. It does not name omitted custom resource kinds.
  */
 export async function listVisibleChildren(
   { view }: WebContext,

@@ -12,7 +12,7 @@ import { RootCause, findRootCause, getBlockingObject, ResourceRef, followBlockin
 import { findFailingContainer } from './children.ts';
 import { getStatusMessage, summarizeResource, isBlockedBy, type ResourceSummary } from './summary.ts';
 
-/** The result of a guard, with the value that it read and the value that it requires. */
+/** The result of a state machine guard, with the observed value and the required value. */
 export const GuardDiagnosis = z.object({
   name: z.string(),
   path: z.string().describe('Name of the observed value that the guard reads'),
@@ -51,8 +51,8 @@ export const StepDiagnosis = z.object({
 });
 
 /**
- * An explanation of why a resource is in its current state. It comes from the same state machine evaluation that the
- * reconciler uses.
+ * Explains why a resource is in its current state. The explanation uses the same state machine evaluation as the
+ * reconciler.
  */
 export const ResourceDiagnosis = z.object({
   message: z.string().describe('Value of status.waitingFor, or a fixed message if the resource is Ready'),
@@ -70,8 +70,8 @@ export const ResourceDiagnosis = z.object({
 export type ResourceDiagnosis = z.infer<typeof ResourceDiagnosis>;
 
 /**
- * Builds the explanation of a resource's current state. `evaluation` is the result of evaluating its state machine, or
- * an error message if that failed. After a failure, the diagnosis has no steps or transitions.
+ * Explains a resource's current state. `evaluation` is the state machine's result, or an error message if the
+ * evaluation failed. After a failure, the diagnosis has no steps or transitions.
  */
 export function diagnoseResource(
   view: OperatorView,
@@ -190,8 +190,8 @@ function directionOf(
         ? ['Requested', ...deletionSteps].map((state) => `Deleting.${state}`)
         : ['Pending', ...kind.stepNames, 'Ready'];
   const [source, target] = [order.indexOf(from), order.indexOf(to)];
-  // Classify a transition as `other` if it leaves the ordered states or starts a workflow (an operation that runs in
-  // parallel with provisioning). An idle workflow is not waiting to advance, so starting it is not `forward`.
+  // Classify a transition as `other` if it leaves the ordered sequence of states. Starting a workflow (an operation
+  // that runs alongside provisioning) is also `other`, because an idle workflow is not expected to advance.
   if (source < 0 || target < 0 || (workflow !== undefined && source === 0)) return 'other';
   return target > source ? 'forward' : 'backward';
 }

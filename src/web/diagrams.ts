@@ -17,9 +17,12 @@ export function loadDiagrams(kinds: readonly KindDefinition[], directory: string
   );
 }
 
-/** The transitions of one state machine that the model-based tests cover. The tests write this to `coverage.json`. */
+/**
+ * Records which transitions of one state machine the model-based tests cover. The tests write this record to
+ * `coverage.json`.
+ */
 export interface TransitionCoverage {
-  /** The hash of only the transitions (source, target and guard) of the tested state machine. See `hashTransitions`. */
+  /** A hash of the tested state machine's transitions. It covers only their sources, targets and guards. */
   readonly transitionsHash: string;
   /** The hash of the tested state machine's whole graph, as in `StateMachineGraph.hash`. */
   readonly hash: string;
@@ -40,9 +43,9 @@ export function hashTransitions({ edges }: { edges: readonly Record<'from' | 'to
 }
 
 /**
- * Loads the transition coverage of each kind from `coverage.json`, keyed by kind name. A kind without an up-to-date
- * entry uses the entry of another state machine that has the same transitions. A new service with the standard
- * transitions therefore needs no entry of its own.
+ * Loads the transition coverage of each kind from `coverage.json`, keyed by kind name. If a kind's entry is missing or
+ * outdated, the kind uses another entry with the same transitions. A new service with the standard transitions
+ * therefore needs no entry of its own.
  */
 export function loadTransitionCoverage(
   diagrams: ReadonlyMap<string, DiagramLayout>,
@@ -59,8 +62,8 @@ export function loadTransitionCoverage(
 }
 
 /**
- * Returns the directory that holds the generated diagrams and the browser script. The directory is in the repository
- * when running from source, and next to the bundle in a build.
+ * Returns the directory that holds the generated diagrams and the browser script. When the operator runs from source,
+ * the directory is in the repository. In a build, it is next to the bundle.
  */
 export function findDiagramDirectory(): string {
   const here = import.meta.dirname;

@@ -24,8 +24,8 @@ describe('html', () => {
   });
 
   it('does not treat a stringified object with a text field as markup', () => {
-    // The `html` tag's types reject untyped data such as parsed JSON unless it is converted to a string. The conversion
-    // must not expose the `text` field as markup.
+    // The `html` tag's types force callers to convert untyped data, such as parsed JSON, to a string. Check that this
+    // conversion does not turn a `text` field into markup.
     expect(html`${String({ text: '<b>' })}`.text).toBe('[object Object]');
   });
 });

@@ -24,8 +24,8 @@ const healthBySeverity: readonly ResourceHealth[] = [
 ];
 
 /**
- * Compares two problems by urgency. The order is: failing and unavailable, then failing but still available, then in
- * progress. Within each group, resources that need manual action come first.
+ * Compares two problems by urgency. Failing, unavailable resources come first. Failing but available resources come
+ * next, and resources in progress come last. Within each group, resources that need manual action come first.
  */
 export function compareByUrgency(a: Urgency, b: Urgency): number {
   return rankOf(a) - rankOf(b) || b.affectedCount - a.affectedCount;

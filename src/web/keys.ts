@@ -21,8 +21,8 @@ export function parseResourceKey(key: string): { kind: string; namespace: string
 }
 
 /**
- * Returns the kind, namespace and name of a Kubernetes object as one flat record, for building resource keys and page
- * links.
+ * Returns the kind, namespace and name of a Kubernetes object as one flat record. Resource keys and page links are
+ * built from this record.
  */
 export function getResourceIdentity({ kind, metadata: { namespace = '', name } }: KubeObject) {
   return { kind, namespace, name };

@@ -10,8 +10,8 @@ import { healthLabels } from './health.ts';
 import type { TransitionDiagnosis } from './diagnosis.ts';
 
 /**
- * Builds the diagram overlay for one resource. It marks the current state, the completed states, the past transitions
- * and the forward transitions that a guard blocks.
+ * Builds the diagram overlay for one resource. The overlay marks the current and completed states, the past
+ * transitions, and any blocked forward transitions.
  */
 export function buildResourceOverlay(
   geometry: DiagramLayout,

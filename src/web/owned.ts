@@ -8,20 +8,21 @@ import type { ResourceRef } from './root-cause.ts';
 import { isBlockedBy, type ResourceSummary } from './summary.ts';
 
 /**
- * A custom resource that another resource owns. It records which siblings (resources with the same owner) it waits for
- * and which wait for it.
+ * A custom resource that another resource owns, with its dependencies on its siblings. Siblings are resources with the
+ * same owner.
  */
 export interface OwnedResourceNode extends ResourceRef {
   /** The status summary of the owned resource. Undefined if the owner has not created the resource yet. */
   readonly summary?: ResourceSummary;
-  /** The resource with the same owner that this resource is waiting for. */
+  /** The sibling that this resource is waiting for. Siblings are resources with the same owner. */
   readonly blockedBy?: ResourceRef;
-  /** The resources with the same owner that are waiting for this resource. */
+  /** The siblings that are waiting for this resource. Siblings are resources with the same owner. */
   readonly blocks: readonly ResourceRef[];
 }
 
 /**
- * One provisioning step of an owner resource, such as a control plane, and the custom resources that this step creates.
+ * One provisioning step and the custom resources that it creates. The step belongs to an owner resource, such as a
+ * control plane.
  */
 export interface OwnedResourceStage {
   readonly step: string;
@@ -47,9 +48,9 @@ export function isControlledBy(cr: KubeObject, owner: KubeObject): boolean {
 }
 
 /**
- * Groups the custom resources that `cr` owns by the provisioning step that creates them, in step order. Steps without
- * custom resources are omitted. `owned` must contain only resources that the user may see. Resources that `cr` has yet
- * to create are included only if `isKindVisible` accepts their kind.
+ * Groups the custom resources of the owner `cr` by the provisioning step that creates them. The groups are in step
+ * order, and empty groups are omitted. `owned` must contain only resources that the user may see. The result also
+ * includes resources that do not exist yet, if `isKindVisible` accepts their kind.
  */
 export function groupOwnedResourcesByStep(
   kind: KindDefinition,

@@ -18,8 +18,8 @@ import { HttpProblemError } from './api/problem.ts';
 import { StepDiagnosis, diagnoseSteps, TransitionDiagnosis, diagnoseTransitions } from './diagnosis.ts';
 
 /**
- * The input of a change preview. It can change spec fields, pretend that the resource is paused or being deleted
- * (`lifecycle`), or pretend that provisioning steps have a given progress (`steps`).
+ * The input of a change preview. `spec` changes spec fields. `lifecycle` simulates a paused or terminating resource.
+ * `steps` overrides the progress of provisioning steps.
  */
 export const PreviewRequest = z.strictObject({
   spec: z.record(z.string(), z.unknown()).optional().describe('Top-level spec fields that replace the current values'),
@@ -35,8 +35,8 @@ export const PreviewRequest = z.strictObject({
 export type PreviewRequest = z.infer<typeof PreviewRequest>;
 
 /**
- * The result of a change preview: the state transitions, the changes in step progress, and the first API requests that
- * the operator would send.
+ * The result of a change preview. It lists the state transitions, the changes in step progress, and the operator's
+ * first API requests.
  */
 export const ChangePreview = z.object({
   from: z.string(),
@@ -58,8 +58,8 @@ export class InvalidPreviewError extends Error {}
 /**
  * Evaluates the state machine on a copy of the resource without writing anything.
  *
- * A changed spec is first sent to the API server as a dry run with the user's permissions, because the server enforces
- * rules that the state machine does not know, such as immutable fields.
+ * A changed spec first goes to the API server as a dry run, with the user's permissions. The dry run is needed because
+ * only the server enforces some rules, such as immutable fields.
  * @throws `InvalidPreviewError` if the request is invalid or not permitted.
  */
 export async function previewChange(
@@ -136,8 +136,8 @@ async function dryRunSpecChange(
 
 /**
  * Throws if the previewed spec adds a reference to an object that the user may not list. Without this check, a preview
- * could reveal a custom resource's status. It could also reveal whether a Secret exists, which keys it has, and whether
- * its values match the current Secret.
+ * could reveal a custom resource's status. It could also reveal a Secret's existence and keys, and whether its values
+ * match the current Secret.
  */
 async function assertCanReadNewReferences(
   authorizer: Authorizer,

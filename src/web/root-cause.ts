@@ -8,7 +8,7 @@ import { healthValues } from './health.ts';
 export const ResourceRef = z.object({ kind: z.string(), name: z.string() });
 export type ResourceRef = z.infer<typeof ResourceRef>;
 
-/** The last resource in a chain of resources that wait for each other, and the reason why it is not Ready. */
+/** The resource at the end of a chain of waiting resources, and the reason why it is not Ready. */
 export const RootCause = z.object({
   chain: z
     .array(ResourceRef)
@@ -28,9 +28,9 @@ export const RootCause = z.object({
 export type RootCause = z.infer<typeof RootCause>;
 
 /**
- * Returns the chain of waiting resources: the given resource, the resource that it waits for, and so on up to the root
- * cause. The chain includes no further resource that is Ready or already in it. `findResource` must return only
- * resources in the same namespace that the user may see.
+ * Returns the chain of waiting resources, from the given resource to the root cause. Each resource waits for the next
+ * one. The chain stops before a Ready or repeated resource. `findResource` must search only the same namespace and
+ * return only resources that the user may see.
  */
 export function followBlockingChain(
   summary: ResourceSummary,
@@ -52,8 +52,8 @@ export function followBlockingChain(
 }
 
 /**
- * Returns the root cause of a resource that is waiting for another, unready custom resource. Returns undefined for any
- * other resource.
+ * Returns the root cause if the resource is waiting for another custom resource that is not Ready. Returns undefined in
+ * all other cases.
  */
 export function findRootCause(
   summary: ResourceSummary,

@@ -5,7 +5,7 @@ import type { Authorizer } from './access/access.ts';
 import { matchesFilter, summarizeResource, type ResourceFilter, type ResourceSummary } from './summary.ts';
 import { parseResourceKey } from './keys.ts';
 
-/** A change to a resource or to an object that it owns. `summary` is undefined if the resource was deleted. */
+/** A change to a resource or to one of its owned objects. `summary` is undefined if the resource was deleted. */
 export interface ResourceChange {
   readonly seq: number;
   readonly key: string;
@@ -118,10 +118,7 @@ export class ResourceChangeStream {
     for (const client of this.#clients) client.enqueue(change, this.#options.epoch);
   }
 
-  /**
-   * Returns the changes that a reconnecting client missed, or undefined if they cannot be replayed from the ring
-   * buffer.
-   */
+  /** Returns the changes that a reconnecting client missed. Returns undefined if the ring buffer cannot supply them. */
   #changesSince(lastEventId: string | undefined): readonly ResourceChange[] | undefined {
     const [, epoch, digits] = /^(.+)-(\d+)$/.exec(lastEventId ?? '') ?? [];
     if (epoch !== this.#options.epoch || digits === undefined) return undefined;

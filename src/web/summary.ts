@@ -63,8 +63,7 @@ export type ResourceSummary = z.infer<typeof ResourceSummary>;
 
 /**
  * Summarizes a custom resource, even if its status is missing or malformed. Pass `now` (epoch milliseconds) to detect
- * an overdue reconcile: the health becomes `unknown` if a spec change stays unreconciled for longer than
- * `reconcileGracePeriodMs`.
+ * an overdue reconcile. The health becomes `unknown` if a spec change waits longer than `reconcileGracePeriodMs`.
  */
 export function summarizeResource(kind: KindDefinition, cr: StoredResource, now?: number): ResourceSummary {
   const status = readStoredStatus(cr);
@@ -78,8 +77,7 @@ export function summarizeResource(kind: KindDefinition, cr: StoredResource, now?
   const isReconcileOverdue =
     now !== undefined && now - unreconciledSince(cr, reconciledGeneration, now) > reconcileGracePeriodMs;
   const controllerRef = getControllerRef(cr);
-  // Override `cause.needs` with `Retry` for a resource that is both degraded and unavailable, so that it is shown as
-  // failing.
+  // Show a degraded, unavailable resource as failing. To do so, replace its `cause.needs` with `Retry`.
   const needs = cause?.reason === 'Degraded' && available !== 'True' ? 'Retry' : cause?.needs;
   return {
     kind: kind.declaration.kind,
@@ -131,8 +129,8 @@ function summarizeConditions(cr: StoredResource, status: CustomResourceStatus | 
 }
 
 /**
- * Returns the time at which the resource entered its current state. After a component fails, the state can remain
- * `Ready` while the Ready condition is False. In that case, the result is the time at which the condition changed.
+ * Returns when the resource entered its current state. A failed component can make the Ready condition False while the
+ * state stays `Ready`. In that case, this returns when the condition changed.
  */
 function stateSince({ state, machine, conditions }: CustomResourceStatus, ready: ResourceSummary['ready']): string {
   const isDegraded = state === 'Ready' && ready === 'False';
@@ -140,8 +138,8 @@ function stateSince({ state, machine, conditions }: CustomResourceStatus, ready:
 }
 
 /**
- * Returns the `status.waitingFor` message, or a default message during deletion. It reads the unparsed status, because
- * a resource with an invalid spec has `waitingFor` but no `status.machine`.
+ * Returns the `status.waitingFor` message, or a default message during deletion. This reads the unparsed status,
+ * because an invalid spec can leave the status without `status.machine`.
  */
 function readWaitingFor(cr: StoredResource): string | undefined {
   const stored = asString(cr.status?.waitingFor);
@@ -152,15 +150,15 @@ function readWaitingFor(cr: StoredResource): string | undefined {
 export const reconcileGracePeriodMs = 15_000;
 
 /**
- * For each cached object with an unreconciled spec change, the time at which this process first summarized it, in epoch
- * milliseconds. It serves as an estimate of when the spec changed.
+ * The estimated time of each unreconciled spec change, in epoch milliseconds. The estimate is the time when this
+ * process first summarized the changed object.
  */
 const firstSeenTimes = new WeakMap<KubeObject, number>();
 
 /**
- * Returns when the resource's unreconciled spec change was made, in epoch milliseconds, or Infinity if there is no such
- * change. The time comes from `managedFields`. Cached objects lack that field, so for them it is the time at which the
- * change was first seen.
+ * Returns the time of the resource's unreconciled spec change, in epoch milliseconds. Returns Infinity if there is no
+ * such change. The time comes from `managedFields`. Cached objects lack that field, so the fallback is the time when
+ * this process first saw the change.
  */
 function unreconciledSince(cr: KubeObject, reconciledGeneration: number, now: number): number {
   if (reconciledGeneration >= (cr.metadata.generation ?? 1)) return Infinity;
@@ -213,10 +211,7 @@ export function getStatusMessage({
   );
 }
 
-/**
- * Returns true if the resource is not Ready, or if the operator has not reconciled its latest spec change within the
- * grace period.
- */
+/** Returns true if the resource is not Ready, or if the reconcile of its latest spec change is overdue. */
 export function isUnreadyOrOutdated({ ready, health, generation, observedGeneration }: ResourceSummary): boolean {
   return ready !== 'True' || (health === 'unknown' && observedGeneration < generation);
 }
@@ -289,8 +284,8 @@ function sortKeyOf(
 }
 
 /**
- * Returns one page of a list that `sortSummaries` sorted: up to `limit` items that follow the key `after`. The resource
- * with that key does not have to exist anymore. The returned `next` is the `after` value for the following page.
+ * Returns one page of a list sorted by `sortSummaries`. The page holds up to `limit` items that follow the key `after`,
+ * even if that key's resource was deleted. Pass the returned `next` as `after` to get the next page.
  */
 export function paginateSummaries(
   kinds: readonly KindDefinition[],

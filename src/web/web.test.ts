@@ -297,8 +297,8 @@ describe('the HTTP API', () => {
       const response = await requestPath(concretePath);
       expect(response.status, path).toBe(200);
       const route = apiRoutes.find((each) => `/api/v1${each.path}` === path);
-      // Check that the response has only documented fields. The schema strips all other fields, so the parsed body
-      // would differ from the original.
+      // Check that the response has only documented fields. The schema strips undocumented fields, so parsing must not
+      // change the body.
       if (route?.responseSchema instanceof z.ZodType)
         expect(route.responseSchema.parse(response.body), path).toEqual(response.body);
     }

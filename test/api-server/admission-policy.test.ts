@@ -13,7 +13,10 @@ import { testClusterEnv } from './operator.ts';
 const [plain, privileged] = [`plain-${process.pid}`, `privileged-${process.pid}`] as const;
 const managedLabels = { 'app.kubernetes.io/managed-by': 'openstack-operator' };
 
-/** Returns a pattern for the message of the validation in config/policy whose CEL expression contains `part`. */
+/**
+ * Returns a pattern that matches the error message of a rule in config/policy. `part` selects the rule by its CEL
+ * expression.
+ */
 const deniedBy = (part: string, file = 'account'): RegExp =>
   celMessagePattern(findCelRule(readPolicyRules(`config/policy/${file}.yaml`), part));
 

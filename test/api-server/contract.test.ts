@@ -7,8 +7,8 @@ import { readTranscript } from '../sandbox-conformance/transcript.ts';
 import { testClusterEnv } from './operator.ts';
 
 /**
- * A connection to a real API server. These tests check that it still behaves as in the recorded transcripts against
- * which the sandbox (the simulated cluster) is tested.
+ * A connection to a real API server. These tests check that the server still matches the recorded transcripts. The
+ * sandbox (the simulated cluster) is tested against the same transcripts.
  */
 const target = connectToRealApiServer(testClusterEnv('KUBECONFIG'));
 

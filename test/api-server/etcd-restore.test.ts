@@ -79,8 +79,8 @@ describe('an etcd restore while the operator is running', () => {
 });
 
 /**
- * Waits until the restarted API server responds to a request. Retries are needed because a restart breaks the client's
- * pooled connections, and each one fails on its next use.
+ * Retries a request until the restarted API server responds. A restart breaks the client's pooled connections, so each
+ * connection fails once.
  */
 async function waitForApiServer({ client }: ScenarioHarness): Promise<void> {
   for (;;) {

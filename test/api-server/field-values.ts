@@ -17,16 +17,10 @@ interface Assignment {
  */
 const QUANTITIES = [0, 2, '0.5', '1500m', '1e3', '0.0001', 1_073_741_824, '1024Mi', '1.1Gi', '1.0001Mi', '1e9', '16Ei'];
 
-/**
- * Test values for integer fields. Small numbers exercise the rounding of values that are derived from a replica count,
- * such as percentages and quorums.
- */
+/** Test values for integer fields. Small replica counts test the rounding of percentages and quorums. */
 const SMALL_INTEGERS = [1, 2, 3, 4, 5];
 
-/**
- * The valid initial value of each nested spec field that cannot start empty, by field name. Test values are set on top
- * of it.
- */
+/** Initial values, by field name, for nested spec fields that must not be empty. Test values are set on top of them. */
 const INITIAL_VALUES: Readonly<Record<string, (schema: OpenApiSchema) => unknown>> = {
   tls: () => ({ caSecretName: 'ca' }),
   public: () => ({ domains: ['cloud.example.org'] }),
@@ -38,8 +32,8 @@ const INITIAL_VALUES: Readonly<Record<string, (schema: OpenApiSchema) => unknown
 };
 
 /**
- * Returns a few valid specs that together set every numeric, quantity, Boolean and enum field in the CRD of a kind to
- * each of its test values. Values that the CRD rejects are omitted.
+ * Returns a few valid specs for a kind. Together they cover every test value of every numeric, quantity, Boolean and
+ * enum field. Values that the CRD rejects are omitted.
  *
  * @throws If the CRD rejects all test values of a field.
  */

@@ -14,8 +14,8 @@ import { isWriteRequest, OperatorProcess, testClusterEnv, readOperatorRequests }
 const sleepSeconds = (count: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, count * 1000));
 
 /**
- * Selects which of the shared scenarios run on the real API server: a sample in the `gate` test tier, and all in the
- * `nightly` tier. The sandbox runs all of them in both tiers.
+ * Selects the shared scenarios to run on the real API server. The `gate` test tier runs a sample, and the `nightly`
+ * tier runs all. The sandbox always runs all scenarios.
  */
 export const scenarioSelection = byTier<ScenarioSelection>({ gate: 'sample', nightly: 'all' });
 
@@ -57,8 +57,8 @@ export async function startApiServerHarness(
     clock,
     createNamespace: async (name = `scene-${process.pid}-${(namespaceCount += 1)}`) => {
       const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
-      // These annotations set the termination messages that the `cell-setup` and `deregister-hosts` Jobs report on
-      // success. The simulated nodes run no containers that could write them.
+      // These annotations set the termination messages of the `cell-setup` and `deregister-hosts` Jobs. The simulated
+      // nodes run no containers, so nothing else writes those messages.
       const annotations = {
         'cell-setup.sim/message': '0c9d4f0e-6f0f-4a55-9d3c-5b2f3f6f1a77',
         'deregister-hosts.sim/message': 'none',
@@ -128,7 +128,10 @@ function listWrites(namespace: string): string[] {
     .map(({ verb, resource, name }) => `${verb} ${kindsByResource.get(resource) ?? resource}/${name}`);
 }
 
-/** Returns the namespace annotations that make the simulated nodes inject a fault. Null removes an annotation. */
+/**
+ * Returns the namespace annotations for a Pod fault. The simulated nodes read them and inject the fault. Null removes
+ * an annotation.
+ */
 function faultAnnotations(component: string, fault: PodFaultSpec | undefined): Record<string, string | null> {
   const annotationKey = (setting: string): string => `${component}.sim/${setting}`;
   return {

@@ -76,8 +76,8 @@ describe('an operator that has only a Role in one namespace', () => {
     );
     expect(new Set(await remainingKinds())).toEqual(new Set(retainedKinds));
     const denied = readOperatorRequests(namespace).filter(({ code }) => code === 403);
-    // Only two reads may be denied: those that check whether the namespace or the CRDs are being deleted. The operator
-    // continues without their results.
+    // Only two reads may be denied: the namespace and the CRDs. The operator reads them to detect their deletion, and
+    // continues if access is denied.
     expect(new Set(denied.map(({ verb, resource }) => `${verb} ${resource}`))).toEqual(
       new Set(['get namespaces', 'get customresourcedefinitions']),
     );

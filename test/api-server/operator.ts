@@ -12,7 +12,9 @@ export function testClusterEnv(
 }
 
 interface OperatorOptions {
-  /** Enables leader election. The operator exits if it loses the Lease and is then restarted, as by a kubelet. */
+  /**
+   * Enables leader election. The operator exits if it loses the Lease. It is then restarted, as it would be in a Pod.
+   */
   readonly leaderElect?: boolean;
   /** The namespace in which the operator is installed. Defaults to the namespace of the standard installation. */
   readonly namespace?: string;
@@ -148,8 +150,8 @@ export interface AuditedRequest {
 }
 
 /**
- * Returns the completed requests of the operator that is installed in `namespace`, in audit log order. Omits lists,
- * watches and requests for Leases.
+ * Returns the operator's completed requests from the audit log, in order. `namespace` is where the operator is
+ * installed. Omits lists, watches and Lease requests.
  */
 export function readOperatorRequests(namespace = 'openstack-operator'): AuditedRequest[] {
   const all: AuditedRequest[] = [];

@@ -51,8 +51,8 @@ describe.concurrent('an object that a user with only the create permission added
       );
     }
     for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await scene.waitForReady(kind, kind.toLowerCase());
-    // All three Jobs must have run, although the forged checkpoint (the operator's record of completed Jobs) listed two
-    // of them as complete.
+    // All three Jobs must have run. The operator must ignore the forged checkpoint (its record of completed Jobs),
+    // which lists two Jobs as complete.
     expect(Object.keys(await scene.jobUids()).toSorted()).toEqual([
       'keystone-bootstrap',
       'keystone-db-create',
@@ -84,8 +84,8 @@ describe.concurrent('an object that a user with only the create permission added
     await waitForNameConflict(scene, 'MariaDB', [root]);
     for (const user of [creator, pvcCreator])
       await expect(adopt(user, adoptionEntry(root, root))).rejects.toMatchObject({ reason: 'Forbidden' });
-    // A request to adopt existing objects must have no effect by itself. A user who can edit each object must also
-    // allow the adoption, with an annotation on that object.
+    // An adoption request alone must have no effect. Each object also needs an annotation that allows the adoption, set
+    // by a user who can edit the object.
     await adopt(editor, adoptionEntry(root, root), adoptionEntry(volume, root));
     await expectUntouched(scene, [root, volume]);
     const allowAdoption = { metadata: { annotations: { [Annotation.allowAdoptionBy]: 'MariaDB/mariadb' } } };
@@ -212,8 +212,8 @@ function getCustomResource(scene: ScenarioContext, kind: string): Promise<KubeOb
 }
 
 /**
- * Waits until the custom resource is Stalled because one of the given objects occupies a name that it needs. The
- * condition's message must explain how to adopt the object. Returns the conflicting object.
+ * Waits until the custom resource is Stalled by a name conflict with one of the given objects. Returns that object. The
+ * condition's message must explain how to adopt it.
  */
 async function waitForNameConflict(
   scene: ScenarioContext,
@@ -240,9 +240,7 @@ async function waitForNameConflict(
   return found;
 }
 
-/**
- * Asserts that the objects are unchanged, that the operator has not written to them, and that no Pod refers to them.
- */
+/** Asserts that the objects are unchanged and received no writes from the operator. No Pod may refer to them. */
 async function expectUntouched(scene: ScenarioContext, objects: readonly KubeObject[]): Promise<void> {
   const pods = JSON.stringify(await scene.list('Pod'));
   const writes = readOperatorRequests().filter(

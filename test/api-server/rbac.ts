@@ -34,7 +34,7 @@ function isAllowed(name: string, { namespace }: ScenarioContext, verb: string, r
   }
 }
 
-/** Installs a second operator in `namespace` with the same permissions as the first. The process is not started. */
+/** Installs a second operator in `namespace`, with the same permissions as the first. Does not start its process. */
 export function installSecondOperator(namespace: string): OperatorProcess {
   const name = 'openstack-operator';
   const account = { kind: 'ServiceAccount', name, namespace };

@@ -72,7 +72,10 @@ it('reverts a changed label with one request', async () => {
   expect(withoutProgressReports(repairRequests)).toEqual(['patch deployments/keystone-api']);
 });
 
-/** Returns the operator's requests in the test namespace from the start of `action` until the operator is idle. */
+/**
+ * Runs `action` and waits until the operator is idle. Returns the requests that the operator sent for the test
+ * namespace during that time.
+ */
 async function requestsDuring(action: () => Promise<void>): Promise<AuditedRequest[]> {
   const inNamespace = (): AuditedRequest[] =>
     readOperatorRequests().filter(({ namespace }) => namespace === scene.namespace);
@@ -83,8 +86,8 @@ async function requestsDuring(action: () => Promise<void>): Promise<AuditedReque
 }
 
 /**
- * Omits the requests that only report progress: status updates, Events, and updates of the Job history in the password
- * Secret. Their number depends on the speed of the host, so `npm run bench:cloud` measures it instead.
+ * Filters out progress reports: status updates, Events, and Job history updates in the password Secret. Their number
+ * depends on the host's speed, so `npm run bench:cloud` measures them instead.
  */
 function withoutProgressReports(all: readonly AuditedRequest[]): string[] {
   return all

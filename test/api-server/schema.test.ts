@@ -152,8 +152,8 @@ async function replaceCrd(next: KubeObject, schema: 'Strict' | 'Lax'): Promise<v
 }
 
 /**
- * Waits until the API server enforces the given schema, because a CRD update takes effect with a delay. It polls with a
- * dry run that sets a string field to `[]`, which only the lax schema allows.
+ * Waits until the API server enforces the given schema, because CRD updates take effect with a delay. Each poll is a
+ * dry run that sets a string field to `[]`. Only the lax schema allows that value.
  */
 async function waitForSchema(schema: 'Strict' | 'Lax'): Promise<void> {
   const index = samples.findIndex((sample) => sample.schema['type'] === 'string');

@@ -106,15 +106,15 @@ async function reconcileInSandbox(kind: string, spec: object) {
     kinds: withStubbedChildren(kind),
   });
 
-  // Create the resource without replica counts of 0, which would keep it from becoming Ready, or above 5, which are
-  // slow. The full spec is applied later, after Pod simulation has stopped.
+  // Omit replica counts of 0 or above 5 at creation. A count of 0 keeps the resource from becoming Ready, and large
+  // counts are slow. The test applies the full spec after it stops simulating Pods.
   const initial: unknown = JSON.parse(JSON.stringify(spec), (name, value: unknown) =>
     /replicas$/i.test(name) && (value === 0 || Number(value) > 5) ? undefined : value,
   );
   await cloud.apply(kind, 'test', initial as object);
   const resource = () => cloud.cr(kind, 'test');
-  // Accept the phase `Ready` as well as the Ready condition. A control plane with public endpoints never gets the
-  // condition here, because the sandbox has no controller that makes those endpoints ready.
+  // Treat the resource as up if its phase or its condition is Ready. Public endpoints never become ready in the
+  // sandbox, so a control plane that has them reaches only the phase.
   const isUp = () => isReady(resource()) || valueAtPath(resource(), 'status.phase') === 'Ready';
   await clock.advanceUntil(() => isUp() || repairs.size > 0);
   const message = `${JSON.stringify(spec)}: ${conditionOf(resource(), 'Ready')?.message}`;
@@ -127,8 +127,8 @@ async function reconcileInSandbox(kind: string, spec: object) {
 }
 
 /**
- * Returns all kinds, with the child kinds of `tested` replaced by stubs that become Ready without creating anything.
- * The child kinds have their own tests.
+ * Returns all kinds, but replaces the child kinds of `tested` with stubs. A stub becomes Ready without creating
+ * anything. The child kinds have their own tests.
  */
 function withStubbedChildren(tested: string): readonly KindDefinition[] {
   const childTypes = getKindDefinition({ kind: tested }).managedResources.map(({ type }) => type);

@@ -6,8 +6,8 @@ import { startApiServerHarness } from './harness.ts';
 import { readOperatorRequests } from './operator.ts';
 
 /**
- * The points at which the test kills the operator. Each is the type and status of a Keystone condition that triggers
- * the kill.
+ * The points at which the test kills the operator. The kill happens when the named Keystone condition reaches the given
+ * status.
  */
 const killPoints = byTier({
   gate: [['DBCreated', 'True']],
@@ -39,8 +39,8 @@ it.each(killPoints)('runs each Job once and keeps its Secrets after SIGKILL at %
   expect(await scene.generatedSecretData()).toMatchObject(secrets);
   expect(await scene.jobUids()).toMatchObject(jobs);
   expect(Object.keys(await scene.jobUids()).toSorted()).toEqual(keystoneJobNames);
-  // Check that no Job was created twice. A Job may be missing from this list, because a create request that SIGKILL
-  // interrupts can succeed without a 201 in the audit log.
+  // Check that no Job was created twice. The list may be incomplete: if SIGKILL interrupts a create request, the
+  // request can succeed without a 201 in the audit log.
   const created = readOperatorRequests()
     .filter(({ namespace, resource, code }) => namespace === scene.namespace && resource === 'jobs' && code === 201)
     .map(({ name }) => name);

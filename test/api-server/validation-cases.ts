@@ -40,7 +40,7 @@ export interface AcceptedUpdateCase extends AcceptedResourceCase {
   readonly patch: object;
 }
 
-/** Maps each section of the control plane spec to the kind whose fields it embeds. */
+/** Maps each section of the control plane spec to a kind. The section embeds the spec fields of that kind. */
 export const controlPlaneSectionKinds: Readonly<Record<string, string>> = Object.fromEntries(
   listComponentSections(kinds.filter(isOpenStackService)).map(({ section, kind }) => [section, kind.type.kind]),
 );
@@ -71,7 +71,7 @@ export function getCelRulesForField(kind: string, field: string): readonly CelRu
   return fieldsWithRules.get(kind)?.find(({ path }) => matchesSchemaPath(field, path))?.rules ?? [];
 }
 
-/** Returns a matcher for the cause that the API server must report for a test case. */
+/** Returns a matcher for the expected cause in the API server's validation error. */
 export function expectedValidationCause({
   kind,
   field,
@@ -101,8 +101,8 @@ export function buildCustomResource(
 }
 
 /**
- * Returns the validation test cases for each spec field of a kind. A field with neither shared nor kind-specific cases
- * gets none, which makes the coverage test fail.
+ * Returns the validation test cases for each spec field of a kind. The cases are shared or kind-specific. The coverage
+ * test fails if a field has no cases.
  */
 function fieldCasesOf(kind: string): Record<string, FieldValidationCases> {
   const overrides = validationCasesByKind[kind]?.fields ?? {};
@@ -132,16 +132,16 @@ function propertyNamesAt(kind: string, ...path: readonly string[]): string[] {
 }
 
 /**
- * Returns the test cases of a kind, rewritten for the section `name` of the control plane spec, which embeds that
- * kind's fields. Fields that the control plane sets itself must be rejected as unknown.
+ * Rewrites the test cases of a kind for the control plane. The section `name` of the control plane spec embeds that
+ * kind's fields. The control plane sets some fields itself, and those must be rejected as unknown.
  */
 function sectionCases(name: string, kind: string): FieldValidationCases {
   const sectionFields = propertyNamesAt(controlPlaneKind, 'spec', name);
   const fields = Object.entries(fieldCasesOf(kind));
   const managedFields = fields.filter(([field]) => !sectionFields.includes(field)).map(([field]) => field);
   const inherited = mergeFieldCases(Object.fromEntries(fields.filter(([field]) => sectionFields.includes(field))));
-  // Skip the kind's spec-level cases that involve these clustering flags, because the control plane validates
-  // clustering with its own rules.
+  // Skip test cases that check these clustering flags against the whole spec. The control plane has its own validation
+  // rules for clustering.
   const clusteringFlags = ['galeraEnabled', 'clusterEnabled', 'enableRaftClustering'];
   const appliesToSection = ({ field, spec, expectedError }: InvalidSpecCase): boolean =>
     field !== 'spec' ||

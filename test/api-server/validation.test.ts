@@ -43,8 +43,8 @@ const selectedCases = byTier({
 });
 
 /**
- * Returns a key for the validation rule that a test case violates. The key is the same for every kind and control plane
- * section that has the rule.
+ * Returns a key for the validation rule that a test case violates. A rule has the same key in all kinds and control
+ * plane sections.
  */
 function ruleOf({ kind, field, expectedError }: RejectedResourceCase): string {
   const check =
@@ -58,8 +58,8 @@ beforeAll(async () => {
   const kubeconfig = testClusterEnv('KUBECONFIG');
   client = new HttpKubeClient(await loadKubeConfig({ clock: systemClock, kubeconfig }), { clock: systemClock });
   await client.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } });
-  // Allow the registries that the test cases use, so that the image allowlist does not interfere with the tests of the
-  // image format.
+  // Allow the registries that the test cases use. The image allowlist would otherwise interfere with the image format
+  // tests.
   await allowImages(client, namespace, 'quay.io', 'docker.io', 'registry.example.com:5000');
 });
 
@@ -170,7 +170,7 @@ async function captureRejection(request: () => unknown): Promise<Rejection> {
     await request();
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    // Remove the description of the request that the client puts before the API server's message.
+    // Keep only the API server's message. The client prefixes it with a description of the request.
     const message = error.message.replace(/^(create|mergePatch) \S+ \S+: /, '');
     return { reason: error.reason, words: message.split(/[ ,[\]]+/).toSorted(), causes: causesOf(error) };
   }

@@ -4,14 +4,11 @@ import { stripPython, stripShell } from '../../src/machines/engine/asset.ts';
 import { runSubprocess } from './subprocess.ts';
 
 /**
- * The scripts that run in Pods are shipped without comments. These tests use the Python and Bash parsers to check that
- * removing the comments leaves each script's code unchanged.
+ * The scripts that run in Pods are shipped without comments. These tests check with the Python and Bash parsers that
+ * comment removal does not change the code.
  */
 
-/**
- * A Python script that reads Python source from standard input and prints it in a normalized form, without docstrings
- * and `pass` statements.
- */
+/** A script that normalizes Python source from standard input. Its output has no docstrings or `pass` statements. */
 const normalizePython = `import ast, sys
 
 class RemoveNoOps(ast.NodeTransformer):

@@ -6,11 +6,11 @@ import { MariaDBTestServer } from './mariadb-server.ts';
 import { renderConfigFiles, renderJobContainer, type ResourceFixture } from './render.ts';
 
 /**
- * The results of a database login with the right password and with a wrong one.
+ * The results of two database logins: one with the right password and one with a wrong password.
  *
- * These tests check that a service's database password arrives unchanged in the two places that use it. The Job that
- * creates the user passes it in SQL to the MariaDB client. The service reads it from keystone.conf with oslo.config and
- * logs in with SQLAlchemy and PyMySQL.
+ * These tests check that a service's database password reaches both of its consumers unchanged. The `db-create` Job
+ * passes it to the MariaDB client in SQL. The service reads it from keystone.conf with oslo.config, then logs in with
+ * SQLAlchemy and PyMySQL.
  */
 interface LoginResult {
   readonly validPassword: unknown;
@@ -90,8 +90,8 @@ function buildFixture(index: number, value: string): ResourceFixture {
 }
 
 /**
- * Runs the real command of a database Job on the SQL files of all fixtures, joined into one. Joining them exposes
- * quoting bugs, because a badly quoted value breaks the statements that follow it.
+ * Joins the SQL files of all fixtures and runs a database Job's real command on the result. This exposes quoting bugs,
+ * because a badly quoted value breaks the later statements.
  */
 async function runJob(fixtures: readonly ResourceFixture[], id: 'db-create' | 'db-drop', file: string): Promise<void> {
   const [first] = fixtures;

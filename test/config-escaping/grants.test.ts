@@ -14,7 +14,7 @@ import { MariaDBTestServer } from './mariadb-server.ts';
 import { renderJobContainer } from './render.ts';
 
 /**
- * These tests check which databases each service user can access when services with very similar names share one
+ * These tests check which databases each service user can access. The services have very similar names and share one
  * MariaDB.
  */
 const databasesByKind: Readonly<Record<string, readonly string[]>> = {
@@ -23,8 +23,8 @@ const databasesByKind: Readonly<Record<string, readonly string[]>> = {
 };
 const namePart = fc.string({ unit: fc.constantFrom(...'ax'), minLength: 1, maxLength: 2 });
 /**
- * Generates pairs of similar resource names, such as `a-x` and `a0x`. A `-` becomes `_` in the database name, and `_`
- * is a wildcard in grants, so an unescaped grant would match both databases.
+ * Generates pairs of similar resource names, such as `a-x` and `a0x`. In the database name, `-` becomes `_`. GRANT
+ * treats an unescaped `_` as a wildcard, which would match both databases.
  */
 const similarNamePairs = fc.array(namePart, { minLength: 2, maxLength: 4 }).chain((parts) =>
   fc.tuple(

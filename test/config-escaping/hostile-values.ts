@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import type { SecretValueRef } from '../../src/machines/engine/secret-template.ts';
 
 /**
- * A test value that is hard to quote or escape, with the encodings that must reject it. All other encodings must
- * preserve it.
+ * A test value that is hard to quote or escape. It lists the encodings that must reject it. All other encodings must
+ * preserve the value.
  */
 export interface HostileValue {
   readonly description: string;

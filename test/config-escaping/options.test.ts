@@ -74,8 +74,7 @@ it('extraConfig accepts multiple values for exactly the multi-valued options', (
 const qualifiedName = ([section, key]: PackageOptionList[number]): string => `${section}/${key}`;
 
 /**
- * Merges the oslo.config option lists of two releases. An option that is in both lists appears once, with the
- * attributes of both entries combined.
+ * Merges the oslo.config option lists of two releases. If both lists contain an option, its two entries are combined.
  */
 function mergeOptions(existing: PackageOptionList, additional: PackageOptionList): PackageOptionList {
   const merged = new Map(existing.map((option) => [option.slice(0, 2).join('/'), option]));

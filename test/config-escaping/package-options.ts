@@ -4,8 +4,8 @@ import { runSubprocess } from './subprocess.ts';
 export type OsloOptionName = readonly [section: string, key: string];
 
 /**
- * The oslo.config options of a Python package. Each entry has the section, the key, whether the option is secret,
- * whether it is multi-valued, and the options that its default value may reference.
+ * The oslo.config options of a Python package. Each entry holds the section, the key, a secret flag and a multi-valued
+ * flag. It also lists the options that the default value may reference.
  */
 export type PackageOptionList = readonly (readonly [
   ...OsloOptionName,
@@ -14,7 +14,7 @@ export type PackageOptionList = readonly (readonly [
   defaultReferences: readonly OsloOptionName[],
 ])[];
 
-/** Returns the path of a Python interpreter that has the packages of an OpenStack release installed. */
+/** Returns the path of a Python interpreter with the packages of the given OpenStack release. */
 export function pythonPathForRelease(release: string): string {
   const args = ['cluster/python.sh', `cluster/images/releases/${release}.txt`];
   return execFileSync('bash', args, { stdio: ['ignore', 'pipe', 'inherit'] })

@@ -8,8 +8,8 @@ import { createTestEffectContext, ownedObject, defaultNamespaceRef } from '../su
 import { hostileValues } from './hostile-values.ts';
 
 /**
- * Each pair of a value and an encoding that cannot represent it. Rendering must fail with an error that names the
- * Secret, and must write no file, including the valid ones.
+ * Test cases that pair a value with an encoding that cannot represent it. Rendering must fail with an error that names
+ * the Secret. No file may be written, not even a valid one.
  */
 const rows = hostileValues.flatMap(({ description, value, rejected }) =>
   (rejected?.as ?? []).map((as) => ({ description, value, as })),

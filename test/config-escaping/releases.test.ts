@@ -23,7 +23,7 @@ const packageByConfigFile: Readonly<Record<string, string>> = {
   'barbican.conf': 'barbican',
 };
 
-/** Files under /etc that the services read, and that their images must therefore contain. */
+/** Files under /etc that the service images must contain, because the services read them. */
 const requiredEtcFiles = [
   'nova/api-paste.ini',
   'neutron/api-paste.ini',
@@ -33,7 +33,7 @@ const requiredEtcFiles = [
 ];
 
 /**
- * Config options that the services read although no package includes them in its oslo.config option list. Each entry
+ * Config options that the services read, but that are missing from every package's oslo.config option list. Each entry
  * gives the reason.
  */
 const unlistedOptions: readonly (readonly [option: string, reason: string])[] = [
@@ -48,7 +48,10 @@ const versionByCodename: Readonly<Record<string, string>> = { Caracal: '2024.1',
 
 interface ReleaseReport {
   readonly missing: readonly string[];
-  /** For each generated configuration file, the package that reads it and the options that it sets. */
+  /**
+   * One entry per generated configuration file. It holds the package that reads the file and the options that the file
+   * sets.
+   */
   readonly optionKeys: readonly (readonly [string, readonly OsloOptionName[]])[];
   readonly python: string;
   readonly oldestSupportedRelease: string;

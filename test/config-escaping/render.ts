@@ -49,8 +49,8 @@ export async function renderConfigFiles(
 }
 
 /**
- * Returns the command and environment of a Job's container, and its mounted Secret files as `[path, text]` pairs.
- * `files` lists the `subPath` mounts and `directoryFiles` lists the directory mounts.
+ * Returns a Job container's command, environment and mounted Secret files. Each file is a `[path, text]` pair. `files`
+ * holds the `subPath` mounts, and `directoryFiles` holds the directory mounts.
  */
 export async function renderJobContainer(
   fixture: ResourceFixture,
@@ -60,8 +60,8 @@ export async function renderJobContainer(
 ) {
   const resource = findManagedResource(fixture.kind, id);
   const objects = [...secretObjects(fixture), buildLiveObject(Builtin.Secret, `${fixture.name}-config`)];
-  // For a cleanup Job, mark the Job that it undoes as completed in the checkpoint (the operator's record of completed
-  // Jobs). The operator would skip the cleanup Job without that entry.
+  // A cleanup Job undoes an earlier Job, and is skipped unless that Job has completed. So add the earlier Job to the
+  // checkpoint (the operator's record of completed Jobs).
   const storedCheckpoint =
     resource.undoes === undefined ? checkpoint : { dataID: 'd1', jobs: { [resource.undoes]: {} } };
   const { action, message } = resource.observe(buildRenderContext(fixture, { objects, checkpoint: storedCheckpoint }));

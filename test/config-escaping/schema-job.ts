@@ -25,8 +25,8 @@ const secretData = {
 };
 
 /**
- * Creates the database of a service. Returns a function that runs its `db-sync` Job with only the files that the Job
- * mounts. The function takes the release to upgrade from, or nothing for the first migration.
+ * Creates the database of a service and returns a function that runs its `db-sync` Job. The Job gets only the files
+ * that it mounts. Pass that function the release to upgrade from, or nothing for the first migration.
  */
 export async function prepareSchemaJob(
   server: MariaDBTestServer,

@@ -28,8 +28,8 @@ function writeProgram(name: string, text: string): void {
 }
 
 /**
- * Runs Keystone's schema upgrade Job with fake programs. `check` is the shell code of the fake `keystone-status`.
- * `migration` is Python code that the fake `keystone-manage` runs before it records the migration as complete.
+ * Runs Keystone's schema upgrade Job with fake programs. The fake `keystone-status` runs the shell code `check`. The
+ * fake `keystone-manage` runs the Python code `migration` and then records the migration as complete.
  */
 async function upgrade(check: string, migration = '') {
   rmSync(path('migrated'), { force: true });

@@ -14,14 +14,17 @@ import { runSubprocess } from './subprocess.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { prepareSchemaJob } from './schema-job.ts';
 
-/** These tests run the operator's scripts that depend on OpenStack code against the packages of each release. */
+/**
+ * Some of the operator's scripts depend on OpenStack code. These tests run those scripts with the packages of each
+ * release.
+ */
 
 const names = Object.keys(supportedReleases);
 const upgrades = names.slice(1).map((to, index) => ({ from: names[index] ?? '', to }));
 
 /**
- * A Python script that prints how oslo.messaging parses each transport URL in two forms: as configured, and after Nova
- * has substituted it into the URL template of a cell.
+ * A Python script that prints how oslo.messaging parses each transport URL. It parses the URL twice: as configured, and
+ * after Nova has substituted it into a cell's URL template.
  */
 const parseCellUrls = `import json, sys
 from nova.objects.cell_mapping import CellMapping

@@ -21,8 +21,8 @@ afterAll(() => harness.close());
 type Channels = Readonly<Record<string, (output: DiagnosticOutput, faultCase: FaultTestCase) => string>>;
 
 /**
- * Extracts the text that each diagnostic channel (a place where users see problems) shows during a fault. Each text
- * must name the object that causes the problem and describe the problem.
+ * For each place where users see problems, a function that extracts the text shown during a fault. Each text must
+ * describe the problem and name the object that causes it.
  */
 const channelsDuringFault: Channels = {
   'kubectl get': ({ columns }) => String(columns['Waiting-For']),
@@ -36,8 +36,8 @@ const channelsDuringFault: Channels = {
 };
 
 /**
- * Extracts the text that each diagnostic channel (a place where users see problems) shows after recovery. Each text
- * must name the object that caused the outage and give its start and end times.
+ * For each place where users see problems, a function that extracts the text shown after recovery. Each text must give
+ * the outage's start and end times and name the object that caused it.
  */
 const channelsAfterFault: Channels = {
   'kubectl openstack history': ({ history }) => history,

@@ -1,6 +1,6 @@
 /**
- * A test case: a fault in one service of a Ready control plane, and the diagnosis that the operator must report. The
- * expected diagnosis is written by hand.
+ * A test case that injects a fault into one service of a Ready control plane. It includes the diagnosis that the
+ * operator must report, written by hand.
  */
 export interface FaultTestCase {
   /** The name of the sandbox fault, or `cordon`, which marks every node unschedulable. */
@@ -20,8 +20,8 @@ export interface FaultTestCase {
    */
   readonly expectedText?: string;
   /**
-   * Set if the fault makes a provisioning step run again. It names the earlier state that the resource returns to
-   * instead of `Degraded`. The history then shows a transition and no outage.
+   * The earlier state that the resource returns to instead of `Degraded`. Set it if the fault makes a provisioning step
+   * run again. The history then shows a transition and no outage.
    */
   readonly fallbackState?: string;
   /** How long the fault lasts. Defaults to 4 minutes. */

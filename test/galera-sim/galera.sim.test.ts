@@ -13,8 +13,8 @@ it(`a Galera cluster loses no write and recovers from random faults, in ${runs} 
   const args = ['-B', join(import.meta.dirname, 'simulate.py'), '--seed', `${firstSeed}`, '--runs', `${runs}`];
   const failure = await promisify(execFile)('python3', args, { signal }).then(
     () => undefined,
-    // Add the simulator's standard output to the failure message, because it contains the command that replays each
-    // failed run.
+    // Add the simulator's standard output to the failure message. That output contains a replay command for each failed
+    // run.
     (error: Error & { readonly stdout: string }) => `${error.message}\n${error.stdout}`,
   );
   expect(failure).toBeUndefined();

@@ -25,7 +25,7 @@ function packageChart(source: string, version: keyof typeof digests): void {
   });
 }
 
-/** Returns the directory of a copy of the chart from before the `memory` values were introduced. */
+/** Creates a copy of the chart that imitates an older version without the `memory` values. Returns its directory. */
 function olderChart(): string {
   const source = join(directory, 'older');
   cpSync(chartPath, source, { recursive: true, dereference: true });
@@ -36,7 +36,7 @@ function olderChart(): string {
   return source;
 }
 
-/** Returns the arguments of the upgrade command in the installation guide, for the local 0.2.0 archive. */
+/** Returns the arguments of the documented `helm upgrade` command, adapted to the local 0.2.0 archive. */
 function documentedUpgrade(): string[] {
   const command =
     /^ *helm (upgrade .*)$/m.exec(readFileSync('docs/installation/upgrade-operator.md', 'utf8'))?.[1] ?? '';

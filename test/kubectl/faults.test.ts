@@ -21,8 +21,8 @@ const toleratedFaults = [...table.matchAll(/^\| (`[^|]*`) +\| [^|]* +\|$/gm)].fl
   [...cell.matchAll(/`([^`]+)`/g)].map(([, fault = '']) => fault),
 );
 
-// The faults that the `gate` test tier runs: one that is set by a flag and one that is set over HTTP. Only the nightly
-// tier runs all faults, because each needs its own sandbox process.
+// The two faults that the `gate` test tier runs. One is set by a flag, and the other over HTTP. Only the nightly tier
+// runs all faults, because each needs its own sandbox process.
 const sample = new Set(['image-missing:api', 'node-lost:sandbox-node']);
 const isSelected = (fault: string): boolean => isNightly || sample.has(fault);
 

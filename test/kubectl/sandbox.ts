@@ -85,7 +85,7 @@ export class SandboxProcess {
     });
   }
 
-  /** Starts a long-running kubectl command. Returns functions that read its output so far and stop it. */
+  /** Starts a long-running kubectl command. `output` returns its output so far, and `stop` ends the command. */
   spawnKubectl(...args: string[]): { readonly output: () => string; readonly stop: () => void } {
     const env = { ...process.env, KUBECONFIG: this.kubeconfig };
     const child = spawn(kubectlPath, args, { env, stdio: ['ignore', 'pipe', 'ignore'] });
@@ -104,8 +104,8 @@ export class SandboxProcess {
   }
 
   /**
-   * Returns true if all expected custom resources are Ready. It queries the API directly, because starting kubectl for
-   * each poll would use more CPU than the sandbox itself.
+   * Returns true if all expected custom resources are Ready. Queries the API directly, because running kubectl on every
+   * poll would use more CPU than the sandbox.
    */
   async isAllReady(): Promise<boolean> {
     let ready = 0;

@@ -9,7 +9,7 @@ const commands = ['sandbox', 'diagnose-a-failure'].flatMap((page) =>
   readDocumentedCommands(`docs/tutorials/${page}.md`),
 );
 
-/** The text that each tutorial section tells the reader to expect from `kubectl openstack why`. */
+/** The expected output of `kubectl openstack why`, by tutorial section. */
 const diagnoses: Readonly<Record<string, string>> = {
   'Diagnose a crashing Pod': 'Suggested action: The container keeps crashing. Check the logs of its previous run.',
   'Diagnose an invalid image': 'keystone:missing',

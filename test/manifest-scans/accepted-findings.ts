@@ -9,8 +9,8 @@ interface AcceptedFinding {
 
 const operator = 'Deployment/openstack-operator';
 /**
- * The DaemonSets that run privileged Pods. They are created only if both the operator's settings and the namespace
- * allow privileged Pods (docs/adr/0011-limit-operator-permissions.md).
+ * The DaemonSets that run privileged Pods. The operator creates them only if its settings and the namespace both allow
+ * such Pods (docs/adr/0011-limit-operator-permissions.md).
  */
 const nodeAgents = [
   'DaemonSet/cloud-neutron-metadata-agent',

@@ -57,9 +57,8 @@ describe('kstatus, which Flux and other tools use to wait for resources', () => 
       // Add the `Degraded` state to the results if it was skipped. A Pod that starts quickly can be ready before the
       // operator observes that state.
       if (actual['the quota is raised']?.length === 1) actual['the quota is raised'].unshift('Degraded: InProgress');
-      // Exclude the states that a client never sees. The last provisioning step leads directly to Ready. The two states
-      // below are passed without waiting, because a new control plane has no networks to restore and no public
-      // endpoints.
+      // Exclude the states that a client never sees. The last provisioning step leads directly to Ready. A new control
+      // plane also passes straight through the two states below. It has no networks to restore and no public endpoints.
       const skippedStates = ['Neutron DBSynced', 'OpenStackControlPlane CoreServicesReady'];
       const visibleStates = stepNames.slice(0, -1).filter((step) => !skippedStates.includes(`${kind} ${step}`));
       expect(actual).toEqual(expectedResults(['Pending', ...visibleStates]));

@@ -44,8 +44,8 @@ export async function recordResourceLifecycles(): Promise<readonly LifecycleSnap
 }
 
 /**
- * Returns the lifecycle stages, such as creation and deletion, in order. Each is a function that makes a change and
- * resolves when all resources show its effect.
+ * Returns the lifecycle stages in order, such as creation and deletion. Each stage is a function that makes a change.
+ * It resolves when the change has reached all resources.
  */
 function lifecycleStages(cloud: TestCluster) {
   const { admin, clock, world } = cloud;
@@ -142,8 +142,8 @@ function lifecycleStages(cloud: TestCluster) {
 const networkNodeLabels = { 'openstack.k8s.io/network': `${namespace}.ovn` };
 
 /**
- * A namespace patch that delays a simulated Job and the metadata agent. Both start early, so without the delay they
- * would finish before the state that waits for them becomes visible.
+ * A namespace patch that delays a simulated Job and the metadata agent. Both start early. Without the delay, they would
+ * finish before a client could see the state that waits for them.
  */
 const slowStepsPatch = {
   metadata: {

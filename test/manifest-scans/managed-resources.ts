@@ -8,8 +8,8 @@ import { isReady, namespace, createTestCluster } from '../support/test-cluster.t
 const types = ['Secret', 'Service', 'PersistentVolumeClaim', 'Deployment', 'StatefulSet', 'DaemonSet', 'Job'] as const;
 
 /**
- * Returns the workloads, Services, PVCs and Secrets that the operator creates for a control plane with node agents.
- * Secret data is omitted.
+ * Returns the objects that the operator creates for a control plane with node agents: workloads, Services, PVCs and
+ * Secrets. Secret data is omitted.
  */
 export async function collectManagedResources(): Promise<KubeObject[]> {
   const cloud = await createTestCluster();

@@ -14,7 +14,10 @@ export interface ScanFinding {
 const execFileAsync = promisify(execFile);
 const execOptions = { maxBuffer: 256 * 2 ** 20, encoding: 'utf8' } as const;
 
-/** Runs a scanner and parses its JSON output. A non-zero exit code with output only means that it found problems. */
+/**
+ * Runs a scanner and parses its JSON output. Ignores a non-zero exit code if there is output, because scanners exit
+ * that way when they find problems.
+ */
 async function runForJson<T>(file: string, args: readonly string[]): Promise<T> {
   const { stdout } = await execFileAsync(file, args, execOptions).catch((error: { stdout?: string }) => {
     if (error.stdout === undefined || error.stdout === '') throw error;

@@ -15,9 +15,8 @@ export type PodFault = 'hang' | 'fail' | 'neverReady';
 export type ComponentSelector = Readonly<Record<string, string>>;
 
 /**
- * The cluster in which a model test replays a path, which is a sequence of changes that drives a state machine. It
- * provides admin access and an operator that can be stopped and started. A new cluster has the CRDs of `kinds` and an
- * empty namespace.
+ * The cluster in which a model test replays a path (a sequence of changes to a state machine's input). The test has
+ * admin access and can stop and start the operator. A new cluster has the CRDs of `kinds` and an empty namespace.
  */
 export interface ModelCluster {
   readonly kinds: readonly KindDefinition[];

@@ -30,8 +30,8 @@ function* combinations<V>(names: readonly string[], values: readonly V[]): Gener
 }
 
 /**
- * The step progress values that the test combines. `todo` stands for every value other than `done`, because guards
- * distinguish only done from not done. A test below verifies that assumption.
+ * The step progress values that the test combines. Guards check only whether a step is `done`, so `todo` represents all
+ * other values. A test below verifies that assumption.
  */
 const representatives = ['todo', 'done'] as const;
 
@@ -46,8 +46,8 @@ function* allMachineInputs(kind: KindDefinition): Generator<MachineInput> {
     for (const lifecycle of lifecyclePhases) {
       if (lifecycle !== 'deleting') {
         yield { lifecycle, steps: stepStatuses, deletion: noDeletionProgress };
-        // Add one input per step in which that step is unhealthy. This is needed only if all steps are done, because
-        // the machine ignores health until then.
+        // For each step, add an input that marks the step as unhealthy. The machine ignores health until all steps are
+        // done, so only that case is tested.
         for (const name of kind.stepNames) {
           const unhealthy = { ...createStepStatus('done'), healthy: false };
           if (Object.values(steps).every((progress) => progress === 'done'))
@@ -72,7 +72,10 @@ function* allMachineInputs(kind: KindDefinition): Generator<MachineInput> {
   }
 }
 
-/** Returns the input with every step that is not done, including the deletion steps, set to `progress`. */
+/**
+ * Returns a copy of the input in which every unfinished step has the given `progress`. This includes the deletion
+ * steps.
+ */
 function withUnfinishedAs(input: MachineInput, progress: StepProgress): MachineInput {
   const replace = (steps: MachineInput['steps']) =>
     Object.fromEntries(
@@ -91,8 +94,8 @@ const statesOf = (kind: KindDefinition): string[] => [
 ];
 
 /**
- * States that are exempt from the confluence check, which requires the same input to lead to the same state from any
- * starting state. There are currently none.
+ * States that are exempt from the confluence check. There are currently none. Confluence means that the input alone
+ * determines the final state, whatever the starting state.
  */
 const exceptions: readonly string[] = [];
 

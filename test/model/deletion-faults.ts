@@ -129,8 +129,8 @@ function findCleanUpJob(kind: KindDefinition): ManagedResource<unknown> | undefi
 }
 
 /**
- * Returns a fault that blocks deletion by adding a finalizer to the first of `resources` that exists. The fault has no
- * effect if none has been created yet.
+ * Returns a fault that blocks deletion. It adds a finalizer to the first existing object in `resources`, and has no
+ * effect if none exists.
  */
 function finalizerBlocker(resources: readonly ManagedResource<unknown>[]): StepBlocker | undefined {
   if (resources.length === 0) return undefined;

@@ -12,14 +12,14 @@ import { faultsAfterCompletion, faultsBeforeCompletion, listStepFaultTargets, bl
 /** All faults that the model tests can inject into a kind, derived from its definition. */
 export interface FaultCatalog extends FaultCapabilities {
   readonly faults: readonly InjectableFault[];
-  /** Describes each change in a step's progress that no fault can cause, with the reason. */
+  /** The step progress changes that no fault can cause. Each entry gives the reason. */
   readonly unsupportedFaults: readonly string[];
   blockerFor(step: string): StepBlocker | undefined;
 }
 
 /**
- * Derives from a kind's definition the faults that tests can inject, including those that block each step. `kinds` must
- * include the kinds that `kind` depends on.
+ * Derives the injectable faults from a kind's definition, including the faults that block each step. `kinds` must
+ * include all dependencies of `kind`.
  */
 export function buildFaultCatalog(kind: KindDefinition, kinds: readonly KindDefinition[]): FaultCatalog {
   const steps = listStepFaultTargets(kind, kinds);

@@ -23,20 +23,20 @@ export interface InjectableFault {
 export interface ActiveFault {
   readonly undo: UndoFault;
   /**
-   * True if the fault lasts until `undo` is called. False if the operator repairs it immediately, in which case the
-   * test checks only the transitions that it caused.
+   * True if the fault lasts until `undo` is called. False if the operator repairs the fault immediately. The test then
+   * checks only the resulting transitions.
    */
   readonly isPersistent: boolean;
   /**
-   * True if the test must unblock the step when it injects this fault. The blocker (the fault that keeps the step from
-   * completing) would hide this fault's effect.
+   * True if the test must unblock the step when it injects this fault. The test holds each step back with another
+   * fault, which would hide the effect of this one.
    */
   readonly releasesBlocker?: boolean;
 }
 
 /**
- * A fault that is injected before a step starts and keeps it from completing. The state machine then waits in the state
- * before that step.
+ * A fault that keeps a step from completing. The test injects it before the step starts, so the state machine waits in
+ * the preceding state.
  */
 export interface StepBlocker {
   readonly progress: StepProgress;
@@ -65,7 +65,7 @@ export function isCustomResource(resource: ManagedResource<unknown>): boolean {
 }
 
 /**
- * Returns the Pod fault that keeps a managed resource from completing without failing it, such as a hanging Job.
+ * Returns the Pod fault that stalls a managed resource but does not fail it. For example, the fault makes a Job hang.
  * Returns undefined if the resource has no Pods.
  */
 export function stallingFaultFor(resource: ManagedResource<unknown>): PodFault | undefined {
@@ -103,8 +103,8 @@ export function describeManagedResource(resource: ManagedResource<unknown>): str
 }
 
 /**
- * Returns a copy of the checkpoint (the operator's persisted record of completed work) without the entries for one
- * managed resource.
+ * Returns a copy of the checkpoint (the operator's record of completed work). The copy omits the entries for
+ * `resource`.
  */
 export function withoutCheckpointEntry(checkpoint: Checkpoint, resource: ManagedResource<unknown>): Checkpoint {
   return applyCheckpointPatches(checkpoint, {
@@ -114,8 +114,8 @@ export function withoutCheckpointEntry(checkpoint: Checkpoint, resource: Managed
 }
 
 /**
- * Returns a copy of the checkpoint (the operator's persisted record of completed Jobs) that records different inputs
- * for this Job, so that the Job appears outdated.
+ * Makes a Job appear outdated. Returns a copy of the checkpoint (the operator's record of completed Jobs) with
+ * different inputs for that Job.
  */
 export function withStaleJobInputs(checkpoint: Checkpoint, resource: ManagedResource<unknown>): Checkpoint {
   const inputs = Object.keys(checkpoint.jobs[resource.id] ?? {}).map((input) => [input, 'something else']);

@@ -24,7 +24,7 @@ import { toMachineValue } from '../../src/machines/engine/machine/state-value.ts
 
 /**
  * One change that a model test makes. Most variants change one field of the state machine's input. The `stored` variant
- * instead overwrites the state that is stored in the resource's status.
+ * overwrites the state in the resource's status.
  */
 export type InputChange =
   | { readonly field: 'step'; readonly step: string; readonly value: StepProgress }
@@ -43,8 +43,8 @@ export type StepChange = Extract<InputChange, { readonly step: string }>;
 export type FaultTiming = 'before' | 'after';
 
 /**
- * One step of a test path through the state machine: an input change, the transitions that it triggers, and the
- * resulting state.
+ * One segment of a test path through the state machine. It holds an input change, the resulting transitions and the
+ * final state.
  */
 export interface PathSegment {
   readonly change: InputChange;
@@ -60,18 +60,18 @@ export interface ModelPath {
   readonly segments: readonly PathSegment[];
 }
 
-/** Describes which changes in a step's progress the tests can cause by injecting faults. */
+/** Describes how injected faults can change the progress of a step. */
 export interface FaultCapabilities {
   /**
-   * Returns the progress that a step has at the start of a test, while a fault blocks it. Returns `done` if the step
-   * cannot be blocked.
+   * Returns a step's progress at the start of a test, when a fault blocks the step. Returns `done` if the step cannot
+   * be blocked.
    */
   initialProgress(step: string): StepProgress;
-  /** Returns the reason why no fault can cause this change, or undefined if one can. */
+  /** Explains why no fault can cause this change. Returns undefined if the change is supported. */
   unsupportedReason(change: StepChange, timing: FaultTiming): string | undefined;
 }
 
-/** A transition that no change of the state machine's input can trigger, with the reason. */
+/** A transition that the tests cannot trigger by changing the state machine's input. `reason` explains why. */
 export interface UncoveredTransition {
   readonly transition: MachineTransition;
   readonly reason: string;
@@ -80,14 +80,16 @@ export interface UncoveredTransition {
 /** The transitions of a kind's state machine and the paths that cover them. */
 export interface PathModel {
   readonly transitions: readonly MachineTransition[];
-  /** Test paths that together cover every transition and input change that an injected fault can cause. */
+  /** The test paths. Together they cover all transitions and input changes that faults can cause. */
   readonly paths: readonly ModelPath[];
   /**
-   * Test paths that end by overwriting the resource's status with an old one, as a backup restore would. They cover the
-   * transitions that no input change can trigger.
+   * Test paths that simulate a backup restore: the last event overwrites the resource's status with an old one. They
+   * cover transitions that input changes cannot trigger.
    */
   readonly restorePaths: readonly ModelPath[];
-  /** Transitions that input changes alone cannot trigger, including those that `restorePaths` covers. */
+  /**
+   * Transitions that input changes alone cannot trigger. The list includes the transitions covered by `restorePaths`.
+   */
   readonly uncovered: readonly UncoveredTransition[];
   /** Returns the shortest path whose last event is this change. */
   pathTo(change: StepChange, timing: FaultTiming): ModelPath | undefined;
@@ -226,11 +228,11 @@ function stateKey({ lifecycle, steps, deletion, failure }: MachineInput): unknow
 }
 
 /**
- * Returns the input changes with which a test path can continue from `input`.
+ * Returns the input changes that can follow `input` in a test path.
  *
  * Steps complete in order, and each is blocked until the path unblocks it. The first incomplete step can receive any
  * supported fault. A completed step can be made incomplete again, which ends the path. Deletion steps follow the same
- * rules, and are explored only if all provisioning steps are done.
+ * rules. They are explored only if all provisioning steps are done.
  */
 function eventsFrom(kind: KindDefinition, capabilities: FaultCapabilities, input: MachineInput): ChangeEvent[] {
   const toEvent = (change: InputChange, timing: FaultTiming = 'before'): ChangeEvent => ({
@@ -382,8 +384,8 @@ function coverageItems({ change, timing, transitions }: PathSegment): string[] {
 }
 
 /**
- * Returns the name of a transition that the test accepts in place of the expected one, if any. When a dependency blocks
- * a Ready resource, the resource usually becomes `Degraded` first, so `Degraded → X` may replace `Ready → X`.
+ * Returns the name of an acceptable substitute for the expected transition, if any. A Ready resource that a dependency
+ * blocks usually becomes `Degraded` first. `Degraded → X` may therefore replace `Ready → X`.
  */
 export function alternativeTransition(change: InputChange, { from, to }: MachineTransition): string | undefined {
   return change.value === 'blocked' && from === 'Ready' ? transitionName({ from: 'Degraded', to }) : undefined;
@@ -394,8 +396,8 @@ function changeName(change: InputChange, timing: FaultTiming): string {
 }
 
 /**
- * Returns the shortest test path that triggers `transition` through a simulated backup restore. The last event of the
- * path overwrites the stored state with the transition's source state. Returns undefined if there is no such path.
+ * Returns the shortest test path that triggers `transition` by simulating a backup restore, or undefined if none
+ * exists. The path's last event overwrites the stored state with the transition's source state.
  */
 function findRestorePath(
   kind: KindDefinition,
@@ -436,8 +438,8 @@ function explainUncovered(
   };
   if (isStableState || findRestorePath(kind, transition, reachable) === undefined)
     return explainGuard(transition, 'after');
-  // Find the transition that advances from the same source state. Such a transition has no guard, or its target state
-  // is named after the step that its guard checks.
+  // Find the forward transition from the same source state. A forward transition is either unguarded, or guarded by the
+  // step that shares the target state's name.
   const forwardTransition = transitions.find(
     ({ from, to, guard }) =>
       from === transition.from && (guard === undefined || getGuards(kind).get(guard)?.step === to.split('.').at(-1)),

@@ -4,9 +4,8 @@ import { isNightly } from '../support/tier.ts';
 import { assertModelPasses } from './suite.ts';
 
 /**
- * For each slow kind, the N for which the `gate` test tier replays only every Nth test path. These kinds are slow
- * because each path first deploys other services. The nightly tier replays all paths, and both tiers do so for unlisted
- * kinds.
+ * The `gate` test tier replays only every Nth test path of a slow kind. This table gives N. These kinds are slow
+ * because each path first deploys other services. Unlisted kinds and the nightly tier replay all paths.
  */
 const gateStride: Readonly<Record<string, number>> = {
   ...Object.fromEntries(kinds.filter(({ plan }) => plan.dependencies?.['identity']).map(({ type }) => [type.kind, 10])),

@@ -23,9 +23,9 @@ const timeoutMs = 180_000;
 const faultAnnotations: Readonly<Record<PodFault, string>> = { hang: 'hang', fail: 'fail', neverReady: 'never-ready' };
 
 /**
- * Returns a function that opens a test cluster in a new namespace of a real API server with controllers and simulated
- * nodes. These clusters run in real time. Each has its own in-process operator, which watches only that namespace and
- * has the RBAC permissions that its kinds require.
+ * Returns a function that opens a test cluster on a real API server with controllers and simulated nodes. Each test
+ * cluster is a new namespace and runs in real time. It has its own in-process operator, which watches only that
+ * namespace. The operator has the RBAC permissions that its kinds require.
  */
 export async function realClusterOpener(
   real: RealCluster,
@@ -105,8 +105,8 @@ class NamespacedCluster implements ModelCluster {
   }
 
   /**
-   * Waits until the CRDs are served, the cache has synced, and the default ServiceAccount exists so that Pods can be
-   * admitted.
+   * Waits until the CRDs are served and the cache has synced. Also waits for the default ServiceAccount, which Pod
+   * admission requires.
    */
   async open(): Promise<void> {
     const reflectors = [...this.#stores.values()].map(({ type, store }) => {
@@ -251,8 +251,8 @@ class NamespacedCluster implements ModelCluster {
       this.#admin.mergePatch(Builtin.Namespace, { name: this.namespace }, { metadata: { annotations } });
     this.#annotationQueue = this.#annotationQueue.then(annotate);
     await this.#annotationQueue;
-    // Put the fault annotations directly on the existing Pods, because the annotation on the namespace reaches Pods
-    // only after a delay. The Pod watch annotates any Pod that is created during that delay.
+    // Annotate the existing Pods with the fault directly, because namespace annotations reach Pods only after a delay.
+    // The Pod watch annotates any Pods created during that delay.
     for (const pod of this.list(Builtin.Pod, component)) await this.#syncPodFault(pod);
   }
 

@@ -26,8 +26,8 @@ export function observeLiveCluster(cluster: ModelCluster, kind: KindDefinition, 
 }
 
 /**
- * Builds the render context (the data from which the operator generates a resource's objects) from the current state of
- * the cluster.
+ * Builds a render context from the current cluster state. A render context is the input for generating a resource's
+ * objects.
  */
 export function liveRenderContext(cluster: ModelCluster, kind: KindDefinition, cr: KubeObject): RenderContext<unknown> {
   const snapshot = snapshotOf(cluster, kind, cr);
@@ -35,8 +35,8 @@ export function liveRenderContext(cluster: ModelCluster, kind: KindDefinition, c
 }
 
 /**
- * Builds a render context (the data from which the operator generates a resource's objects) as if the cluster were
- * empty. This is sufficient to compute object names.
+ * Builds a render context for an empty cluster, which is enough to compute object names. A render context is the input
+ * for generating a resource's objects.
  */
 export function emptyRenderContext(kind: KindDefinition, cr: KubeObject): RenderContext<unknown> {
   const snapshot: ClusterSnapshot = {
@@ -102,7 +102,8 @@ function snapshotOf(cluster: ModelCluster, kind: KindDefinition, cr: KubeObject)
 }
 
 /**
- * Returns the Secret whose annotation stores the checkpoint (the operator's record of completed Jobs), if there is one.
+ * Returns the Secret that stores the checkpoint (the operator's record of completed Jobs) in an annotation. Returns
+ * undefined if there is none.
  */
 export function getCheckpointSecret(
   cluster: ModelCluster,
@@ -116,8 +117,8 @@ export function getCheckpointSecret(
 }
 
 /**
- * Returns a reader that exposes only the objects that the operator would have cached. These are the objects with the
- * managed-by label, and the external objects that the kind watches, such as a user's Secret.
+ * Returns a reader that imitates the operator's cache. It exposes only objects with the managed-by label and watched
+ * external objects, such as a user's Secret.
  */
 function cacheReaderFor(cluster: ModelCluster, kind: KindDefinition, cr: KubeObject): CacheReader {
   const transform = cacheTransform((text) => cluster.digest(text));

@@ -59,8 +59,8 @@ export interface ReplaySubject {
 /**
  * Replays one test path (a sequence of input changes) in a new cluster, and then closes the cluster.
  *
- * After each change, the operator must settle in the state that `nextState` computes, and the change must be visible in
- * the cluster. At the end, all faults are removed, and the resource must become Ready or finish its deletion.
+ * Each change must become visible in the cluster, and the operator must settle in the state that `nextState` computes.
+ * Finally, the test removes all faults. The resource must then become Ready or finish its deletion.
  */
 export async function replayPath(
   subject: ReplaySubject,
@@ -92,7 +92,10 @@ class PathReplayer {
   readonly #subject: ReplaySubject;
   readonly #target: FaultTarget;
   readonly #preferredFault: InjectableFault | undefined;
-  /** The undo functions of the active faults and blockers, by step, oldest first. */
+  /**
+   * For each step, the functions that undo its active faults, oldest first. This includes the faults that block the
+   * step.
+   */
   readonly #undoByStep = new Map<string, UndoFault[]>();
 
   constructor(subject: ReplaySubject, cluster: ModelCluster, preferredFault: InjectableFault | undefined) {
@@ -102,8 +105,8 @@ class PathReplayer {
   }
 
   /**
-   * Returns the names of the transitions that the operator took for the kind under test, starting at index `from` of
-   * the cluster's transition log.
+   * Returns the names of the transitions that the kind under test has taken. Reads the cluster's transition log from
+   * index `from`.
    */
   transitionsSince(from: number): string[] {
     const { cluster, kind } = this.#target;
@@ -114,8 +117,8 @@ class PathReplayer {
   }
 
   /**
-   * Prepares the replay. Deploys the dependencies until they are Ready, injects faults that keep each step from
-   * completing, and creates the custom resource.
+   * Prepares the replay. Deploys the dependencies and waits until they are Ready. Then blocks each step with a fault
+   * and creates the custom resource.
    */
   async setUp(path: ModelPath): Promise<void> {
     const { cluster, kind, name } = this.#target;
@@ -212,7 +215,7 @@ class PathReplayer {
     }
   }
 
-  /** Applies the change to the cluster. Returns false if the operator is expected to repair it immediately. */
+  /** Applies the change to the cluster. Returns false if the operator should revert the change immediately. */
   async #applyChange(change: InputChange, timing: FaultTiming): Promise<boolean> {
     const { cluster, kind, name } = this.#target;
     const ref = { namespace: cluster.namespace, name };
@@ -301,8 +304,8 @@ class PathReplayer {
   }
 
   /**
-   * Returns true if the resource has settled in `state` and `predicate` is true. Settled means that the stored status
-   * has this state, and that recomputing the state from the cluster gives the same result.
+   * Returns true if the resource has settled in `state` and `predicate` is true. Settled means that the stored state
+   * and the state recomputed from the cluster both equal `state`.
    */
   #isSettledIn(state: string, predicate: (observedState: ObservedState) => boolean): boolean {
     const { cluster, kind } = this.#target;

@@ -20,19 +20,19 @@ export interface ModelReport {
   readonly restoredOnly: readonly string[];
   readonly unreachable: readonly string[];
   /**
-   * Errors for transitions that were neither taken nor listed in `reviewedUnreachableTransitions`, and for outdated
-   * entries of that list.
+   * One error for each untaken transition that is missing from `reviewedUnreachableTransitions`. Outdated entries in
+   * that list are also errors.
    */
   readonly coverageErrors: readonly string[];
   readonly failures: readonly string[];
   /**
-   * The covered transitions, as `from>to`. `byClusterChange` lists those that a change in the cluster triggered.
-   * `byStatusRestore` lists those that were triggered only by restoring an old status.
+   * The covered transitions, as `from>to`. Those in `byClusterChange` were triggered by a change in the cluster. Those
+   * in `byStatusRestore` were triggered only by restoring an old status.
    */
   readonly coverage: { readonly byClusterChange: readonly string[]; readonly byStatusRestore: readonly string[] };
   /** `used` is the number of faults that were injected. `all` is the number of faults that a test path can reach. */
   readonly faults: { readonly used: number; readonly all: number };
-  /** Describes each change in a step's progress that no fault can cause, with the reason. */
+  /** The step progress changes that no fault can cause. Each entry gives the reason. */
   readonly unsupportedFaults: readonly string[];
 }
 
@@ -48,19 +48,19 @@ export interface ModelOptions {
   /** The number of paths to replay concurrently, each in its own cluster. Defaults to 1. */
   readonly concurrency?: number;
   /**
-   * If true, the test covers every transition and input change, but does not try every fault that can cause each
-   * change. Use it for kinds with many dependencies.
+   * If true, the test skips alternative faults that cause the same input change. It still covers every transition and
+   * input change. Use it for kinds with many dependencies.
    */
   readonly transitionsOnly?: boolean;
   /** Additional spec fields for the custom resource under test. */
   readonly spec?: object;
   /**
-   * Replays only every Nth test path. Defaults to 1, which replays all. Transitions that occur only on skipped paths do
-   * not count as missing coverage.
+   * Replays only every Nth test path. Defaults to 1, which replays all. The coverage check ignores transitions that
+   * occur only on skipped paths.
    */
   readonly every?: number;
   /**
-   * The transitions, as `from → to`, that no test path is expected to reach. Defaults to the kind's entry in
+   * The transitions that are expected to be unreachable, as `from → to`. Defaults to the kind's entry in
    * `reviewedUnreachableTransitions`.
    */
   readonly unreachable?: readonly string[];
@@ -157,7 +157,7 @@ function transitionsTakenIn(replays: readonly ReplayResult[]): Set<string> {
   return new Set(replays.flatMap((item) => (item.failure === undefined ? [...item.takenTransitions] : [])));
 }
 
-/** Returns the kind with all kinds that it transitively depends on or creates. */
+/** Returns `kind` and every kind that it needs or creates, directly or indirectly. */
 function requiredKinds(kind: KindDefinition, kinds: readonly KindDefinition[]): KindDefinition[] {
   const nestedKinds = kind.managedResources.flatMap((resource) => kindOfManagedResource(resource, kinds) ?? []);
   const dependencies = [

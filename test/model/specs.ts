@@ -60,8 +60,8 @@ export function defaultDependenciesOf(
 }
 
 /**
- * Returns the kind definition of a managed resource that is itself a custom resource, such as the Keystone of a control
- * plane. Returns undefined for any other managed resource.
+ * Returns the kind definition of a child custom resource, such as a control plane's Keystone. Returns undefined if
+ * `resource` is not a custom resource.
  */
 export function kindOfManagedResource(
   resource: ManagedResource<unknown>,
@@ -82,8 +82,8 @@ export function hasDeletionPolicy(kind: KindDefinition): boolean {
 }
 
 /**
- * Finds the spec field through which a user makes the managed resource refer to an existing object, such as a Secret.
- * Returns merge patches that set the field to `name` and unset it, or undefined if there is no such field.
+ * Finds the spec field that points `resource` at an existing object, such as a user's Secret. Returns two merge
+ * patches: one sets the field to `name`, and one unsets it. Returns undefined if there is no such field.
  */
 export function findReferencePatch(
   kind: KindDefinition,
@@ -95,8 +95,8 @@ export function findReferencePatch(
     const cr = buildCustomResource(kind, 'default', 'probe', set);
     if (typeof parseCustomResource(kind, cr) === 'string') continue;
     const isReferenced = resource.watches?.(emptyRenderContext(kind, cr)).some(({ ref }) => ref.name === name);
-    // To unset the reference, remove the whole top-level spec field that contains it. The fields next to the reference
-    // may be invalid without it.
+    // To unset the reference, remove its whole top-level spec field. Sibling fields may be invalid without the
+    // reference.
     if (isReferenced === true) return { set, unset: nested(path.slice(0, 1), null), field: path.join('.') };
   }
   return undefined;
@@ -131,8 +131,8 @@ function nested(path: readonly string[], value: unknown): Spec {
 }
 
 /**
- * Defines a kind whose only function is to refer to `kind`. It lets the tests block the deletion of any kind, even one
- * that no real kind depends on.
+ * Defines a test kind that only refers to `kind`. A reference blocks deletion, so tests can block the deletion of any
+ * kind, even one without real dependents.
  */
 export function defineReferrerKind(kind: KindDefinition): KindDefinition {
   return defineKind(
@@ -146,7 +146,7 @@ export function defineReferrerKind(kind: KindDefinition): KindDefinition {
   );
 }
 
-/** Returns the spec fields that run a database or broker kind as a cluster of three Pods, which may share a node. */
+/** Returns the spec fields for a three-Pod database or broker cluster. The Pods may share a node. */
 export function threeMemberSpec(kind: KindDefinition): object {
   return { ...clusteredSpecByKind[kind.declaration.kind]?.(3), spread: 'Preferred' };
 }

@@ -29,9 +29,11 @@ export interface StepFaultTargets {
   readonly kind: KindDefinition;
   readonly step: string;
   readonly resources: readonly ManagedResource<unknown>[];
-  /** For each custom resource that the step depends on, a fault that makes it not Ready. */
+  /** One fault per custom resource that the step depends on. Each fault makes that dependency unready. */
   readonly outages: readonly DependencyOutage[];
-  /** The step's first Job or workload whose Pods a fault can keep from finishing or becoming ready. */
+  /**
+   * The step's first Job or workload that a Pod fault can stall. A stalled Pod never finishes or never becomes ready.
+   */
   readonly stallable: ManagedResource<unknown> | undefined;
 }
 
@@ -43,8 +45,8 @@ interface DependencyOutage {
 
 export function listStepFaultTargets(kind: KindDefinition, kinds: readonly KindDefinition[]): StepFaultTargets[] {
   const scope = emptyRenderContext(kind, buildCustomResource(kind, 'default', 'probe'));
-  // Returns true if the step has to wait for this managed resource with the default spec. A resource that counts as
-  // complete in an empty cluster is unnecessary or disabled.
+  // Returns true if the step waits for this managed resource under the default spec. If a resource is already complete
+  // in an empty cluster, it is unnecessary or disabled.
   const isRequired = (resource: ManagedResource<unknown>) =>
     resource.verb === 'require' || !resource.observe(scope).completed;
   return kind.stepNames.map((step) => {
@@ -80,8 +82,11 @@ function outageOf(dependency: { readonly kind: KindDefinition; readonly name: st
 }
 
 /**
- * Returns a fault that keeps the step from completing. It uses the first method that applies: stall the step's Pods,
- * occupy the name of one of its objects, or make the spec refer to a missing object.
+ * Returns a fault that keeps the step from completing. Uses the first method that applies:
+ *
+ * - Stall the step's Pods.
+ * - Occupy the name of one of the step's objects.
+ * - Make the spec refer to a missing object.
  */
 export function blockerForStep({ kind, resources, stallable }: StepFaultTargets): StepBlocker | undefined {
   if (stallable !== undefined) return { progress: 'working', inject: (target) => stall(target, stallable) };
@@ -109,7 +114,7 @@ export function blockerForStep({ kind, resources, stallable }: StepFaultTargets)
   return undefined;
 }
 
-/** Returns the faults that a test can inject into a step that has not completed yet, such as a failing Job. */
+/** Returns the faults that a test can inject into an unfinished step, such as a failing Job. */
 export function faultsBeforeCompletion({
   kind,
   step,
@@ -118,8 +123,8 @@ export function faultsBeforeCompletion({
   stallable,
 }: StepFaultTargets): InjectableFault[] {
   const defineFault = faultFactory(step, 'before');
-  // The resources that exist while the test blocks the step. If it is blocked by stalling Pods, the operator has
-  // created all of them. With any other blocking method, none is assumed to exist.
+  // The managed resources that exist while the test blocks the step. If the test stalls Pods, the operator has created
+  // all of them. Other blocking methods are assumed to leave none.
   const created = stallable === undefined ? [] : resources;
   const hasNoJobs = resources.every(({ verb }) => verb !== 'run');
   return [
@@ -157,7 +162,7 @@ export function faultsAfterCompletion({
   stallable,
 }: StepFaultTargets): InjectableFault[] {
   const defineFault = faultFactory(step, 'after');
-  // If the step has nothing to do for a new custom resource, target the Jobs that it skipped. They may have to run
+  // If the step skips all its work for a new custom resource, target the skipped Jobs. Those Jobs may have to run
   // later.
   const { resources: apply = [] } = kind.plan.steps[step] ?? {};
   const skippedJobs = resources.length > 0 ? [] : apply.filter(({ verb }) => verb === 'run');
@@ -188,8 +193,8 @@ export function faultsAfterCompletion({
         case 'generate':
           return [
             defineFault('lost', `${describeManagedResource(resource)} is deleted`, async (target) => {
-              // Wait for the PVCs of all steps up to and including the next one. The operator refuses to regenerate a
-              // deleted Secret only once the PVC whose data depends on it exists.
+              // Wait for the PVCs of all steps up to and including the next one. A PVC's data can depend on this
+              // Secret. Once that PVC exists, the operator refuses to regenerate the Secret.
               for (const claim of claimsUpTo(kind, kind.stepNames.indexOf(step) + 1))
                 await waitForCreation(target, claim);
               if (isIrreplaceable(target, resource))
@@ -213,8 +218,8 @@ export function faultsAfterCompletion({
                 ]
               : []),
             foreignOwnerFault(defineFault, resource),
-            // Add the deletion faults only if no other child resource depends on this one. Deleting a resource that has
-            // dependents blocks until a user deletes them.
+            // Add the deletion faults only if no other child resource depends on this one. A resource with dependents
+            // cannot be deleted until a user deletes the dependents.
             ...(isShared(kind, resource)
               ? []
               : [
@@ -226,8 +231,8 @@ export function faultsAfterCompletion({
                 ]),
           ];
         case 'claim':
-          // PVCs get no faults. Recovery from a lost volume requires manual intervention, and no transition needs such
-          // a fault to be covered.
+          // PVCs get no faults. A lost volume requires manual recovery, and the other faults already cover the
+          // transitions.
           return [];
       }
     }),
@@ -243,8 +248,8 @@ export function faultsAfterCompletion({
 }
 
 /**
- * Returns true if `resource` is a child custom resource of `kind` on which another child depends, such as the MariaDB
- * of a control plane.
+ * Returns true if `resource` is a child custom resource that a sibling depends on. An example is the MariaDB of a
+ * control plane.
  */
 function isShared(kind: KindDefinition, resource: ManagedResource<unknown>): boolean {
   if (!isCustomResource(resource)) return false;
@@ -352,8 +357,8 @@ function claimsUpTo(kind: KindDefinition, index: number): ManagedResource<unknow
 }
 
 /**
- * Waits until the operator has created the object of a managed resource. This works for a blocked step, because a step
- * creates its objects even while its Pods are stalled.
+ * Waits until the operator has created the Kubernetes object for `resource`. A step creates its objects even while its
+ * Pods are stalled, so this also works for a blocked step.
  */
 async function waitForCreation(target: FaultTarget, resource: ManagedResource<unknown>) {
   await target.cluster.waitFor(() => tampering.getLiveObject(target, resource) !== undefined);
@@ -363,8 +368,8 @@ async function waitForCreation(target: FaultTarget, resource: ManagedResource<un
 }
 
 /**
- * Returns true if the operator would refuse to regenerate the object after its deletion. To find out, it evaluates the
- * managed resource with the object hidden from the cache.
+ * Returns true if the operator would refuse to regenerate the object once it is deleted. The check hides the object
+ * from the cache and evaluates the managed resource.
  */
 function isIrreplaceable(target: FaultTarget, resource: ManagedResource<unknown>): boolean {
   const scope = tampering.renderContextOfTarget(target);

@@ -27,8 +27,8 @@ export interface FaultTarget {
   readonly kind: KindDefinition;
   readonly name: string;
   /**
-   * Copies of the objects that the operator manages for the custom resource, taken when its deletion started. The keys
-   * are the IDs of the managed resources.
+   * Copies of the custom resource's managed objects, keyed by managed resource ID. They are taken when deletion of the
+   * custom resource starts.
    */
   readonly backups: Map<string, KubeObject>;
 }
@@ -54,8 +54,8 @@ function requireLiveObject(target: FaultTarget, resource: ManagedResource<unknow
 }
 
 /**
- * Causes a name conflict: creates an object that has the name and labels of a managed resource but does not belong to
- * the operator. Call it before the operator creates its own object.
+ * Causes a name conflict by creating a foreign object with the name and labels of a managed resource. Call it before
+ * the operator creates its own object.
  */
 export async function createConflictingObject(
   target: FaultTarget,
@@ -83,8 +83,8 @@ export async function assignForeignOwner(target: FaultTarget, resource: ManagedR
   const live = requireLiveObject(target, resource);
   const { annotations = {}, ownerReferences = [] } = live.metadata;
   const patch = (metadata: object) => client.mergePatch(resource.type, refOf(live), { metadata });
-  // Replace the ownership signature with a wrong one. Removing it is not enough, because the operator treats an
-  // unsigned object as its own if the status lists that object.
+  // Replace the ownership signature with a wrong one. Removing the signature is not enough: the operator accepts an
+  // unsigned object if the status lists it.
   const foreignOwnership = {
     [Annotation.owner]: 'Other/owner',
     [Annotation.signature]: target.cluster.digest('an object of another owner'),
@@ -144,8 +144,8 @@ async function removeBlockingFinalizer(
 }
 
 /**
- * Restores an object from a backup while its owner is being deleted. A finalizer keeps the object long enough for the
- * test to observe it.
+ * Restores an object from a backup while the object's owner is being deleted. A finalizer keeps the object until the
+ * test has observed it.
  */
 export async function restoreWithFinalizer(
   cluster: ModelCluster,
@@ -183,9 +183,8 @@ function withoutJobControllerLabels(job: KubeObject): KubeObject {
 }
 
 /**
- * Simulates the restore of an older checkpoint (the operator's persisted record of completed Jobs): stops the operator,
- * edits the checkpoint, and starts the operator again. If `resource` is a Job, it also deletes that Job, its Pods, and
- * any other Job that holds the same lock.
+ * Simulates restoring an older checkpoint (the operator's record of completed Jobs). The operator is stopped during the
+ * edit. If `resource` is a Job, that Job and its Pods are deleted. So is any other Job that holds the same lock.
  */
 export async function rewriteCheckpoint(
   target: FaultTarget,
@@ -220,14 +219,14 @@ export async function rewriteCheckpoint(
     const isGone = () => getLiveObject(target, job) === undefined && cluster.list(Builtin.Pod, labels).length === 0;
     if (!(await cluster.waitFor(isGone))) throw new Error(`the Pods of the Job '${job.id}' were not deleted`);
   }
-  // Wait until the resource no longer appears complete before restarting the operator. The operator would record a
-  // complete resource in its checkpoint again and so undo the edit.
+  // Wait until the managed resource is incomplete before restarting the operator. If it were still complete, the
+  // operator would record it in the checkpoint again and undo the edit.
   if (!(await cluster.waitFor(() => !resource.observe(renderContextOfTarget(target)).completed)))
     throw new Error(`'${resource.id}' is still complete`);
   await cluster.startOperator();
 }
 
-/** Overwrites the state in the status while the operator is stopped, as restoring an old backup would. */
+/** Simulates restoring an old backup. Stops the operator and overwrites the state in the resource's status. */
 export async function restoreStoredState(target: FaultTarget, state: string): Promise<void> {
   const { cluster, kind } = target;
   await cluster.stopOperator();

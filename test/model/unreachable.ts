@@ -4,7 +4,7 @@
  */
 
 /**
- * The transitions that are unreachable for a kind without clean-up Jobs, because its `CleanedUp` deletion step is
+ * Transitions that are unreachable if a kind has no clean-up Jobs. The `CleanedUp` deletion step of such a kind is
  * always done.
  */
 export const unreachableWithoutCleanUp = [

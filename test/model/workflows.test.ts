@@ -14,7 +14,7 @@ const kindWith = (...workflows: Workflow<unknown>[]) =>
     { version: 1, workflows, steps: { Deployed: { description: 'The Pods run.', resources: [] } } },
   );
 
-/** A workflow with a branch, and a state that two paths lead to. */
+/** A test workflow with a branch. Two of its paths lead to the same state. */
 const branching = defineWorkflow({
   name: 'Upgrade',
   description: 'An upgrade with a rollback.',

@@ -7,7 +7,7 @@ import type { MachineValue } from '../../src/machines/engine/machine/state-value
 import type { Workflow } from '../../src/machines/engine/workflow.ts';
 import { transitionName } from './graph.ts';
 
-/** Returns, for each path from the initial state, the guards that must be satisfied to follow it. */
+/** Lists the workflow's paths from the initial state. Each path is given as the guards that must be true along it. */
 export function guardsOfPaths({ states }: Workflow<never>): string[][] {
   const from = (state: string): string[][] => [
     [],
@@ -17,8 +17,8 @@ export function guardsOfPaths({ states }: Workflow<never>): string[][] {
 }
 
 /**
- * Returns the sets of satisfied guards to test. There is one set for each path through the workflow, plus every variant
- * of that set with one guard added or removed.
+ * Returns the sets of true guards to test. Each path through the workflow gives one set. Further sets add or remove one
+ * guard.
  */
 function guardVariations(workflow: Workflow<never>): string[][] {
   return guardsOfPaths(workflow).flatMap((path) => [

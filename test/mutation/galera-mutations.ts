@@ -1,7 +1,8 @@
 import type { Mutation } from './mutation.ts';
 
 /**
- * A code pattern that matches the sort key with which the Galera agent elects the member that bootstraps the cluster.
+ * A code pattern that matches the Galera agent's election sort key. The election picks the member that bootstraps the
+ * cluster.
  */
 const electionOrder = { before: 'key=lambda $NAME:', code: '(-($$$SEQNO or 0), not $$$IS_LAST, $NAME)' };
 

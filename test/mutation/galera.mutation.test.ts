@@ -5,7 +5,10 @@ import { MutationWorkspace } from './workspace.ts';
 
 const gateSample: GaleraCampaign = { firstSeed: 1, runs: galeraRunsByTier.gate };
 
-/** The highest simulator seed to try if the default seeds of the `gate` test tier do not detect a mutation. */
+/**
+ * The highest simulator seed to try. The extra seeds run only if the default seeds of the `gate` test tier miss a
+ * mutation.
+ */
 const LAST_SEED = 300;
 
 let workspace: MutationWorkspace;

@@ -9,8 +9,8 @@ export interface Mutation {
 }
 
 /**
- * A source edit that replaces one piece of code. The patterns `before`, `code` and `after`, in sequence, must match
- * exactly one place in `src`.
+ * A source edit that replaces one piece of code. The patterns `before`, `code` and `after` are joined in that order.
+ * Together they must match exactly one place in `src`.
  */
 export interface MutationEdit {
   /** A pattern for the text directly before `code`. It helps to locate the edit and is not replaced. */
@@ -20,8 +20,8 @@ export interface MutationEdit {
   /** A pattern for the source text that follows `code`. The edit leaves this text unchanged. */
   readonly after?: string;
   /**
-   * The text that replaces `code`. It can use metavariables (named captures) from the patterns of this edit and of
-   * earlier edits. If it is omitted, `code` is deleted.
+   * The text that replaces `code`. If it is omitted, `code` is deleted. The text can use metavariables (named captures)
+   * from this edit and earlier edits.
    */
   readonly replacement?: string;
 }

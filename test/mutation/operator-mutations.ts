@@ -1,8 +1,8 @@
 import type { Mutation } from './mutation.ts';
 
 /**
- * Source code changes that each introduce a bug that OpenStack operators are known to have. For each one, a Vitest test
- * that is marked as its detector must fail.
+ * Source code changes that each introduce one known bug of OpenStack operators. Each change must fail a Vitest test
+ * that is marked as its detector.
  */
 export const operatorMutations: readonly Mutation[] = [
   {

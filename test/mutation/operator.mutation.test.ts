@@ -10,7 +10,7 @@ let workspace: MutationWorkspace;
  */
 let vitest: Vitest;
 let testFiles: TestSpecification[];
-/** One entry for each detected mutation: the name of the Vitest project whose test detected it. */
+/** The Vitest project that detected each mutation. Undetected mutations have no entry. */
 const detectedIn: string[] = [];
 
 beforeAll(async () => {

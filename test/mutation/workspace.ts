@@ -34,8 +34,8 @@ export class MutationWorkspace {
   }
 
   /**
-   * Returns the files that the mutation changes, without writing them. Throws if a pattern of the mutation no longer
-   * matches the source exactly once.
+   * Returns the changed files of a mutation without writing them. Throws unless each pattern matches the source exactly
+   * once.
    */
   mutate(mutation: Mutation): FileContentsByPath {
     return applyMutation(this.#sources, mutation);

@@ -111,7 +111,10 @@ export class UpgradeTestCluster {
     return this.#world.api.store.listNamespace(namespace).map(({ object }) => object);
   }
 
-  /** The number of writes by any client so far, excluding Leases. Pass it to `eventsSince` to get later events. */
+  /**
+   * The number of writes so far, from all clients. Lease writes do not count. Pass the number to `eventsSince` to get
+   * later events.
+   */
   get eventCount(): number {
     return this.#events.length;
   }
@@ -171,7 +174,7 @@ export class UpgradeTestCluster {
   async waitForSettled(operator: VersionedOperatorProcess): Promise<void> {
     await this.waitForAllReady();
     await this.waitForIdle(operator);
-    // Checks readiness again, because the first check may have read statuses that the previous operator process wrote.
+    // Checks readiness again. The first check may have read stale statuses from the previous operator process.
     await this.waitForAllReady();
   }
 

@@ -22,9 +22,12 @@ const protectedKinds = new Set([
 ]);
 
 /**
- * Describes each event that an operator upgrade must not cause: a deletion, a new workload, Pod or PVC, a change to a
- * Pod or to generated Secret data, or a custom resource that is not Ready. New objects of other kinds and new Secret
- * keys are allowed.
+ * Describes each event that an operator upgrade must not cause:
+ *
+ * - An object is deleted.
+ * - A workload, Pod or PVC is created.
+ * - A Pod or the data of a generated Secret changes. New Secret keys are allowed.
+ * - A custom resource is not Ready.
  */
 export function findDisruptions(events: readonly StoreEvent[]): string[] {
   return [
@@ -61,8 +64,8 @@ function disruptionsOf({ type, object, previous }: StoreEvent): string[] {
     ];
   }
   if (object.kind === 'Secret') {
-    // Ignores changes to config Secrets (the Secrets with an owner reference), because their content can differ between
-    // operator versions. If such a change restarts a Pod, the check of the Pod reports it.
+    // Ignores changes to config Secrets, which are the Secrets with an owner reference. Their content can differ
+    // between operator versions. A resulting Pod restart is reported separately.
     if (object.metadata.ownerReferences !== undefined) return [];
     const currentData = (object['data'] ?? {}) as Record<string, string>;
     const data = Object.entries((previous?.['data'] ?? {}) as Record<string, string>);
@@ -75,8 +78,11 @@ function disruptionsOf({ type, object, previous }: StoreEvent): string[] {
 }
 
 /**
- * Describes each object that was created twice or deleted, and each generated Secret whose data changed. None of these
- * may happen during a first deployment. A second Pod of a Job counts as created twice.
+ * Describes each event that must not happen during a first deployment:
+ *
+ * - An object is deleted or created twice.
+ * - A Job gets a second Pod.
+ * - The data of a generated Secret changes.
  */
 export function findRepeatedWork(events: readonly StoreEvent[]): string[] {
   const seen = new Set<string>();
@@ -85,8 +91,8 @@ export function findRepeatedWork(events: readonly StoreEvent[]): string[] {
     const { ownerReferences = [] } = object.metadata;
     const job = ownerReferences.find(({ kind }) => object.kind === 'Pod' && kind === 'Job');
     const name = job === undefined ? qualifiedNameOf(object) : `Pod of Job/${job.name}`;
-    // Allows the deletion of the PodDisruptionBudget that protects a migration Job, because it exists only while the
-    // Job runs. Creating it a second time is reported.
+    // A migration Job's PodDisruptionBudget exists only while the Job runs, so its deletion is allowed. A second
+    // creation is not allowed.
     const isMigrationBudget = object.kind === 'PodDisruptionBudget' && /-(db-sync|online-migrations)$/.test(name);
     if (type === 'DELETED') return isMigrationBudget ? [] : [`${name} was deleted`];
     if (type === 'ADDED') return seen.size < seen.add(name).size ? [] : [`${name} was created again`];
@@ -95,7 +101,7 @@ export function findRepeatedWork(events: readonly StoreEvent[]): string[] {
   });
 }
 
-/** Returns the persisted state of each resource, which the next operator must keep. */
+/** Returns the persisted state of each resource. An operator upgrade must preserve this state. */
 export function getPersistedStates(crs: readonly KubeObject[]): Record<string, PersistedResourceState> {
   return Object.fromEntries(
     crs.map((cr) => {

@@ -35,7 +35,7 @@ export class VersionedOperatorProcess {
     return this.#url !== undefined && (await fetch(`${this.#url}/readyz`)).ok;
   }
 
-  /** A substring of the holder identity that this process writes to the Lease. */
+  /** The part of the Lease's `holderIdentity` that identifies this process. */
   get leaseIdentityPart(): string {
     return `_${this.#child.pid}_`;
   }
@@ -45,7 +45,7 @@ export class VersionedOperatorProcess {
     return this.#output.split('\n').filter((line) => /"level":"(error|fatal)"/.test(line) || /^\s+at /.test(line));
   }
 
-  /** Returns true if each controller has run at least the given number of reconciles and none are queued or running. */
+  /** Returns true if the operator is idle and each controller has run at least the number of reconciles in `counts`. */
   async hasReconciled(counts: ReadonlyMap<string, number>): Promise<boolean> {
     const metrics = await this.#fetchMetrics();
     const sum = (name: string, labels = ''): number => {

@@ -96,7 +96,7 @@ export async function replaceOperatorWithoutDisruption(
   return next;
 }
 
-/** Returns the objects of a custom resource that are retained when it is deleted. */
+/** Returns the Kubernetes objects that outlive the deletion of the custom resource `owner`. */
 export function listRetainedObjects(cluster: UpgradeTestCluster, owner: string, namespace: string) {
   return cluster
     .contents(namespace)

@@ -30,8 +30,8 @@ it.concurrent('an upgrade and a rollback of the operator rerun no Job and keep a
     expect(retained.map(({ name }) => name)).toContain('Secret/kinds/barbican-kek');
     await cluster.remove('Barbican', 'kinds', 'barbican');
 
-    // Downgrades the operator and recreates the Barbican. The old version must adopt the data that the new version kept
-    // when the Barbican was deleted.
+    // Downgrades the operator and recreates the deleted Barbican. The new operator version retained the Barbican's
+    // data, and the old version must adopt it.
     operator = await replaceOperatorWithoutDisruption(cluster, operator, baselineOperatorVersion);
     let { eventCount } = cluster;
     await cluster.apply('kinds', loadSampleManifest('barbican'));
@@ -39,8 +39,8 @@ it.concurrent('an upgrade and a rollback of the operator rerun no Job and keep a
     expect(listRetainedObjects(cluster, 'Barbican/barbican', 'kinds')).toEqual(retained);
     expect(listCreatedObjects('Job', cluster.eventsSince(eventCount))).toEqual([]);
 
-    // Upgrades again with all statuses cleared. The new version must resume from the checkpoints (persisted records of
-    // completed Jobs) that the old version wrote.
+    // Upgrades again with all statuses cleared. The new version must resume from the old version's checkpoints
+    // (persisted records of completed Jobs).
     eventCount = cluster.eventCount;
     await replaceOperator(cluster, operator, currentOperatorVersion, { whileStopped: () => cluster.clearStatuses() });
     expect(disruptionsExceptReadiness(cluster.eventsSince(eventCount))).toEqual([]);

@@ -27,8 +27,8 @@ export const currentOperatorVersion: OperatorVersion = { name: 'this version', f
 const upgradeFrom = process.env['UPGRADE_FROM'];
 
 /**
- * The version that the tests upgrade from: the Git tag in `UPGRADE_FROM`, such as `v0.1.0`, or else the current build.
- * Throws if the clone does not contain the tag.
+ * The operator version before the upgrade. `UPGRADE_FROM` selects it by Git tag, such as `v0.1.0`. Defaults to the
+ * current build. Throws if the tag is missing from the clone.
  */
 export const baselineOperatorVersion: OperatorVersion =
   upgradeFrom === undefined ? currentOperatorVersion : checkOutOperatorVersion(upgradeFrom, upgradeFrom);
@@ -61,9 +61,8 @@ function hasCommit(commit: string): boolean {
 }
 
 /**
- * Provides `node_modules` in `folder`. If `folder` has the same lock file as this checkout, it gets a symlink to this
- * checkout's `node_modules`. The symlink is recreated on every run, because its previous target may have been deleted
- * or changed.
+ * Provides `node_modules` in `folder`. If the lock files match, `folder` gets a symlink to this checkout's
+ * `node_modules`. Every run recreates the symlink, because the old target may be gone or changed.
  */
 function installDependencies(folder: string): void {
   const modules = join(folder, 'node_modules');

@@ -41,8 +41,8 @@ export class ResponseNormalizer {
   }
 
   /**
-   * Finds and registers the server-generated object names in a response. This runs before any replacement, so that a
-   * name is replaced even in text that precedes its `name` field.
+   * Registers the server-generated object names in a response. This must run before any replacement, because a name can
+   * appear in text before its `name` field.
    */
   #collectGeneratedNames(value: unknown): void {
     if (Array.isArray(value)) {

@@ -1,9 +1,9 @@
 /**
  * Usage: `node test/sandbox-conformance/record-kubectl.ts KUBECONFIG KUBECTL`.
  *
- * Runs the kubectl commands below through a proxy in front of a real API server. Saves the requests as the scenario
- * that `scenarios/kubectl.ts` replays. Discovery requests are omitted because they involve no test objects. Watches are
- * omitted because they depend on timing.
+ * Records the requests that the kubectl commands below send to a real API server. `scenarios/kubectl.ts` replays them.
+ * Discovery requests are omitted because they involve no test objects. Watches are omitted because they depend on
+ * timing.
  */
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -30,8 +30,8 @@ const target = connectToRealApiServer(kubeconfig);
 const folder = mkdtempSync(join(tmpdir(), 'contract-kubectl-'));
 const recorded: RecordedRequest[] = [];
 /**
- * Maps each resourceVersion and UID in a response to a placeholder. Recorded requests that reuse the value contain the
- * placeholder instead.
+ * Maps each resourceVersion and UID from a response to a placeholder. The placeholder replaces that value in later
+ * recorded requests.
  */
 const placeholders = new Map<string, string>();
 

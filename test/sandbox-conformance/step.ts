@@ -1,6 +1,6 @@
 /**
  * A sequence of HTTP requests that runs in a dedicated namespace. `{ns}` expands to that namespace. `{uid:x}`,
- * `{rv:x}`, `{name:x}` and `{continue:x}` expand to metadata fields of the response that was saved as `x`.
+ * `{rv:x}`, `{name:x}` and `{continue:x}` expand to metadata fields of the saved response `x`.
  */
 export interface ConformanceScenario {
   readonly name: string;
@@ -28,19 +28,19 @@ export interface RequestStep {
   /** Repeats the request until the response meets this condition. Only the last response is compared. */
   readonly until?: PollCondition;
   /**
-   * Selects the part of the response to compare. Set it if the rest differs between the simulated and the real API
-   * server.
+   * Selects the part of the response to compare. Use it to exclude fields that differ between the simulated and the
+   * real API server.
    */
   readonly projection?: ResponseProjection;
   /**
-   * Set if the sandbox (the simulated API server) intentionally rejects this request as unsupported. The text gives the
-   * reason.
+   * The reason why the sandbox (the simulated API server) intentionally rejects this request. Omit it for supported
+   * requests.
    */
   readonly unsupportedReason?: string;
 }
 
 /**
- * The condition that ends the polling of a request: a status code, a value at a path in the body, or a number of list
+ * The condition that ends polling. It tests the response's status code, one value in its body, or its number of list
  * items.
  */
 export type PollCondition =
@@ -63,8 +63,8 @@ export interface OpenWatchStep {
 }
 
 /**
- * Waits until a watch has delivered the given number of events or the server has closed it. The events are then
- * compared.
+ * Collects the events of a watch for comparison. The step waits until the given number of events has arrived or the
+ * server closes the watch.
  */
 export interface CollectWatchStep {
   readonly step: 'collect';

@@ -46,7 +46,7 @@ export function registerControlPlaneScenarios(
           const crs = await Promise.all(names.map((ref) => ctx.getOrThrow(...(ref.split('/') as [string, string]))));
           return {
             createdAt: Math.min(...crs.map(({ metadata }) => Date.parse(metadata.creationTimestamp ?? ''))),
-            // The time at which the last resource of this phase became Ready, with a resolution of one second.
+            // The time when the last resource of this phase became Ready. The resolution is one second.
             readyAt: Math.max(...crs.map((cr) => Date.parse(conditionOf(cr, 'Ready')?.lastTransitionTime ?? ''))),
           };
         }),
@@ -87,7 +87,7 @@ export function registerControlPlaneScenarios(
       ).toEqual([]);
       const texts = (await harness.logsAndMetrics?.()) ?? [];
       expect(texts.filter((text) => containsSecretValue(text, secrets))).toEqual([]);
-      // Checks that no password appears in a Secret outside its data, such as in its name or annotations.
+      // Checks that the Secrets contain passwords only in `data`, and never in fields such as the name or annotations.
       const metadata = (await ctx.list('Secret')).map((secret) => ({ ...secret, data: {} }));
       expect(
         metadata.filter((object) => containsSecretValue(JSON.stringify(object), secrets)).map(formatKindAndName),
@@ -148,8 +148,8 @@ export function registerControlPlaneScenarios(
         const current = await ctx.getOrThrow('Memcached', 'cloud-memcached');
         return !Object.keys(added).some((field) => field in (current['spec'] as object));
       });
-      // Waits until the Deployment has its original image and no nodeSelector. The Memcached controller may have copied
-      // the added fields to it before they were removed.
+      // Waits until the Deployment has its original image and no nodeSelector. The Memcached controller may have
+      // briefly copied the test's edits to the Deployment.
       await ctx.waitFor('the Deployment is reverted', async () => {
         const current = await ctx.getOrThrow('Deployment', 'cloud-memcached');
         return (
@@ -256,8 +256,8 @@ export function registerControlPlaneScenarios(
       );
       await harness.fault(ctx.namespace, 'bootstrap', undefined);
       await waitForControlPlaneReady(ctx);
-      // Makes the API Pods unready, including Keystone's. The control plane must pass spec changes on to Placement and
-      // Glance even though Keystone, which is deployed before them, is unhealthy.
+      // Makes all API Pods unready, including Keystone's. Placement and Glance are deployed after Keystone, but the
+      // control plane must update their specs anyway.
       await harness.fault(ctx.namespace, 'api', { neverReady: true });
       const jobs = await ctx.jobUids();
       await ctx.patch('OpenStackControlPlane', 'cloud', {
@@ -370,8 +370,8 @@ export function registerControlPlaneScenarios(
       await harness.fault(ctx.namespace, 'endpoint-remove', { hang: true });
       await ctx.delete('OpenStackControlPlane', 'cloud');
       await ctx.waitForCondition('OpenStackControlPlane', 'cloud', 'Ready', 'Terminating');
-      // Keystone and MariaDB must not be deleted yet, because the hanging clean-up Jobs of the other services depend on
-      // them.
+      // Keystone and MariaDB must not be deleted yet. The clean-up Jobs of the other services are unfinished and need
+      // both.
       expect((await ctx.getOrThrow('Keystone', 'cloud-keystone')).metadata.deletionTimestamp).toBeUndefined();
       expect((await ctx.getOrThrow('MariaDB', 'cloud-mariadb')).metadata.deletionTimestamp).toBeUndefined();
       await harness.fault(ctx.namespace, 'endpoint-remove', undefined);

@@ -112,9 +112,8 @@ it.each(Object.entries(controlPlaneSectionKinds))(
     const rules = getCrdSchema(getCrdForKind(kind)).properties?.['spec']?.['x-kubernetes-validations'] ?? [];
     const fieldsIn = (rule: string): string[] => [...rule.matchAll(/[sS]elf\.(\w+)/g)].map(([, field = '']) => field);
     const dropped = rules.filter(({ rule }) => !sectionRules.includes(rule));
-    // Returns true if a CEL rule of a component's CRD must also be in that component's section of the control plane
-    // CRD. Rules on fields that the section lacks are exempt. Clustering rules are exempt because the control plane has
-    // its own.
+    // Returns true if the control plane CRD must repeat this CEL rule from a component's CRD. A rule is exempt if the
+    // component's section has none of its fields. Clustering rules are exempt because the control plane has its own.
     const isApplicable = (rule: string): boolean =>
       !/(galera|cluster)Enabled|enableRaft/.test(rule) &&
       fieldsIn(rule).some((field) => field in (section?.properties ?? {}));

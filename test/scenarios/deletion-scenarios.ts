@@ -31,7 +31,7 @@ type Remainder = 'all' | 'data' | 'nothing';
 interface DeletionCase {
   readonly method: string;
   readonly perform: (ctx: ScenarioContext) => Promise<void>;
-  /** The manual step that is required before the custom resources can be applied again. */
+  /** The manual recovery step after this deletion. It must run before the custom resources are applied again. */
   readonly recover?: (ctx: ScenarioContext) => Promise<void>;
   readonly leaves: Readonly<Record<Policy, Remainder>>;
   /** For each `deletionPolicy`, whether the Job that drops the database runs. */
@@ -83,8 +83,8 @@ const namespacedCases: readonly DeletionCase[] = [
 ];
 
 /**
- * Deletion methods that affect the whole cluster. Each runs once, while one set of resources exists for each
- * `deletionPolicy`.
+ * Deletion methods that affect the whole cluster. Each method runs once and tests every `deletionPolicy` at the same
+ * time.
  */
 const clusterWideCases: readonly DeletionCase[] = [
   {
@@ -119,8 +119,8 @@ const clusterWideCases: readonly DeletionCase[] = [
 ];
 
 /**
- * Registers the scenarios that check which objects each deletion method leaves, and that new resources re-adopt them.
- * They run on the sandbox and on a real API server.
+ * Registers the deletion scenarios, which run on the sandbox and on a real API server. Each checks which objects
+ * survive a deletion. Recreated custom resources must adopt those objects.
  */
 export function registerDeletionScenarios(
   name: string,
@@ -239,8 +239,8 @@ async function expectRemainder(row: DeletionCase, { ctx, policy, before }: Stack
       );
   }
   if (remainder === 'all') {
-    // Waits until the operator is idle, so that a wrong deletion by the operator or the garbage collector would show in
-    // the next assertion.
+    // Waits until the operator is idle. The next assertion can then detect a wrong deletion by the operator or the
+    // garbage collector.
     await ctx.settle();
     expect(await takeInventory(ctx)).toEqual(before);
   } else {

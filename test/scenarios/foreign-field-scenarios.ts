@@ -19,7 +19,7 @@ interface ForeignEdit {
    */
   readonly spec?: (spec: Fields) => void;
   readonly object?: (object: KubeObject) => void;
-  /** False if the sandbox (the simulated cluster) does not support the edited field and rejects the edit. */
+  /** False if the sandbox (the simulated cluster) rejects this edit as unsupported. */
   readonly isSimulated?: false;
 }
 
@@ -39,7 +39,7 @@ const deployment = { kind: 'Deployment', name: 'keystone-api' } as const;
 const statefulSet = { kind: 'StatefulSet', name: 'mariadb' } as const;
 const extraContainer = { name: 'another', image: 'registry.example/another:1' };
 
-/** Each edit sets a field that the operator leaves unset and that changes the behavior of the object. */
+/** Third-party edits that change an object's behavior. Each edit sets a field that the operator leaves unset. */
 const edits: readonly ForeignEdit[] = [
   { ...service, description: 'an external IP', spec: set({ externalIPs: ['192.0.2.1'] }) },
   { ...service, description: 'session affinity', spec: set({ sessionAffinity: 'ClientIP' }) },
@@ -146,8 +146,8 @@ export function registerForeignFieldScenarios(
   { isReal, selection = 'all' }: { readonly isReal: boolean; readonly selection?: ScenarioSelection },
 ): void {
   const { it, itInSample } = testRegistrarsFor(selection);
-  // Selects the edits to test. Edits that the simulated cluster supports run only if all scenarios are selected. The
-  // other edits run whenever the API server is real.
+  // Selects the edits to test. If the simulated cluster supports an edit, the edit runs only when `selection` is `all`.
+  // Unsupported edits run only on a real API server.
   const selected = edits.filter(({ isSimulated = true }) => (isSimulated ? selection === 'all' : isReal));
   describe(name, () => {
     let harness: Awaited<ReturnType<typeof open>>;
@@ -165,8 +165,8 @@ export function registerForeignFieldScenarios(
     const applyEdit = async ({ kind, name, spec, object }: ForeignEdit): Promise<void> => {
       for (;;) {
         const live = structuredClone(await ctx.getOrThrow(kind, name));
-        // Removes the annotation that records earlier drift corrections, so that the operator reverts this edit without
-        // a back-off delay.
+        // Removes the annotation that records earlier drift corrections. Without it, the operator reverts this edit
+        // with no back-off delay.
         delete live.metadata.annotations?.[Annotation.restored];
         spec?.(live['spec'] as Fields);
         object?.(live);

@@ -20,8 +20,8 @@ export interface ScenarioHarness {
   /** Creates a namespace and returns its name. Generates a name if none is given. */
   createNamespace(name?: string): Promise<string>;
   /**
-   * Replaces the whole cluster with a snapshot in which `resources` are Ready, and returns their namespace. Only the
-   * harness of the simulated cluster has this method.
+   * Restores a cluster snapshot in which `resources` are Ready, and returns their namespace. The snapshot replaces the
+   * whole cluster. Only the simulated cluster supports this method.
    */
   restoreReady?(resources: readonly ResourceManifest[]): Promise<string>;
   /** Waits until `predicate` is true. After `seconds`, throws an error that includes a dump of the namespace. */
@@ -183,8 +183,8 @@ export class ScenarioContext {
 }
 
 /**
- * Returns a scenario context in which `resources` are Ready. This can replace the whole simulated cluster, so do not
- * use an earlier context after the call.
+ * Returns a scenario context in which `resources` are Ready. The call can replace the whole simulated cluster, which
+ * invalidates earlier contexts.
  */
 export async function createReadyScenario(
   harness: ScenarioHarness,

@@ -33,8 +33,8 @@ interface KeyRef {
 type ObjectGetter = (kind: string, name: string) => Promise<KubeObject | undefined>;
 
 /**
- * Lists a Pod's references to missing objects and its violations of the `restricted` Pod Security profile. Tests need
- * this check because simulated nodes run such a Pod without an error.
+ * Lists the problems in a Pod spec: references to missing objects, and violations of the `restricted` Pod Security
+ * profile. Simulated nodes do not detect these problems.
  */
 export async function findPodSpecProblems(pod: KubeObject, getObject: ObjectGetter): Promise<string[]> {
   const spec = pod['spec'] as PodSpec;

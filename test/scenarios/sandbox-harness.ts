@@ -4,7 +4,7 @@ import type { Operator } from '../../src/runtime/operator.ts';
 import { createReadyCluster, createTestCluster } from '../support/test-cluster.ts';
 import type { ScenarioHarness, PodFaultSpec } from './harness.ts';
 
-/** Three nodes, so that each Pod of a three-replica database or broker cluster can have its own node. */
+/** Three nodes, one for each replica of a database or broker cluster. */
 const nodes = ['a', 'b', 'c'].map((name) => ({ name }));
 const clusterOptions = { historyLength: 1_000_000, nodes };
 

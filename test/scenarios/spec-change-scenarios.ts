@@ -2,7 +2,7 @@ import { describe, expect } from 'vitest';
 import { valueAtPath, type ScenarioContext } from './harness.ts';
 import { testRegistrarsFor, type ScenarioSelection } from './selection.ts';
 
-/** Registers the scenarios that check which Jobs and Pods a spec change or a rotation affects. */
+/** Registers the scenarios for spec changes and rotations. Each scenario checks which Jobs and Pods are affected. */
 export function registerSpecChangeScenarios(
   newScenario: () => Promise<ScenarioContext>,
   newKeystoneScenario: () => Promise<ScenarioContext>,

@@ -87,8 +87,8 @@ const stalledReasonOf = (ctx: ScenarioContext, resource: string): unknown => {
 };
 
 /**
- * Requests that a custom resource (`Kind/name`) adopts all objects that have its labels. Marks each object as adoptable
- * and lists it in the resource's `adopt` annotation.
+ * Requests that the custom resource `resource` (`Kind/name`) adopt every object with matching labels. Marks each object
+ * as adoptable and adds it to the resource's `adopt` annotation.
  */
 async function adopt(ctx: ScenarioContext, resource: string): Promise<void> {
   const [kind = '', name = ''] = resource.split('/');
@@ -172,8 +172,8 @@ function restoreWorkload({ name, isIncluded, isKeyLost = false }: RestoreVariant
 
 export const backupRestoreWorkloads: readonly SimulationWorkload[] = [
   restoreWorkload({ name: 'with all objects', isIncluded: () => true }),
-  // Restores a backup that omits the objects with the exclude-from-backup label, as backup tools do. The operator must
-  // recreate those objects.
+  // Restores a partial backup. Like real backup tools, the test skips objects with the exclude-from-backup label. The
+  // operator must recreate them.
   restoreWorkload({
     name: 'without excluded objects',
     isIncluded: ({ metadata }) => metadata.labels?.[excludeFromBackupLabel] !== 'true',

@@ -7,32 +7,29 @@ import type { SimulationWorkload } from './workload.ts';
 import { serviceWorkloads } from './service-workloads.ts';
 
 /**
- * The number of simulation runs that a test tier (gate or nightly) performs for a campaign, which is a group of test
- * scenarios. One fault-free run of each scenario is always added.
+ * The number of simulation runs for one campaign (a group of test scenarios) in one test tier (gate or nightly). Each
+ * scenario also gets one fault-free run.
  */
 export interface CampaignSampleSize {
   /** Number of random runs, on consecutive seeds. */
   readonly randomRuns: number;
   /**
-   * The sampling interval for runs that inject exactly one fault. With N, one in N of a scenario's possible faults is
-   * tested, and at least one. If it is omitted, none are tested.
+   * Samples the runs that inject exactly one fault. A value of N tests every Nth possible fault, and at least one per
+   * scenario. Omit it to skip these runs.
    */
   readonly faultStride?: number;
   /**
-   * The sampling interval for runs that pause the leader while a second process is on standby. With N, one in N of the
-   * possible pauses is tested. If it is omitted, none are tested.
+   * Samples the runs that pause the leader while a second process is on standby. A value of N tests every Nth possible
+   * pause. Omit it to skip these runs.
    */
   readonly pauseStride?: number;
 }
 
-/**
- * A group of test scenarios (workloads), and how many simulation runs the gate tests and the nightly tests perform on
- * them.
- */
+/** A group of test scenarios (workloads), with the number of simulation runs for each test tier (gate and nightly). */
 export interface SimulationCampaign {
   /**
-   * The test scenarios of the campaign. A random run selects one by an index derived from its seed, so editing this
-   * list changes the run that each seed produces.
+   * The test scenarios of the campaign. The seed of a random run selects one by index. Editing this list therefore
+   * changes which run a seed produces.
    */
   readonly workloads: readonly SimulationWorkload[];
   readonly gate: CampaignSampleSize;

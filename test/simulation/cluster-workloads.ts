@@ -20,8 +20,8 @@ interface ClusterFixture extends KindFixture {
   /** The spec field that configures the volume size. */
   readonly storageField: string;
   /**
-   * The fields that may differ from the fault-free run in the scenario that reverts a scale-up as soon as `statefulSet`
-   * has a second Pod.
+   * The fields that may differ from the fault-free run in the `scale-up reverted` scenario. That scenario scales down
+   * as soon as a second Pod exists.
    */
   readonly mayGrowBeforeRollback: readonly string[];
 }
@@ -39,8 +39,8 @@ const clusters: readonly ClusterFixture[] = [
   defineCluster('OVNNetwork', 'ovn', {
     statefulSet: 'ovn-nb-db',
     storageField: 'dbStorage',
-    // The operator's record of the second and third southbound volumes may differ between runs. The southbound database
-    // scales independently, so the scale-up can be reverted before they are recorded.
+    // The operator may or may not have recorded the second and third southbound volumes before the revert. The
+    // southbound database scales independently of the northbound one.
     mayGrowBeforeRollback: fieldDiffIds(
       'OVNNetwork/ovn',
       'status.machine.checkpoint.volumes.sb-db-data-1',
@@ -65,8 +65,8 @@ function workloadsFor(cluster: ClusterFixture): SimulationWorkload[] {
   const self = `${kind}/${name}`;
   const patchSpec = (ctx: ScenarioContext, spec: object): Promise<void> => ctx.patch(kind, name, { spec });
   /**
-   * Makes Pod 0 of the cluster unready, and waits long enough for the operator to observe that under any fault. Returns
-   * a function that lets the Pod recover.
+   * Makes Pod 0 of the cluster unready. Then waits until the operator must have observed the change, even with injected
+   * faults. Returns a function that lets the Pod recover.
    */
   const breakFirstMember = async (ctx: ScenarioContext): Promise<() => void> => {
     const restorePods = ctx.setPodBehavior(`${statefulSet}-0`, { neverReady: true });

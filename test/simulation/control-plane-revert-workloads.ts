@@ -6,8 +6,8 @@ import type { DeletionPropagation, ScenarioContext, SimulationWorkload } from '.
 import { prerequisiteSetupFor, isJobRunning, type KindFixture } from './service-workloads.ts';
 
 /**
- * Test scenarios that revert an image change of Glance, Nova or a control plane, or delete a control plane with orphan
- * propagation.
+ * Test scenarios for reverted image changes of Glance, Nova and control planes. Other scenarios in this file delete a
+ * control plane with orphan propagation.
  */
 
 interface ImageTarget {
@@ -33,8 +33,8 @@ function revertWorkload(name: string, target: ImageTarget, job: string, behavior
   return {
     name: `${name} reverted while ${job} ${behavior === slowJob ? 'runs' : 'cannot pull its image'}`,
     kinds: target.kinds,
-    // The number of Job runs may differ from the fault-free run. Whether a Job reruns with the old image depends on how
-    // far it got with the new image before the revert.
+    // The number of Job runs may differ from the fault-free run. The revert can interrupt a Job at any stage, and that
+    // stage determines whether the Job reruns.
     mayDiffer: { always: [id, `${target.resourceName}-db-sync`].flatMap(revertedJobDiffIds) },
     ignoreGenerations: true,
     setup: target.setup,

@@ -11,8 +11,8 @@ import type { ScenarioContext, SimulationWorkload } from './workload.ts';
 import { buildLifecycleWorkloads, isJobRunning, type KindFixture } from './service-workloads.ts';
 
 /**
- * Test scenarios of the `clouds` simulation campaign. They cover whole control planes, and the kinds that the
- * `services` campaign does not test.
+ * Test scenarios of the `clouds` simulation campaign. They cover whole control planes and every kind outside the
+ * `services` campaign.
  */
 
 const keystoneStack = ['MariaDB/mariadb', 'Memcached/memcached', 'Keystone/keystone'];
@@ -173,8 +173,8 @@ const specialWorkloads: readonly SimulationWorkload[] = [
   specChangeWorkload('change', { memcached: { resources: { limits: { memory: '1Gi' } } }, placement: { replicas: 2 } }),
   specChangeWorkload('compute scale-up', { nova: { virtType: 'fake', computeReplicas: 2 } }),
   controlPlaneWorkload('network switch', {
-    // Generations are not compared between runs, because the number of updates to Neutron varies. With a stale cache,
-    // the operator can write the old `ovnRef` to Neutron again before it writes the new one.
+    // Generations are not compared between runs, because the number of Neutron updates varies. A stale cache can make
+    // the operator rewrite Neutron's old `ovnRef` first.
     ignoreGenerations: true,
     // Allows the finished ovn-sync Job to be deleted, but not to run again. A delayed write can restore Neutron's
     // previous `ovnRef`, which makes the operator delete that Job.
@@ -193,8 +193,8 @@ const specialWorkloads: readonly SimulationWorkload[] = [
       await ctx.patch(controlPlane, 'cloud', { spec: { ovnNetwork: null, neutron: { ovnRef: 'shared' } } });
       await ctx.waitForDeletion('OVNNetwork/cloud-ovn');
       await ctx.waitForReady(cloud);
-      // Switches back to an OVNNetwork that the control plane creates, and keeps that OVNNetwork unready. The operator
-      // must update Neutron and Placement anyway, although they are deployed after it.
+      // Switches back to the control plane's own OVNNetwork and keeps it unready. Neutron and Placement are deployed
+      // after the OVNNetwork, but the operator must update them anyway.
       const restorePods = ctx.setPodBehavior('nb-db', { neverReady: true });
       const revertedSpec = { ovnNetwork: {}, neutron: { ovnRef: null }, placement: { replicas: 2 } };
       await ctx.patch(controlPlane, 'cloud', { spec: revertedSpec });
@@ -270,8 +270,8 @@ const specialWorkloads: readonly SimulationWorkload[] = [
     name: 'placement deletion during bring-up',
     kinds: placement.kinds,
     mayDiffer: {
-      // Placement's Jobs, Deployment and Service may be created a varying number of times, because the operator keeps
-      // deploying until it observes the deletion.
+      // Placement's Jobs, Deployment and Service may be created a varying number of times. The operator keeps deploying
+      // until it observes the deletion.
       inRandomRuns: [
         ...jobRunDiffIds(...placementJobs.map((id) => `placement-${id}`)),
         ...recreationDiffIds('Deployment/placement-api', 'Service/placement-api'),
@@ -308,7 +308,7 @@ const upgradeDuringMigration: SimulationWorkload = {
   },
 };
 
-/** Removes a compute node and adds it again while the Job that deregisters it can be at any stage. */
+/** Removes a compute node and adds it again. The node can return at any stage of its deregistration Job. */
 const computeRemovedAndReadded: SimulationWorkload = {
   name: 'nova compute removed and re-added',
   kinds: nova.kinds,

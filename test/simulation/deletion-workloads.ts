@@ -8,7 +8,9 @@ import type { KindFixture } from './service-workloads.ts';
 const dataTypes: readonly ResourceType[] = [Builtin.Secret, Builtin.PersistentVolumeClaim];
 const runtimeTypes: readonly ResourceType[] = [Builtin.Deployment, Builtin.StatefulSet, Builtin.Service];
 
-/** Maps the `Kind/name` of each Secret and PVC without an owner reference to its UID and data. */
+/**
+ * Returns the UID and data of each Secret and PVC, keyed by `Kind/name`. Objects with an owner reference are skipped.
+ */
 function snapshotData(ctx: ScenarioContext): ReadonlyMap<string, string> {
   const isData = ({ metadata }: KubeObject): boolean => (metadata.ownerReferences ?? []).length === 0;
   const found = dataTypes.flatMap((type) => ctx.list(type)).filter(isData);
@@ -73,8 +75,8 @@ export function deleteAndRecreateWorkload(
   return {
     name: `${kind.toLowerCase()} deletion, ${propagation}, ${deletionPolicy}, then recreation${isOperatorStopped ? ', with the operator stopped' : ''}`,
     kinds,
-    // In a foreground deletion, the owned objects may be created and deleted extra times. The garbage collector deletes
-    // them, and the operator recreates them until it observes that their owner is being deleted.
+    // A foreground deletion may create and delete the owned objects extra times. The garbage collector deletes them.
+    // The operator recreates them until it observes the owner's deletion.
     mayDiffer: { inRandomRuns: propagation === 'Foreground' ? (ownedObjects[kind] ?? []) : [] },
     setup: async (ctx) => {
       for (const resource of resources) {

@@ -5,8 +5,8 @@ import { getPath, isConditionTrue } from './invariant-context.ts';
 import type { UserAction, ScenarioContext, SimulationWorkload } from './workload.ts';
 
 /**
- * Test scenarios in which users delete and edit the operator's objects at random times, starting during the first
- * deployment.
+ * Test scenarios in which users delete and edit the operator's objects at random times. The edits start during the
+ * first deployment.
  */
 
 const kinds = ['MariaDB', 'Memcached', 'Keystone'];
@@ -31,10 +31,7 @@ function edit(type: ResourceType, name: string, patch: object): UserAction {
   return async (ctx) => void (await ctx.userClient.mergePatch(type, { namespace, name }, patch));
 }
 
-/**
- * Deletes the Jobs whose success the operator has persisted in its checkpoint annotation. The operator must not run
- * them again.
- */
+/** Deletes the Jobs that the operator has recorded as succeeded. The operator must not run them again. */
 async function deleteRecordedJobs(ctx: ScenarioContext): Promise<void> {
   const checkpoint = ctx.find(Builtin.Secret, 'keystone-db-password')?.metadata.annotations?.[Annotation.record];
   for (const id of jobs) {
@@ -81,8 +78,8 @@ function bringUpInOrder(order: readonly string[]): SimulationWorkload {
       inRandomRuns: [
         // Allows extra creations of the objects that the user deleted, because the operator recreates them.
         ...deletedObjects.map(([type, name]) => `created ${type.kind}/${namespace}/${name}`),
-        // Allows the Jobs to be missing at the end, because the operator does not recreate a finished Job that the user
-        // deleted.
+        // Allows the Jobs to be missing at the end. If a user deletes a finished Job, the operator does not recreate
+        // it.
         ...jobs.flatMap((id) => [...existenceDiffIds(`Job/keystone-${id}`), `deleted a Pod of Job/keystone-${id}`]),
         ...revertCounterDiffIds(
           ...deployments.flatMap((name) => [`Deployment/${name}`, `Service/${name}`]),

@@ -31,8 +31,8 @@ async function rotatePassword(ctx: ScenarioContext, nonce: string): Promise<void
 interface RestoreCase {
   readonly name: string;
   /**
-   * Makes changes after the etcd snapshot, which the restore then discards. Their side effects must be a subset of
-   * those of `afterRestore`, because the result is compared with a run of `afterRestore` alone.
+   * Makes changes between the etcd snapshot and the restore, which discards them. `afterRestore` must cause all of
+   * their side effects too, because the reference run calls only `afterRestore`.
    */
   readonly beforeRestore: (ctx: ScenarioContext) => Promise<void>;
   /** Makes the changes that follow the restore. */
@@ -78,14 +78,14 @@ export const etcdRestoreWorkloads: readonly SimulationWorkload[] = restoreCases.
   ({ name, beforeRestore, afterRestore }) => ({
     name: `keystone etcd restore: ${name}`,
     kinds: services,
-    // The Service and Deployment named `undone` may be created and deleted extra times. Requests in flight can create
-    // them after the restore has removed their owner, and the garbage collector then deletes them.
+    // The Service and Deployment named `undone` may be created and deleted extra times. The restore removes their
+    // owner, but requests in flight can create them afterwards. The garbage collector then deletes them.
     mayDiffer: { inRandomRuns: recreationDiffIds('Service/undone', 'Deployment/undone') },
     setup: bringUp,
     run: async (ctx) => {
       const restoreEtcd = ctx.snapshotEtcd();
       await beforeRestore(ctx);
-      // Advance the resourceVersion far beyond that of the snapshot, so that it decreases noticeably at the restore.
+      // Raises the resourceVersion far above the snapshot's, so that the restore causes a large decrease.
       for (let change = 0; change < 40; change++) {
         await ctx.userClient.mergePatch(
           Builtin.Namespace,
@@ -101,8 +101,8 @@ export const etcdRestoreWorkloads: readonly SimulationWorkload[] = restoreCases.
 );
 
 /**
- * The etcd restore scenarios without the restore and without the changes that it discards. Their final state is the
- * expected result of the real scenarios.
+ * The reference runs for the etcd restore scenarios. They skip the restore and the discarded changes. Each restore
+ * scenario must reach the same final state as its reference run.
  */
 export const etcdRestoreBaselineWorkloads: readonly SimulationWorkload[] = restoreCases.map(
   ({ name, afterRestore }) => ({

@@ -42,7 +42,8 @@ export type RequestFault =
   /** The request takes effect immediately, but the response takes 5 s. */
   | 'slow'
   /**
-   * The process crashes before it sends the request, or after the request takes effect but before the response arrives.
+   * The process crashes during a request. With `crash before`, the request is never sent. With `crash after`, the
+   * request takes effect but the response never arrives.
    */
   | 'crash before'
   | 'crash after'
@@ -68,7 +69,7 @@ export type WatchEventFault =
 
 export const watchEventFaults: readonly WatchEventFault[] = ['cut', 'lost', 'delayed', 'duplicated', 'silent', 'crash'];
 
-/** Returns the faults that a real API server or network can produce for the verb of the request. */
+/** Returns the faults that apply to the request's verb. A real API server or network can produce each of them. */
 export function requestFaultsFor({ verb }: Pick<SimulatedRequest, 'verb'>): readonly RequestFault[] {
   const commonFaults: readonly RequestFault[] = [
     'unsent',

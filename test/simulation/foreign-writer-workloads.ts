@@ -3,7 +3,8 @@ import { revertCounterDiffIds } from './may-differ.ts';
 import type { UserAction, ScenarioContext, SimulationWorkload } from './workload.ts';
 
 /**
- * Test scenarios in which users, other controllers or a second operator write to the objects that the operator manages.
+ * Test scenarios in which a third party writes to the operator's objects. The writer is a user, another controller or a
+ * second operator.
  */
 
 const kinds = ['MariaDB', 'Memcached', 'Keystone'];
@@ -22,15 +23,15 @@ const editedObjects: readonly (readonly [ResourceType, string])[] = [
 ];
 
 /**
- * Patches that each remove one sign of the operator's ownership from an object: its labels, its owner references or its
- * annotations. No patch removes all signs, because the operator would then permanently lose a Secret or PVC.
+ * Patches that each remove one kind of ownership marker: labels, owner references or annotations. No patch removes all
+ * three, because the operator would then permanently lose a Secret or PVC.
  */
 const markerRemovals: readonly ((object: KubeObject) => object)[] = [
   () => ({ metadata: { labels: null } }),
   ({ metadata }) =>
     metadata.annotations?.['openstack.k8s.io/signature'] === undefined ? {} : { metadata: { ownerReferences: null } },
-  // Removes the annotations if the object has an owner reference, which alone proves ownership. Removes the labels from
-  // any other object.
+  // Removes the annotations from objects with an owner reference, and the labels from all other objects. An owner
+  // reference is enough to prove ownership.
   ({ metadata }) => ({
     metadata: (metadata.ownerReferences ?? []).length === 0 ? { labels: null } : { annotations: null },
   }),

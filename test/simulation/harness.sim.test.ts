@@ -35,8 +35,8 @@ describe('the simulation', () => {
     });
     expect(report.faults.map(({ fault }) => fault)).toEqual(['silent', 'pause after']);
     expect(report.violations).toEqual([]);
-    // Expects one deletion and two creations: the db-sync Job of the old image is replaced once by the Job of the new
-    // image.
+    // Expects one deletion and two creations of the db-sync Job. The Job for the new image replaces the old Job exactly
+    // once.
     expect(report.counts.get('deleted Job/cloud/keystone-db-sync')).toBe(1);
     expect(report.counts.get('created Job/cloud/keystone-db-sync')).toBe(2);
   });

@@ -18,8 +18,8 @@ export interface InvariantChecker {
    */
   onRequestProcessed?(request: SimulatedRequest, changed: boolean, error: unknown): void;
   /**
-   * Called when a stored object changes. `request` is the operator request that caused the change. It is undefined if a
-   * user, a built-in controller or the garbage collector did.
+   * Called when a stored object changes. `request` is the operator request that caused the change. It is undefined for
+   * changes by users, built-in controllers and the garbage collector.
    */
   onObjectChanged?(event: StoreEvent, request: SimulatedRequest | undefined): void;
   /** Called at the end of a run, after the test scenario has finished and the operator has become idle. */
@@ -133,10 +133,7 @@ export function firstContainerImage(object: KubeObject): string | undefined {
   return containers?.[0]?.image;
 }
 
-/**
- * Maps all Nova images, and all OVN images, with the same tag to one name such as `nova-*:TAG`. Other images are
- * unchanged.
- */
+/** Replaces the component in a Nova or OVN image name with `*`, as in `nova-*:TAG`. Other images are unchanged. */
 export function normalizeServiceImage(image: string): string {
   return image.replace(/(^|\/)(nova|ovn)-[a-z-]+(?=[:@]|$)/, '$1$2-*');
 }
@@ -162,8 +159,8 @@ export function getJobEnvValue(job: KubeObject, name: string): string | undefine
 }
 
 /**
- * Returns true if the Job with this ID uses the database. All Jobs of a kind that depends on MariaDB do, except those
- * that edit the Keystone service catalog.
+ * Returns true if the Job with this ID uses the database. If a kind depends on MariaDB, all of its Jobs count, except
+ * the Keystone catalog Jobs.
  */
 export function isDatabaseJob({ plan, managedResources }: KindDefinition, id: string): boolean {
   const usesDatabase = Object.values(plan.dependencies ?? {}).some(({ kind }) => kind === 'MariaDB');
@@ -176,9 +173,8 @@ export function isDatabaseJob({ plan, managedResources }: KindDefinition, id: st
 const catalogJobIds: readonly string[] = ['endpoint-create', 'endpoint-remove'];
 
 /**
- * Tracks the custom resources that were deleted with orphan or foreground propagation. Only a finalizer shows the
- * propagation policy, and it can disappear before the resource does, so this class records it. Recreating a resource
- * clears its entry.
+ * Remembers which custom resources were deleted with orphan or foreground propagation. Only a finalizer shows the
+ * policy, and that finalizer can disappear before the resource. Recreating a resource clears its entry.
  */
 export class DeletionPropagationTracker {
   readonly #names = new Set<string>();
@@ -201,8 +197,8 @@ export class DeletionPropagationTracker {
 }
 
 /**
- * Returns true if a user has requested the adoption of the object. That takes two annotations: one on the object that
- * allows a custom resource to adopt it, and one on that resource that lists the object's UID.
+ * Returns true if a user has requested the adoption of the object. A request needs two annotations. The object's
+ * annotation permits the adoption. The custom resource's annotation lists the object's UID.
  */
 export function isAdoptionRequested(ctx: InvariantContext, { kind, metadata }: KubeObject): boolean {
   const { namespace = '', name, uid, annotations } = metadata;
@@ -253,7 +249,7 @@ export function controlPlanePhaseOf(kind: string): number {
   return controlPlanePhases.findIndex((phase) => phase.includes(kind));
 }
 
-/** Returns the section of a control plane's spec that configures a kind, or undefined if the component is disabled. */
+/** Returns the section for `kind` in a control plane's spec. Returns undefined if that component is disabled. */
 export function componentSpecFor(
   controlPlane: KubeObject,
   kind: string,
@@ -268,8 +264,8 @@ export function isConditionTrue(object: KubeObject | undefined, type: string): b
 }
 
 /**
- * Returns the succeeded Job that `object` represents: the object itself if it is a Complete Job, or its Job if it is a
- * Succeeded Pod. A Pod shows the success earlier than its Job.
+ * Returns the Job if `object` shows that the Job succeeded. `object` can be a Complete Job or a Succeeded Pod. Pods
+ * count because they show the success earlier.
  */
 export function findSucceededJob(ctx: Pick<InvariantContext, 'api'>, object: KubeObject): KubeObject | undefined {
   if (object.kind === 'Job') return isConditionTrue(object, 'Complete') ? object : undefined;

@@ -1,23 +1,21 @@
 import { Annotation } from '../../src/machines/engine/annotations.ts';
 
 /**
- * Helpers that build entries for `SimulationWorkload.mayDiffer`, the list of allowed differences between a run with
- * faults and the fault-free run. Objects are given as `Kind/name` and are in the namespace `cloud`.
+ * Helpers that build entries for `SimulationWorkload.mayDiffer`. That list names the allowed differences between a run
+ * with faults and the fault-free run. The helpers take objects as `Kind/name` and assume the namespace `cloud`.
  */
 
 const keyOf = (object: string): string => object.replace('/', '/cloud/');
 
 /**
- * Returns `mayDiffer` entries that allow the objects to be created and deleted a different number of times than in the
- * fault-free run.
+ * Returns `mayDiffer` entries for the creation and deletion counts of the objects. These counts may then differ from
+ * the fault-free run.
  */
 export function recreationDiffIds(...objects: readonly string[]): string[] {
   return objects.flatMap((object) => [`created ${keyOf(object)}`, `deleted ${keyOf(object)}`]);
 }
 
-/**
- * Returns `mayDiffer` entries that allow the named Jobs to run a different number of times than in the fault-free run.
- */
+/** Returns `mayDiffer` entries for the named Jobs. Their number of runs may then differ from the fault-free run. */
 export function jobRunDiffIds(...names: readonly string[]): string[] {
   return names.flatMap((name) => [
     ...recreationDiffIds(`Job/${name}`),
@@ -27,24 +25,24 @@ export function jobRunDiffIds(...names: readonly string[]): string[] {
 }
 
 /**
- * Returns `mayDiffer` entries that allow the objects to exist at the end of only one of the two compared runs. An
- * object that exists in both runs must be equal in both.
+ * Returns `mayDiffer` entries that allow each object to be missing from one of the two compared runs. If both runs end
+ * with the object, the two copies must be equal.
  */
 export function existenceDiffIds(...objects: readonly string[]): string[] {
   return objects.map((object) => `${keyOf(object)} exists`);
 }
 
 /**
- * Returns `mayDiffer` entries for a Job whose input is changed and then reverted. The Job may run any number of times
- * and may be missing at the end. It is missing if the operator observes the revert between deleting the old Job and
- * creating the new one, because the recorded success of the old Job is then still valid.
+ * Returns `mayDiffer` entries for a Job whose input is changed and then reverted. The Job may run any number of times.
+ * It may also be missing at the end: the operator can delete the old Job and then observe the revert. The old Job's
+ * recorded success is then valid, so no new Job is created.
  */
 export function revertedJobDiffIds(name: string): string[] {
   return [...jobRunDiffIds(name), ...existenceDiffIds(`Job/${name}`)];
 }
 
 /**
- * Returns `mayDiffer` entries that allow the given fields of an object, and their subfields, to differ from the
+ * Returns `mayDiffer` entries for fields of an object. These fields and their subfields may then differ from the
  * fault-free run.
  */
 export function fieldDiffIds(object: string, ...paths: readonly string[]): string[] {
@@ -52,8 +50,9 @@ export function fieldDiffIds(object: string, ...paths: readonly string[]): strin
 }
 
 /**
- * Returns `mayDiffer` entries that allow fields of a service's checkpoint (its persisted record of completed Jobs) to
- * differ from the fault-free run. They cover both copies: in the status and on the database password Secret.
+ * Returns `mayDiffer` entries for fields of a service's checkpoint (its persisted record of completed Jobs). The fields
+ * may then differ from the fault-free run. The entries cover the checkpoint in the status and its copy on the database
+ * password Secret.
  */
 export function checkpointFieldDiffIds(kind: string, name: string, ...paths: readonly string[]): string[] {
   return paths.flatMap((path) => [
@@ -63,8 +62,8 @@ export function checkpointFieldDiffIds(kind: string, name: string, ...paths: rea
 }
 
 /**
- * Returns `mayDiffer` entries that allow one annotation of the objects to differ from the fault-free run: the one that
- * records the operator's drift corrections.
+ * Returns `mayDiffer` entries for the annotation that records drift corrections. That annotation may then differ from
+ * the fault-free run.
  */
 export function revertCounterDiffIds(...objects: readonly string[]): string[] {
   return objects.flatMap((object) => fieldDiffIds(object, `metadata.annotations.${Annotation.restored}`));

@@ -3,9 +3,9 @@ import { getPath } from './invariant-context.ts';
 import type { ScenarioContext, SimulationWorkload } from './workload.ts';
 
 /**
- * Test scenarios in which an object that the operator does not own has a name that a custom resource needs. The object
- * has every label and annotation that an attacker can guess. The resource must report NameConflict and must not use the
- * object until a user deletes it or requests its adoption.
+ * Test scenarios in which an unowned object occupies a name that the operator needs. The object has every label and
+ * annotation that an attacker can guess. The custom resource must report NameConflict. The operator must not use the
+ * object unless a user requests its adoption.
  */
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
@@ -144,8 +144,8 @@ function hasNameConflict(ctx: ScenarioContext, resource: string): boolean {
 }
 
 /**
- * Returns a test scenario in which existing objects with conflicting names block a new resource until they are deleted
- * or adopted.
+ * Returns a test scenario in which name conflicts block a new resource. The scenario then deletes the conflicting
+ * objects or requests their adoption.
  */
 function nameConflictWorkload(
   { name, kinds, prerequisites, resource, unownedObjects }: ConflictCase,

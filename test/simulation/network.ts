@@ -25,8 +25,8 @@ export interface RequestObserver {
 }
 
 /**
- * The duration of an injected process pause. It exceeds the lease duration, so that another process is the leader when
- * the paused process resumes.
+ * The duration of an injected process pause. It exceeds the lease duration, so another process becomes the leader
+ * during the pause.
  */
 const pauseMs = 25_000;
 
@@ -187,8 +187,8 @@ export class SimulatedNetwork {
       }
       const before = this.#store.version;
       this.currentRequest = request;
-      // The simulated API server applies the write synchronously inside `run`, so `currentRequest` can be cleared
-      // without awaiting the response.
+      // Clears `currentRequest` without awaiting the response. This is safe because the simulated API server applies
+      // the write synchronously inside `run`.
       const response = run();
       this.currentRequest = undefined;
       const changed = this.#store.version !== before;

@@ -102,7 +102,7 @@ export class OperatorReplicas {
     let shutDown = (): void => {};
     process.onDeath = () => {
       shutDown();
-      // Skip the restart if the replicas were stopped, or stopped and started again, during the delay.
+      // Skips the restart if the operator replicas were stopped during the delay, even if they have started again.
       const shouldRestart = (): boolean => !this.#isStopped && this.#processes.get(slot) === process;
       if (!this.#isStopped) clock.after(1_000, () => void (shouldRestart() && this.#startProcess(slot)));
     };

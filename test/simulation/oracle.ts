@@ -26,8 +26,8 @@ const comparedTypes: readonly ResourceType[] = [
 ];
 
 /**
- * Returns the normalized JSON of every object that the operator creates or could damage, for comparison between runs.
- * Kubernetes Events are excluded because their delivery is best-effort.
+ * Returns the normalized JSON of the objects to compare between runs. This covers every object that the operator
+ * creates or could damage. Kubernetes Events are excluded because their delivery is best-effort.
  */
 export function captureNormalizedState(
   api: SandboxApi,
@@ -55,13 +55,13 @@ function normalizeObject(api: SandboxApi, object: KubeObject, secrets: ReadonlyM
   const { annotations } = copy.metadata;
   const checkpoint = annotations?.[Annotation.record];
   if (annotations !== undefined && checkpoint !== undefined) {
-    // Omits three fields of the checkpoint (the operator's persisted record of completed Jobs) from the comparison. The
-    // operator saves them only when another change requires a write, so their values depend on timing.
+    // Omits three fields of the checkpoint (the operator's persisted record of completed Jobs) from the comparison.
+    // Their values depend on timing, because the operator saves them only along with other changes.
     const { completed: _5, digests: _6, owner: _7, ...rest } = JSON.parse(checkpoint) as Record<string, unknown>;
     annotations[Annotation.record] = JSON.stringify(rest);
   }
-  // Omits the state history and the outage list from the comparison, because an injected fault and the recovery from it
-  // add entries to both.
+  // Omits the state history and the outage list from the comparison. Injected faults and recoveries add entries to
+  // both.
   const machine = getPath(copy, 'status', 'machine') as Record<string, unknown> | undefined;
   if (machine !== undefined) delete machine['history'];
   delete copy.status?.['outages'];
@@ -89,8 +89,8 @@ function normalizeObject(api: SandboxApi, object: KubeObject, secrets: ReadonlyM
       .replaceAll(/\d{4}-\d\d-\d\dT[0-9:.]+Z/g, '<time>')
       .replaceAll(/pvc-[0-9a-f-]{36}/g, '<volume>')
       .replaceAll(/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g, (uid) => nameOfUid(api, uid))
-      // Uses one placeholder for the recorded UID of the Job that created a database, whether that Job exists or has
-      // been replaced.
+      // Replaces the UID of the db-create Job with a fixed placeholder. The result is the same whether the Job exists
+      // or was replaced.
       .replaceAll(/(db-create|dataID)(\W+)<uid of (Job\/[^>]*-db-create|a deleted object)>/g, '$1$2<uid of its Job>')
       .replaceAll(/\b10(\.\d{1,3}){3}\b/g, (address) => nameOfAddress(api, address))
   );
@@ -152,7 +152,9 @@ export interface RunDifference {
   readonly actual: unknown;
 }
 
-/** Compares the end state and the creation and deletion counts of a run with those of the fault-free run. */
+/**
+ * Compares a run with the fault-free run. The comparison covers the final state and the creation and deletion counts.
+ */
 export function findRunDifferences(baseline: RunOutcome, run: RunOutcome): RunDifference[] {
   const found: RunDifference[] = [];
   for (const key of new Set([...baseline.state.keys(), ...run.state.keys()])) {

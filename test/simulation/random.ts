@@ -22,8 +22,8 @@ export interface RandomFaultSchedule {
 }
 
 /**
- * Derives the parameters of a random run from a seed. The seed selects one of `workloads`, so the same seed can select
- * another scenario if that list changes.
+ * Derives the parameters of a random run from a seed. The seed also selects one of `workloads`, so editing that list
+ * can change the selected scenario.
  */
 export function generateFaultSchedule(seed: number, workloads: readonly SimulationWorkload[]): RandomFaultSchedule {
   const random = seededRandom(seed);
@@ -68,8 +68,8 @@ export function runFaultSchedule(
   injection: BugInjection = {},
 ): Promise<SimulationReport> {
   const scheduleUserActions: SimulationOptions['scheduleUserActions'] = (ctx, after) => {
-    // Schedules the user actions and ignores their errors, because the target of an action may not exist at the
-    // scheduled time.
+    // Schedules the user actions. Their errors are ignored, because the target object may not exist at the scheduled
+    // time.
     for (const { atMs, action } of userActions) after(atMs, () => action(ctx).catch(() => undefined));
   };
   return runSimulation(workload, { seed, faultProfile, size: hasStandby ? 2 : 1, injection, scheduleUserActions });

@@ -5,9 +5,9 @@ import { getPath, isConditionTrue } from './invariant-context.ts';
 import type { UserAction, ScenarioContext, SimulationWorkload } from './workload.ts';
 
 /**
- * Test scenarios that change a Keystone and revert the change, either at each stage of the resulting Job and rollout or
- * at random times. At the end, the database, the Pods and the operator's record of completed Jobs must match the
- * original spec.
+ * Test scenarios that change a Keystone and then revert the change. The revert happens at a chosen stage of the Job or
+ * rollout, or at a random time. At the end, the database, the Pods and the operator's record of completed Jobs must
+ * match the original spec.
  */
 
 const newerImage = 'quay.io/openstack.kolla/keystone:2026.1-newer';
@@ -15,7 +15,7 @@ const kinds = ['MariaDB', 'Memcached', 'Keystone'];
 const resources = ['MariaDB/mariadb', 'Memcached/memcached', 'Keystone/keystone'];
 const credentialsSecretName = 'credentials';
 
-/** A reversible change. `job` is the ID of the Job that the change triggers before the rollout. */
+/** A reversible change to a Keystone. The change triggers the Job with the ID `job`, and then a rollout. */
 interface Change {
   readonly name: string;
   readonly job: string | undefined;
@@ -80,8 +80,8 @@ async function bringUp(ctx: ScenarioContext): Promise<void> {
 }
 
 /**
- * The stage at which a test reverts a change. `behavior` makes the Job's Pod stay in that stage long enough for the
- * test to detect it.
+ * The stage at which a test reverts a change. `behavior` holds the Job's Pod in that stage, so that the test can detect
+ * the stage.
  */
 interface RevertPoint {
   readonly name: string;
@@ -175,8 +175,8 @@ function revertWorkload(change: Change, point: RevertPoint, disruption = noDisru
   return {
     name: `keystone ${change.name} reverted ${point.name}${disruption.name}`,
     kinds,
-    // The number of Job runs may differ from the fault-free run. Whether the Job reruns with the old inputs depends on
-    // how far the change got before the operator observed the revert.
+    // The number of Job runs may differ from the fault-free run. The operator can observe the revert at any stage of
+    // the change. That stage determines whether the Job reruns.
     mayDiffer: { always: change.job === undefined ? [] : revertedJobDiffIds(`keystone-${change.job}`) },
     ignoreGenerations: true,
     setup: bringUp,
@@ -228,8 +228,8 @@ function observeProgress(
 const randomRevertWorkload: SimulationWorkload = {
   name: 'keystone changes reverted at random times',
   kinds,
-  // The number of db-sync and db-create runs may vary, because a Job runs for each image or password change that the
-  // operator observes before it is reverted.
+  // The number of db-sync and db-create runs may vary. An image or password change runs a Job only if the operator
+  // observes the change before the revert.
   mayDiffer: { inRandomRuns: ['keystone-db-sync', 'keystone-db-create'].flatMap(revertedJobDiffIds) },
   ignoreGenerations: true,
   userActions: [imageChange, passwordChange, configChange, replicasChange].flatMap(({ apply, revert }) => [

@@ -8,8 +8,8 @@ import type { ScenarioContext, SimulationWorkload } from './workload.ts';
 export const newerImage = 'quay.io/openstack.kolla/other:2026.1-newer';
 
 /**
- * Describes how the generic lifecycle scenarios (deployment, upgrade, spec change and deletion) create and change a
- * resource of one kind.
+ * The test data for one kind in the generic lifecycle scenarios: deployment, upgrade, spec change and deletion. It
+ * defines how to create and change the resource.
  */
 export interface KindFixture {
   readonly kind: string;
@@ -227,7 +227,7 @@ const specialWorkloads: readonly SimulationWorkload[] = [
   { name: 'keystone outage', kinds: keystone.kinds, setup: bringUp(keystone), run: runOutage },
 ];
 
-/** Keeps the API unready for ten minutes, which is long enough for the operator to restart every stalled watch. */
+/** Keeps the Keystone API unready for ten minutes. That gives the operator time to restart every stalled watch. */
 async function runOutage(ctx: ScenarioContext): Promise<void> {
   const status = () =>
     (ctx.find(ctx.typeOf('Keystone'), 'keystone')?.['status'] ?? {}) as Partial<CustomResourceStatus>;

@@ -1,6 +1,6 @@
 /**
- * A command-line tool that replays one simulation run, or performs more runs than the gate and nightly tests do. See
- * docs/contributing/simulation.md.
+ * A command-line tool for the simulation. It replays one run, or performs extra runs beyond the gate and nightly tests.
+ * See docs/contributing/simulation.md.
  */
 import { parseArgs } from 'node:util';
 import { simulationCampaigns, type CampaignName } from './campaigns.ts';

@@ -48,8 +48,8 @@ const namespace = 'cloud';
 const waitTimeoutMs = 90 * minuteMs;
 
 /**
- * Runs one test scenario with one fault profile, from an empty cluster until the operator has been idle for 30 minutes
- * of virtual time. The same options always produce the same run.
+ * Runs one test scenario with one fault profile. The run starts from an empty cluster and ends after the operator is
+ * idle for 30 virtual minutes. The same options always produce the same run.
  */
 export async function runSimulation(
   workload: SimulationWorkload,
@@ -105,8 +105,8 @@ export async function runSimulation(
   const userClient = world.client({ manager: 'kubectl' });
   const runAsUser = <T>(run: () => Promise<T>): Promise<T> => {
     isUserWriting = true;
-    // The simulated API server applies the write synchronously inside `run`, so `isUserWriting` can be reset without
-    // awaiting the response.
+    // Resets `isUserWriting` without awaiting the response. This is safe because the simulated API server applies the
+    // write synchronously inside `run`.
     const response = run();
     isUserWriting = false;
     return response;
@@ -123,8 +123,8 @@ export async function runSimulation(
       isRestoring = true;
       world.api.restore(snapshot);
       isRestoring = false;
-      // Replaces the invariant checkers and replays the restored objects to them, because the etcd restore invalidates
-      // the history that the old checkers recorded.
+      // Creates new invariant checkers and replays the restored objects to them. The etcd restore has invalidated the
+      // history in the old checkers.
       checkers = createInvariantCheckers(invariantContext, log);
       restoreEvents.sort((left, right) => replayOrderOf(left) - replayOrderOf(right));
       for (const event of restoreEvents)
@@ -335,8 +335,8 @@ function countEvent(counts: Map<string, number>, type: string, object: KubeObjec
 }
 
 /**
- * Maps every value of a generated Secret to `secret/key`. The comparison of two runs uses this map to replace the
- * random values with placeholders.
+ * Maps every value of a generated Secret to `secret/key`. These names replace the random values when two runs are
+ * compared.
  */
 function recordSecretValues(secretValues: Map<string, string>, secret: KubeObject): void {
   const { name, ownerReferences = [] } = secret.metadata;

@@ -22,8 +22,8 @@ export interface SingleFault {
 }
 
 /**
- * Returns every applicable fault for each request and each watch event of a fault-free run. With `hasStandby`, returns
- * only pauses, which need a second process that can become the leader.
+ * Returns every fault that applies to a request or watch event of the fault-free run. With `hasStandby`, returns only
+ * process pauses. A pause needs a standby process that can become the leader.
  */
 export function enumerateSingleFaults(
   workload: SimulationWorkload,

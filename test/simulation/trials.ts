@@ -24,8 +24,8 @@ export interface SimulationTrial {
 }
 
 /**
- * The seed of fault-free runs and single-fault runs. Sharing it makes a single-fault run identical to the fault-free
- * run until the fault occurs.
+ * The seed for fault-free runs and single-fault runs. With the same seed, both runs are identical until the fault
+ * occurs.
  */
 const fixedSeed = 1;
 
@@ -59,8 +59,8 @@ export function randomTrials(
     return {
       title: `seed ${seed}, ${workload.name}`,
       workload,
-      // The replay command names the scenario. This reproduces the same run, because selecting a scenario consumes one
-      // random number whatever the length of the list.
+      // The replay command selects the scenario by name and reproduces the same run. Scenario selection always consumes
+      // one random number, even from a list of one.
       replay: commandLine('random', campaign, '--workload', workload.name, '--seed', seed, '--runs', 1),
       run: async (injection) => {
         // Generates the fault schedule again for each run, because running a schedule advances its random number
@@ -73,8 +73,8 @@ export function randomTrials(
 }
 
 /**
- * Returns every fault that can be injected on its own into a test scenario. If `hasStandby` is true, returns every
- * possible pause of the leader instead.
+ * Returns every single fault that a run of the scenario can inject. If `hasStandby` is true, returns every possible
+ * pause of the leader instead.
  */
 export async function listSingleFaults(workload: SimulationWorkload, hasStandby: boolean): Promise<SingleFault[]> {
   return enumerateSingleFaults(workload, await baselineOf(workload, hasStandby), hasStandby);
@@ -108,7 +108,7 @@ export function singleFaultTrial(campaign: CampaignName, singleFault: SingleFaul
   };
 }
 
-/** Returns the sampled simulation runs of a scenario that each inject one fault or one pause of the leader. */
+/** Returns a sample of simulation runs for a scenario. Each run injects one fault or pauses the leader once. */
 export async function sampledFaultTrials(
   campaign: CampaignName,
   workload: SimulationWorkload,
@@ -121,7 +121,10 @@ export async function sampledFaultTrials(
   return singleFaults.map((singleFault) => singleFaultTrial(campaign, singleFault));
 }
 
-/** Runs a trial. Resolves to its violations and its replay command as text, or to undefined if it passes. */
+/**
+ * Runs a trial. If it fails, resolves to a text with the violations and the replay command. If it passes, resolves to
+ * undefined.
+ */
 export async function runAndDescribeFailure(trial: SimulationTrial, bug?: InjectedBug): Promise<string | undefined> {
   const violations = await trial.run(bug?.injection).catch((error: unknown) => [inspect(error)]);
   if (violations.length === 0) return undefined;
@@ -129,7 +132,10 @@ export async function runAndDescribeFailure(trial: SimulationTrial, bug?: Inject
   return [`${trial.title}:`, ...violations, `Replay: ${replay}`].join('\n  ');
 }
 
-/** The faults after which the API server can execute a write that the operator no longer waits for. */
+/**
+ * The faults that can delay a write. The API server may execute the write after the operator has stopped waiting for
+ * it.
+ */
 const lateWriteFaults = new Set<RequestFault | WatchEventFault>(['late', 'very late', ...processPauseFaults]);
 
 const baselines = {

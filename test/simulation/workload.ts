@@ -13,8 +13,8 @@ export interface ScenarioContext {
   /** Deletes an object like `kubectl delete`. The propagation policy defaults to Background. */
   remove(type: ResourceType, name: string, propagation?: DeletionPropagation): Promise<void>;
   /**
-   * Creates an object that the operator does not own, regardless of its name and metadata. The operator must not use or
-   * modify the object unless its adoption is requested.
+   * Creates an object and marks it as unowned, even if its name and metadata imitate the operator's. The operator may
+   * use or modify the object only if a user requests its adoption.
    */
   createUnowned(type: ResourceType, object: KubeObject): Promise<KubeObject>;
   find(type: ResourceType, name: string): KubeObject | undefined;
@@ -43,8 +43,8 @@ export interface ScenarioContext {
      */
     start(): void;
     /**
-     * Makes matching requests fail for the sender, and holds them so that the test can deliver them to the server
-     * later. This reproduces races that random runs rarely hit.
+     * Holds back matching requests, which fail for the sender. The test can deliver them to the server later. This
+     * reproduces races that random runs rarely hit.
      */
     delayRequests(matches: (request: SimulatedRequest) => boolean): DelayedRequests;
     /**
@@ -92,14 +92,14 @@ export interface SimulationWorkload {
     /** Differences that are allowed only in random runs, which have several faults. */
     readonly inRandomRuns?: readonly string[];
     /**
-     * Differences that are allowed only if a fault paused a process, or delivered a write after the operator had
-     * stopped waiting for it.
+     * Differences that are allowed only after a process pause or a late write. A late write reaches the server after
+     * the operator has stopped waiting for it.
      */
     readonly afterLateWrite?: readonly string[];
   };
   /**
-   * Set this if the number of spec updates depends on timing, as it does when a change is reverted. Generations are
-   * then not compared, and a rollout back to an earlier configuration is allowed.
+   * Set this if the number of spec updates depends on timing, for example when a change is reverted. The test then
+   * ignores generations and allows a rollout to an earlier configuration.
    */
   readonly ignoreGenerations?: boolean;
   /**

@@ -1,6 +1,6 @@
 /**
- * URLs of an external message broker that the operator accepts. `upgrade-programs.test.ts` also tests them against
- * Nova's own code.
+ * Valid URLs for an external message broker. The operator must accept them. `upgrade-programs.test.ts` also tests them
+ * against Nova's own code.
  */
 export const acceptedBrokerUrls = [
   'rabbit://nova:pw@mq.example.org:5672/nova',

@@ -19,8 +19,8 @@ export function findCelRule(rules: readonly CelRule[], part: string | RegExp): C
 }
 
 /**
- * Returns a regular expression for the message that the API server reports when a CEL rule fails. Tests need it because
- * the message is the only way to identify the failed rule. The dynamic parts of a `messageExpression` match any text.
+ * Returns a regular expression for a CEL rule's error message. Only the message identifies which rule failed. The
+ * dynamic parts of a `messageExpression` match any text.
  */
 export function celMessagePattern({ expression, message, messageExpression = '' }: CelRule): RegExp {
   const literals = [...messageExpression.matchAll(/(['"])((?:\\.|(?!\1).)*)\1/g)].map(([, , text = '']) =>

@@ -16,9 +16,7 @@ export async function createTestCa(notAfter = farFuture): Promise<CertificateAut
   return { key, certificate: await issueCertificate(key, request, random) };
 }
 
-/**
- * Issues a certificate with the subject `CN=member`, and returns it as the Secret data that cert-manager would write.
- */
+/** Issues a certificate with the subject `CN=member`. Returns it as Secret data in cert-manager's format. */
 export async function issueTestTlsSecretData(
   ca: CertificateAuthority,
   dnsNames: readonly string[],

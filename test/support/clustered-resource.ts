@@ -4,7 +4,10 @@ import { conditionOf, isReady, createTestCluster, type TestCluster } from './tes
 
 export interface ClusteredResourceFixture {
   readonly cluster: TestCluster;
-  /** The creations and deletions of the Pods whose names match `pods`, in order, as `ADDED name` or `DELETED name`. */
+  /**
+   * The Pod creations and deletions in order, as `ADDED name` or `DELETED name`. Only Pod names that match `pods` are
+   * logged.
+   */
   readonly log: string[];
   readonly cr: () => KubeObject | undefined;
   /** Waits until the resource is Ready at its current generation, and then for 30 more seconds of virtual time. */
@@ -12,8 +15,8 @@ export interface ClusteredResourceFixture {
 }
 
 /**
- * Starts an operator on a simulated cluster with three nodes, and records the Pod events of one clustered resource. The
- * caller creates the resource.
+ * Starts an operator on a simulated three-node cluster. Records the Pod events of one clustered resource, which the
+ * caller must create.
  */
 export async function startClusteredResourceFixture(
   kind: string,

@@ -1,4 +1,4 @@
-/** For each kind that supports clustering, builds the spec of a cluster with the given number of members. */
+/** Spec builders for the kinds that support clustering. Each function takes the number of cluster members. */
 export const clusteredSpecByKind: Readonly<Record<string, (members: number) => object>> = {
   MariaDB: (replicas) => ({ galeraEnabled: true, replicas }),
   RabbitMQ: (replicas) => ({ clusterEnabled: true, replicas }),

@@ -10,8 +10,8 @@ export const networkNodeLabel = 'openstack.k8s.io/network';
 const labels = { [networkNodeLabel]: `${namespace}.c-ovn`, 'openstack.k8s.io/compute': `${namespace}.c-nova` };
 export const computeNodeTaint = { key: 'compute', effect: 'NoSchedule' } as const;
 /**
- * Returns scheduling settings that place a service's Pods on `node`, except for its DaemonSet Pods. The operator passes
- * only the toleration to DaemonSets, which lets them run on the tainted compute nodes.
+ * Returns a nodeSelector for `node` and a toleration for the taint of the compute nodes. The operator does not pass the
+ * nodeSelector to DaemonSets, so their Pods can run on the compute nodes.
  */
 export const pinToNode = (node: string) => ({
   nodeSelector: { 'kubernetes.io/hostname': node },
@@ -55,7 +55,7 @@ export async function startComputeCluster(spec: object = {}) {
     change: (changes: object) => patch('OpenStackControlPlane', 'c', { spec: changes }),
     rotate: (kind: string, name: string, target: string) =>
       patch(kind, name, { metadata: { annotations: { [Annotation.rotate]: `${target}=${clock.now()}` } } }),
-    /** Returns the nodes that run a ready Pod of the DaemonSet's current template. */
+    /** Returns the nodes where the DaemonSet has a ready, up-to-date Pod. */
     updatedNodes: (daemonSet: string): string[] => {
       const generation = templateGeneration(cluster.get(Builtin.DaemonSet, daemonSet));
       return podsOf(daemonSet)
@@ -87,7 +87,7 @@ export function nodeOf(pod: KubeObject): string {
   return String(recordAt(pod, 'spec')['nodeName']);
 }
 
-/** Returns the counter that the API server increments with each change of a DaemonSet's Pod template. */
+/** Returns the generation of a DaemonSet's Pod template. The API server increments it on each template change. */
 export function templateGeneration(daemonSet: KubeObject | undefined): string | undefined {
   return daemonSet?.metadata.annotations?.['deprecated.daemonset.template.generation'];
 }

@@ -48,8 +48,8 @@ export function createTestEffectContext(): TestEffectContext {
 export const defaultNamespaceRef = (name: string) => ({ namespace: 'default', name });
 
 /**
- * Builds an object that the Keystone `a` owns through signed annotations instead of an owner reference. The operator
- * marks Secrets and PVCs that hold data in this way.
+ * Builds an object owned by the Keystone named `a`. Signed annotations mark the ownership instead of an owner
+ * reference, as on the operator's data Secrets and PVCs.
  */
 export function ownedObject(type: ResourceType, name: string, rest: Record<string, unknown> = {}): KubeObject {
   const signature = ownershipSignature(

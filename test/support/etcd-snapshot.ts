@@ -20,10 +20,12 @@ export class EtcdSnapshot {
   }
 
   /**
-   * Restores the snapshot while the clients of the cluster keep running. Resolves when the API server is available.
+   * Restores the snapshot while the cluster's clients keep running. Resolves when the API server is available.
    *
-   * With `restart` set to `everything`, the whole Kubernetes control plane restarts, which is the correct procedure.
-   * With `etcd`, the API server keeps running, so its lists keep returning objects that the restore rolled back.
+   * `restart` selects what restarts:
+   *
+   * - `everything`: the whole Kubernetes control plane. This is the correct procedure.
+   * - `etcd`: only etcd. The API server then keeps listing objects from before the restore.
    */
   async restore(restart: 'everything' | 'etcd'): Promise<void> {
     if (restart === 'everything') this.stop();

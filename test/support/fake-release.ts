@@ -1,8 +1,8 @@
 import { supportedReleases, type OpenStackRelease } from '../../src/machines/openstack/releases.ts';
 
 /**
- * The name of a fictional OpenStack release in which Keystone has a contract migration (one that removes old schema
- * elements). Keystone 2026.2 can use this release's schema until that migration runs.
+ * The name of a fictional OpenStack release. In this release, Keystone has a contract migration, which removes old
+ * schema elements. Keystone 2026.2 can use the new schema until that migration runs.
  */
 export const fakeReleaseName = '2099.1';
 

@@ -1,7 +1,9 @@
 import { Builtin, type ResourceType } from '../../src/kube/object.ts';
 import type { TestCluster } from './test-cluster.ts';
 
-/** Installs a CRD that accepts any spec and status, for an API that the sandbox lacks, such as Gateway API. */
+/**
+ * Installs a stub CRD that accepts any spec and status. Use it for APIs that the sandbox lacks, such as Gateway API.
+ */
 export async function installStubCrd(
   cluster: TestCluster,
   { group, kind, plural, version }: ResourceType,

@@ -8,8 +8,8 @@ const resources = ['MariaDB', 'Memcached', 'Keystone'] as const;
 export const testObjectRef = (name: string) => ({ namespace, name });
 
 /**
- * Starts an operator on a simulated cluster and waits until a MariaDB, a Memcached and a Keystone are Ready. `prepare`
- * runs on the empty cluster first.
+ * Starts an operator on a simulated cluster and deploys a MariaDB, a Memcached and a Keystone. Waits until they are
+ * Ready. `prepare` runs first, on the empty cluster.
  */
 export async function startKeystoneStack(
   specs: Partial<Record<(typeof resources)[number], object>> = {},

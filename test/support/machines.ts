@@ -2,8 +2,8 @@ import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { kinds } from '../../src/machines/index.ts';
 
 /**
- * The custom resource kinds, grouped by their sequence of provisioning steps. The state machines of all kinds in a
- * group reach the same state for the same input.
+ * The custom resource kinds, grouped by their sequence of provisioning steps. Within a group, the same input leads
+ * every state machine to the same state.
  */
 export const kindsByStepSequence: readonly (readonly [KindDefinition, ...KindDefinition[]])[] = [
   ...Map.groupBy(kinds, stepSequenceKey).values(),

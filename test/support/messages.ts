@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import type { Observation } from '../../src/machines/engine/managed-resource.ts';
 
 /**
- * Returns an asymmetric matcher for a message that contains every item of `data`, in any order. Pass only facts such as
- * object names, field paths and flags, so that rewording the message does not break the test.
+ * Returns an asymmetric matcher. It matches a message that contains every item of `data`, in any order. Pass only facts
+ * such as object names, field paths and flags, so that the test survives rewording.
  */
 export function mentioning(...data: readonly (string | number)[]): string {
   return expect.stringMatching(mentions(...data)) as string;
@@ -26,8 +26,8 @@ export function numbersIn(message = ''): number[] {
 }
 
 /**
- * Defines the tests of a `wording.test.ts` file: one snapshot for each situation, and a check that no two situations have
- * the same message. After you reword a message, run `vitest run wording -u`.
+ * Defines the tests of a `wording.test.ts` file. Each situation gets one snapshot, and all messages must be distinct.
+ * After you reword a message, run `vitest run wording -u`.
  */
 export function snapshotMessages(situations: Readonly<Record<string, () => string | undefined>>): void {
   for (const [situation, render] of Object.entries(situations)) {
@@ -55,16 +55,16 @@ export function messageThrownBy(action: () => unknown): string | undefined {
 }
 
 /**
- * Returns the reason for the action that the operator plans to take on an observed object, or undefined if there is
- * none.
+ * Returns the reason for the operator's planned action on an object. Returns undefined if there is no action or no
+ * reason.
  */
 export function actionCause({ action }: Observation): string | undefined {
   return action !== undefined && 'why' in action ? action.why : undefined;
 }
 
 /**
- * Prepares output for a wording snapshot. Replaces the parts that depend on the timing and the random numbers of the
- * simulated cluster: times, durations, UIDs, generated names and column widths.
+ * Prepares output for a wording snapshot. Replaces the parts that vary between runs: times, durations, UIDs, generated
+ * names and column widths.
  */
 export function stableText(text: string): string {
   return text

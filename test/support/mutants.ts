@@ -20,8 +20,8 @@ interface StateNodeConfig {
 }
 
 /**
- * Returns every variant of the kind's state machine that has one transition removed, one guard removed or one guard
- * negated. `workflow` names the part of the machine to mutate, and defaults to the provisioning region.
+ * Returns the mutants of the kind's state machine. Each mutant removes one transition, removes one guard or negates one
+ * guard. `workflow` selects the part to mutate, and defaults to the provisioning region.
  */
 export function generateMachineMutants(kind: KindDefinition, workflow?: string): MachineMutant[] {
   const { config, implementations } = getCompiledMachine(kind);

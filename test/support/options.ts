@@ -29,8 +29,8 @@ const testImages = readFileSync(new URL('../../cluster/images/names', import.met
 const packagedServices = kinds.filter(isOpenStackService).filter(({ service }) => testImages.includes(service.image));
 
 /**
- * Maps one config file name of each service in the test images to the service's kind. One file is enough, because a
- * service reads the same options from all of its files.
+ * Maps a config file name to the kind of its service. Each service in the test images has one entry, because all files
+ * of a service accept the same options.
  */
 export const kindByConfigFile: Readonly<Record<string, string>> = Object.fromEntries(
   packagedServices.flatMap(({ type: { kind } }) => {
@@ -41,8 +41,8 @@ export const kindByConfigFile: Readonly<Record<string, string>> = Object.fromEnt
 );
 
 /**
- * Returns the names of the options that users may not set freely in `extraConfig`, limited to the category `group` and
- * to the service that reads `file`.
+ * Returns the names of the restricted `extraConfig` options in the category `group`. `file` is a config file name that
+ * selects the service.
  */
 export function optionNamesForFile(file: string, group: string): readonly string[] {
   const kind = packagedServices.find(({ type }) => type.kind === kindByConfigFile[file]);
@@ -53,8 +53,8 @@ export function optionNamesForFile(file: string, group: string): readonly string
 export const sharedOptionsFile = 'every file';
 
 /**
- * The CEL rules that restrict the value of a config option. Maps a label for each rule to a substring that identifies
- * its expression.
+ * The CEL rules that restrict config option values. Each key is a label for a rule. Each value is a substring of that
+ * rule's expression.
  */
 const valueRules = {
   'short names only': "self.value.matches('^[^.]*$')",
@@ -62,8 +62,8 @@ const valueRules = {
 };
 
 /**
- * Returns a short label for the validation rule that rejected a config option with `message`. Returns undefined if the
- * rule is not about a specific option.
+ * Returns a short label for the validation rule that produced the error `message`. Returns undefined unless the rule is
+ * about a specific config option.
  */
 function verdictFor(kind: string, message: string): string | undefined {
   const category = Object.entries(forbiddenOptionMessages).find(([, text]) =>
@@ -75,8 +75,8 @@ function verdictFor(kind: string, message: string): string | undefined {
 }
 
 /**
- * Validates each option as an `extraConfig` entry and formats the results. Options with the same file, section and
- * result (accepted, or the reason for rejection) share one line.
+ * Validates each option as an `extraConfig` entry and formats the results. A result is either acceptance or a rejection
+ * reason. Options with the same file, section and result share one line.
  */
 export function formatOptionVerdicts(options: readonly ServiceOption[]): string {
   return [...Object.keys(kindByConfigFile), sharedOptionsFile].flatMap((file) => linesOf(file, options)).join('');

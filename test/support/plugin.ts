@@ -11,8 +11,8 @@ const pluginPath = join(import.meta.dirname, '..', '..', 'bin', 'kubectl-opensta
 const kubectlDir = join(toolCacheDir, 'bin');
 
 /**
- * Runs `kubectl openstack` and returns its standard output, even if the resources are not Ready. Throws if the plugin
- * is killed or exits with code 3 or higher.
+ * Runs `kubectl openstack` and returns its standard output. Unready resources do not count as a failure. Throws if the
+ * plugin is killed or exits with code 3 or higher.
  */
 export async function runKubectlPlugin(kubeconfig: string, ...args: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await spawnKubectlPlugin(kubeconfig, ...args).exited;

@@ -22,7 +22,10 @@ interface RenderContextOverrides<Spec> {
   readonly spec: Spec;
   readonly objects: readonly KubeObject[];
   readonly checkpoint: Partial<Checkpoint>;
-  /** The copy of the checkpoint (the operator's persisted record of completed Jobs) in the resource's status. */
+  /**
+   * The checkpoint as stored in the resource's status. The checkpoint is the operator's persisted record of completed
+   * Jobs.
+   */
   readonly stored: Partial<Checkpoint>;
   readonly attempts: FailedJobAttempts;
   readonly annotations: Record<string, string>;
@@ -40,8 +43,8 @@ interface RenderContextOverrides<Spec> {
 }
 
 /**
- * Creates a `RenderContext`, the input from which the operator builds a resource's objects, for unit tests. By default
- * it is for a Keystone named `a` in the namespace `ns`. The cluster contains only the `objects` in `overrides`.
+ * Creates a `RenderContext` for unit tests. The operator builds a resource's objects from this context. The default
+ * resource is a Keystone named `a` in the namespace `ns`. The cluster contains only `overrides.objects`.
  */
 export function createRenderContext<Spec = object>(
   overrides: Partial<RenderContextOverrides<Spec>> = {},
@@ -111,8 +114,8 @@ function withDefaultOwnership(object: KubeObject, owner: string): KubeObject {
 }
 
 /**
- * Returns the ownership annotations that the operator would put on an object that it creates for `owner` in the
- * namespace `ns`. Their signature is valid only for `objectName`.
+ * Returns the annotations that mark an object in the namespace `ns` as owned by `owner`. Their signature is valid only
+ * for `objectName`.
  */
 export function ownershipAnnotationsFor(
   type: ResourceType,
@@ -139,7 +142,7 @@ export function buildLiveObject<T extends KubeObject>(
   } as T;
 }
 
-/** Builds a Pod with the labels of the given component (such as `api`) of the Keystone named `a`. */
+/** Builds a Pod for the Keystone named `a`. The Pod's labels assign it to `component`, such as `api`. */
 export function buildComponentPod(component: string, status: object, metadata: object = {}): KubeObject {
   const labels = {
     'app.kubernetes.io/name': 'keystone',

@@ -34,8 +34,8 @@ export async function renderSamples(): Promise<RenderedSamples> {
   const standaloneKinds = kinds.map(({ type }) => type.kind).filter((kind) => kind !== 'OpenStackControlPlane');
   const missing = standaloneKinds.filter((kind) => !resources.some((resource) => resource.kind === kind));
   if (missing.length > 0) throw new Error(`samples/ has no sample for ${missing.join(', ')}`);
-  // Deploys RabbitMQ before the other resources. If a Job completed before the broker enabled TLS, the tests would
-  // check it against config files that it never read.
+  // Deploys RabbitMQ first, so that the broker enables TLS before any Job runs. A Job that ran earlier would be checked
+  // against config files that it never read.
   const broker = resources.filter(({ kind }) => kind === 'RabbitMQ');
   for (const { kind, metadata, spec } of broker) await cluster.apply(kind, metadata.name, spec);
   await cluster.clock.advanceUntil(() =>
@@ -71,8 +71,8 @@ export async function renderSamples(): Promise<RenderedSamples> {
 }
 
 /**
- * Returns the content of every file that a container mounts from Secrets, by path. A Secret that is mounted as a
- * directory also has an empty entry for the directory.
+ * Returns the contents of a container's Secret files, keyed by mount path. A directory mount also has an empty entry
+ * for the directory itself.
  */
 export function mountedSecretFiles(
   container: V1Container,

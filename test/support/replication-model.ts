@@ -9,16 +9,20 @@ interface Volume {
 }
 
 /**
- * Models data replication between the members (Pods) of a database cluster, because simulated Pods run no real servers.
+ * Models data replication between the members (Pods) of a database cluster. Simulated Pods run no real servers. The
+ * model has these rules:
  *
- * A Pod is ready only while it is synced. A running member syncs from any synced member. If no member is synced, the
- * cluster bootstraps from the newest volume, once all members listed in the cluster's members Secret are running.
- * Synced members write once per second. An image whose tag ends in `-missing` cannot be pulled.
+ * - A Pod is ready only while it is synced.
+ * - A running member syncs from any synced member.
+ * - If no member is synced, the cluster bootstraps from the newest volume. It first waits until every member in the
+ * members Secret is running.
+ * - Synced members write once per second.
+ * - An image cannot be pulled if its tag ends in `-missing`.
  */
 export class ReplicationModel {
   /**
-   * The data safety violations found so far: the cluster bootstrapped from an outdated volume, or a server started on
-   * data from a newer server version.
+   * The data safety violations so far. There are two kinds: the cluster bootstraps from an outdated volume, or a server
+   * starts on a newer version's data.
    */
   readonly violations: string[] = [];
   readonly #cluster: TestCluster;
@@ -110,8 +114,8 @@ export class ReplicationModel {
   }
 
   /**
-   * Updates the readiness of the simulated Pods to match the model. It replaces the Pod behavior overrides, because the
-   * simulated cluster evaluates them only when one is added or removed.
+   * Updates the readiness of the simulated Pods to match the model. The simulated cluster evaluates Pod behavior
+   * overrides only when one is added or removed, so this method replaces them.
    */
   #updateReadiness(): void {
     const { world } = this.#cluster;

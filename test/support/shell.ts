@@ -4,14 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 /**
- * Runs the unmodified shell scripts of Pods in a temporary directory, with stub commands that record their arguments.
+ * Runs a Pod's shell script, unmodified, in a temporary directory. Stubs replace commands and record their arguments.
  */
 export class ShellScriptRunner {
   readonly folder = mkdtempSync(join(tmpdir(), 'shell-'));
 
   /**
-   * `stubs` maps a command name to the shell code that it runs after recording the call. In that code, `$STATE` is the
-   * temporary directory.
+   * `stubs` maps each command name to shell code. A stub records its call and then runs that code. `$STATE` holds the
+   * path of the temporary directory.
    */
   constructor(stubs: Readonly<Record<string, string>>) {
     for (const [name, body] of Object.entries(stubs)) this.addStub(name, body);

@@ -22,7 +22,7 @@ export class StubApiServer {
   handler: (request: IncomingMessage, response: ServerResponse) => void = (_, response) =>
     sendJson(response, 200, stubDeployment);
   readonly received: (Pick<IncomingMessage, 'method' | 'url' | 'headers'> & { readonly body: unknown })[] = [];
-  /** The requests that this server's Kubernetes clients reported to their `onRequest` callback. */
+  /** The requests of this server's Kubernetes clients, as reported to `onRequest`. */
   readonly requests: ApiRequestInfo[] = [];
   connections = 0;
   readonly clients: HttpKubeClient[] = [];

@@ -75,8 +75,8 @@ export const keystoneStack: readonly ResourceManifest[] = [
 ];
 
 /**
- * Options for `createReadyCluster`. They must be JSON-serializable, because they are part of the key under which the
- * cluster snapshot is cached.
+ * Options for `createReadyCluster`. They must be JSON-serializable, because they are part of the cache key for the
+ * cluster snapshot.
  */
 interface ReadyClusterOptions extends Pick<SimulatedClusterOptions, 'nodes' | 'delays' | 'historyLength'> {
   /** The configuration of the operator that brings the resources up. */
@@ -91,10 +91,10 @@ const snapshots = new Map<string, ReturnType<typeof bringUp>>();
 
 /**
  * Returns a new cluster in which the resources have just become Ready. No operator is running in it: call `start`.
+ * Rejects if the resources are not Ready after one hour of virtual time.
  *
- * Each test process deploys the resources only once for each set of arguments. Every call, including the first,
- * restores a snapshot of that cluster, so the result does not depend on the order of the tests. The snapshot has no
- * watch history. Rejects if the resources are not Ready after one hour of virtual time.
+ * Each test process deploys the resources once per set of arguments and takes a snapshot. Every call restores that
+ * snapshot, so test order does not matter. The snapshot has no watch history.
  */
 export async function createReadyCluster(
   resources: readonly ResourceManifest[],
@@ -105,8 +105,8 @@ export async function createReadyCluster(
   snapshots.set(key, pending);
   const { snapshot, now } = await pending;
   const clock = new VirtualClock(now);
-  // Uses a different seed than the run that created the snapshot. With the same seed, a wrongly regenerated password
-  // could equal the original, which would hide the bug.
+  // Uses a seed that differs from the snapshot's seed. With the same seed, a wrongly regenerated password could equal
+  // the original and hide the bug.
   const random = seededRandom(2);
   const world = startSimulatedCluster({ clock, random, ...options });
   world.restore(snapshot);

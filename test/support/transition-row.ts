@@ -134,8 +134,8 @@ export function pauseAndDeletionRows(states: readonly string[], last: string): T
       deletionDoneUpTo: 'Removed',
       expectedState: 'Deleting.Removed',
     },
-    // The deletion moves back to an earlier state if one of its completed steps no longer holds. This happens if
-    // another resource starts to refer to this one, or if a deleted object reappears.
+    // The deletion returns to an earlier state if a completed step is undone. For example, a deleted object reappears,
+    // or another resource starts to refer to the terminating resource.
     {
       storedState: 'Deleting.Unreferenced',
       doneUpTo: '',

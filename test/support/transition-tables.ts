@@ -1,8 +1,8 @@
 import { pauseAndDeletionRows, type TransitionTableRow } from './transition-row.ts';
 
 /**
- * Returns one test case for each provisioning step in `expectedStates`. In each case the step was done but its result
- * is now lost, and the machine must move back to the mapped state in one transition.
+ * Returns one test case for each provisioning step in `expectedStates`. In each case, the result of the completed step
+ * is lost. The machine must return to the step's expected state in one transition.
  */
 function lostStepRows(
   storedState: string,
@@ -19,9 +19,9 @@ function lostStepRows(
 }
 
 /**
- * Returns the test cases for a state machine whose provisioning steps are strictly sequential. The machine waits before
- * the first incomplete step, even if later steps are done. If the result of a completed step is lost, the machine
- * returns to the state before that step.
+ * Returns the test cases for a state machine with strictly sequential provisioning steps. The machine waits before the
+ * first incomplete step, even if later steps are done. If a step's result is lost, the machine returns to the state
+ * before that step.
  */
 function sequentialStepRows(...steps: readonly [string, ...string[]]): TransitionTableRow[] {
   const states = ['Pending', ...steps];
@@ -255,8 +255,8 @@ const controlPlaneRows = sequentialStepRows(
 );
 
 /**
- * The expected transitions for Nova, which has two extra steps: one sets up its cell, and the last waits for the
- * compute nodes.
+ * The expected transitions for Nova, which has two extra steps. One sets up the Nova cell. The other runs last and
+ * waits for the compute nodes.
  */
 const novaRows: readonly TransitionTableRow[] = [
   { storedState: 'Pending', doneUpTo: '', expectedState: 'Pending' },
@@ -283,8 +283,8 @@ const novaRows: readonly TransitionTableRow[] = [
     DBSynced: 'DBCreated',
   }),
   { storedState: 'CellReady', doneUpTo: 'CellReady', override: ['Deployed', 'working'], expectedState: 'CellReady' },
-  // Even if the later `Bootstrapped` step (the Keystone catalog entry) is done, the machine stays in `CellReady` until
-  // the `Deployed` step is done.
+  // The machine stays in `CellReady` until the `Deployed` step is done. Completing the later `Bootstrapped` step (the
+  // Keystone catalog entry) does not advance it.
   { storedState: 'CellReady', doneUpTo: 'CellReady', override: ['Bootstrapped', 'done'], expectedState: 'CellReady' },
   { storedState: 'CellReady', doneUpTo: 'Deployed', expectedState: 'Deployed' },
   ...lostStepRows('CellReady', 'CellReady', {

@@ -1,6 +1,6 @@
 /**
- * Kills a test process whose event loop is blocked. Vitest's timeout is a timer on that event loop, so it cannot
- * interrupt a synchronous loop or an endless chain of promises. This module is also the entry point of the watchdog thread.
+ * Kills a test process whose event loop is blocked. Vitest's timeout cannot do this, because its timer needs the same
+ * event loop. This module is also the entry point of the watchdog thread.
  */
 import { writeSync } from 'node:fs';
 import { parentPort, Worker, workerData } from 'node:worker_threads';
@@ -17,9 +17,8 @@ let thread: Worker | undefined;
 let heartbeat: Heartbeat;
 
 /**
- * Starts to monitor the test or activity called `name`. If the event loop is then blocked for `limitMs` milliseconds,
- * the watchdog prints `name` to standard error and kills the process, which fails the test run. The first call starts
- * the watchdog thread.
+ * Starts to monitor the test or activity called `name`. If the event loop blocks for `limitMs` milliseconds, the
+ * watchdog prints `name` and kills the process. The first call starts the watchdog thread.
  */
 export function armWatchdog(name: string, limitMs = DEFAULT_LIMIT_MS): void {
   heartbeat = { name, limitMs };
@@ -36,8 +35,7 @@ function sendHeartbeat(): void {
 }
 
 function kill({ name, limitMs }: Heartbeat): void {
-  // Writes directly to standard error, because `console` in a worker sends its output through the main thread, which is
-  // blocked.
+  // Writes directly to standard error. A worker's `console` needs the main thread, which is blocked.
   writeSync(2, `\nFAIL ${name}: the event loop was blocked for ${limitMs / 1000} s. Killing the test process.\n`);
   process.kill(process.pid, 'SIGKILL');
 }

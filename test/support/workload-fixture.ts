@@ -51,7 +51,7 @@ export const statefulSetFixture = statefulSetResource<WorkloadFixtureSpec>({
   storage: (spec) => ({ size: spec.size ?? '10Gi' }),
 });
 
-/** Builds the desired workload for `spec` as the API server would return it, which omits empty lists. */
+/** Builds the workload for `spec` as the API server would return it. Empty lists are omitted. */
 export function buildLiveWorkload(
   resource: ManagedResource<WorkloadFixtureSpec>,
   spec: WorkloadFixtureSpec = {},
@@ -79,7 +79,7 @@ export const readyWorkloadStatus = {
   availableReplicas: 1,
 };
 /**
- * Overrides for `createRenderContext` that make the operator's persisted state show one completed rollout of the `api`
- * workload.
+ * Overrides for `createRenderContext`. They record one completed rollout of the `api` workload in the operator's
+ * persisted state.
  */
 export const previouslyCompletedOverrides = { checkpoint: { completed: { api: 'image:1' } } };

@@ -195,8 +195,8 @@ it.each(causes)(
           printed.split('\n')[1] ?? '',
         ];
       };
-      // Polls until every place that shows the status message has the same text and the expected cause. A single read
-      // could fail, because the message changes during a back-off.
+      // Polls until all sources show the same status message with the expected cause. A single read could fail, because
+      // the message changes during a back-off.
       let last: string[] = [];
       await waitUntil(
         'all sources report the same message',

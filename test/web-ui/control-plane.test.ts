@@ -65,8 +65,8 @@ it('links to the root cause and updates to Ready after the fault is fixed', asyn
   await page.goto(harness.url + path);
   await page.locator('#cause a').click();
   await page.waitForURL(/Neutron\/openstack\/cloud-neutron$/);
-  // Waits until the page reports ImagePullBackOff for the Neutron server. The displayed reason alternates between that
-  // and ErrImagePull.
+  // Waits until the page reports ImagePullBackOff for the Neutron server. The reason alternates between
+  // ImagePullBackOff and ErrImagePull.
   await page.locator('#message', { hasText: /Deployment\/cloud-neutron-server\b.*BackOff/ }).waitFor();
   await page.goto(harness.url + path);
   harness.world.faults.clear(fault);

@@ -28,7 +28,7 @@ import { silentLogger } from '../support/test-cluster.ts';
 const chromiumPath = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
 const folder = join(import.meta.dirname, '..', '..', 'visualizations');
 
-/** The time after which `waitUntil` fails if its condition has not become true. */
+/** The timeout of `waitUntil`. */
 const waitLimitMs = 120_000;
 
 export async function openBrowser(): Promise<Browser> {

@@ -54,8 +54,8 @@ it('follows a deployment live through each state without a reload, and keeps foc
     focus: document.activeElement?.getAttribute('href'),
   }));
   expect(after.isSame).toBe(true);
-  // Checks that the live updates did not scroll the page back to the top. The exact offset can change, because the
-  // browser adjusts it when lines above the viewport are added or removed.
+  // Checks that the live updates did not scroll the page to the top. The exact offset can vary, because the browser
+  // compensates for content changes above the viewport.
   expect(after.scroll).toBeGreaterThan(100);
   expect(after.focus).toBe(`${keystone}/whatif`);
   const { items } = await harness.json<{ items: { to: string }[] }>(`${keystone}/history`);

@@ -130,7 +130,7 @@ it('replays each historical state and ends at the current state', async () => {
   expect(items.at(-1)?.to).toBe(getMachineState(harness.cr('Keystone')));
   const unknownTransitions = page.locator('.history li:has(em.no) strong');
   expect(await unknownTransitions.allTextContents()).toEqual([]);
-  // Add a transition from an older operator version that the current state machine does not have.
+  // Adds a transition that only an older operator version has. The current state machine does not define it.
   const admin = harness.world.client({ manager: 'kubectl' });
   const cr = await harness.apply('Memcached', 'old');
   await waitUntil('Memcached is Ready', () => getMachineState(harness.cr('Memcached', 'old')) === 'Ready');
@@ -154,7 +154,7 @@ it('replays each historical state and ends at the current state', async () => {
 
 it('writes nothing for a what-if preview', async () => {
   const { page, context } = await openMonitoredPage(browser);
-  // Uses a separate cluster and stops its operator and controllers, so that any write must come from the preview.
+  // Uses a separate cluster with its operator and controllers stopped. Any write must then come from the preview.
   const frozen = await WebUiHarness.open();
   onTestFinished(() => frozen.close());
   await frozen.deployKeystone();

@@ -69,9 +69,9 @@ async function adopt(entry: ResourceEntry, { cli, client }: CommandContext, isCo
 }
 
 /**
- * Returns the objects that a custom resource needs to adopt. These are the object that its status reports as a name
- * conflict, and other objects whose owner annotation names the resource. The other objects are included only if they
- * have no ownership signature or were signed with the same key as the reported object.
+ * Returns the objects that a custom resource needs to adopt. The resource's status reports one of them as a name
+ * conflict. Any further object must name the resource in its owner annotation. It must also be unsigned, or signed with
+ * the same key as the reported object.
  */
 async function findConflictingObjects(
   entry: ResourceEntry,

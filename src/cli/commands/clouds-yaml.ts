@@ -88,15 +88,15 @@ async function printCloudsYaml(context: CommandContext, isInternal: boolean): Pr
 }
 
 /**
- * The conditions that Keystone must have before clouds.yaml is printed. They mean that it serves requests and that the
- * admin password matches the Secret. The Ready condition is not required.
+ * The command prints clouds.yaml only if Keystone has these conditions. They show that Keystone serves requests and
+ * that the admin password matches the Secret. Keystone need not be Ready.
  */
 const requiredConditions = ['Available', 'Bootstrapped'];
 
 /** Returns the content of a clouds.yaml file with one cloud entry. */
 export function renderCloudsYaml(cloud: string, cloudConfig: object): string {
-  // Python clients parse YAML 1.1, in which unquoted `no` and `1:30` are not strings, and decode the file with the
-  // locale's encoding. All strings are therefore quoted, and non-ASCII characters are escaped.
+  // Quote all strings, because Python clients parse YAML 1.1, where unquoted `no` and `1:30` are not strings. Escape
+  // non-ASCII characters, because those clients decode the file with the locale's encoding.
   const style = { version: '1.1', defaultStringType: 'QUOTE_DOUBLE', defaultKeyType: 'PLAIN', lineWidth: 0 } as const;
   return stringify({ clouds: { [cloud]: cloudConfig } }, style).replaceAll(
     /[^\n -~]/gu,

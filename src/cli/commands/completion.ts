@@ -1,6 +1,6 @@
 /**
- * Shell completion. kubectl completes the arguments of a plugin by running `kubectl_complete-openstack` with the words typed so
- * far, so one script serves every shell. Source: https://github.com/kubernetes/sample-cli-plugin#shell-completion
+ * Shell completion. kubectl runs `kubectl_complete-openstack` and passes it the words typed so far. One script
+ * therefore serves every shell. Source: https://github.com/kubernetes/sample-cli-plugin#shell-completion
  */
 import type { Command, Option } from 'commander';
 import { isApiError } from '../../kube/errors.ts';

@@ -36,8 +36,8 @@ export const rotateCommand: CommandDefinition<{ force?: true }> = {
     const resourceName = resourceDisplayName(entry);
     const pending = readStoredStatus(entry.cr)?.conditions.find(({ type }) => type === ROTATION_PENDING);
     const previous = entry.cr.metadata.annotations?.[Annotation.rotate];
-    // Refuse to rotate a credential while the rotation of another is pending. The rotate annotation holds one request,
-    // so the new request would overwrite the pending one.
+    // Refuse the request while another credential awaits rotation. The rotate annotation holds only one request, so the
+    // pending request would be lost.
     if (pending !== undefined && previous?.startsWith(`${credential}=`) === false)
       throw new CommandError(
         `${resourceName} already has a pending credential rotation. Wait until that rotation finishes. To cancel it instead, remove the annotation ${Annotation.rotate} from ${resourceName}.\nStatus of the pending rotation: ${pending.message}`,

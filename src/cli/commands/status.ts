@@ -33,8 +33,8 @@ export const statusCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json'
   async run(context, { output, watch }) {
     const { cli, client, namespace } = context;
     if (watch && output === 'json') throw new UsageError('--watch cannot be combined with -o json.');
-    // With `--watch`, avoid `loadResources`, which throws if there are no resources. A watch may start before the first
-    // one exists.
+    // With `--watch`, an empty list is valid, because resources may appear later. `loadResources` would throw for an
+    // empty list.
     const { all, lastHeartbeat, warnings } = await (watch
       ? listWithStaleness(client, cli, namespace)
       : loadResources(context, output));

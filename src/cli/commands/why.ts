@@ -44,8 +44,8 @@ export const whyCommand: CommandDefinition<{ output: 'text' | 'json' }> = {
       all.filter(({ summary }) => isUnreadyOrOutdated(summary)).map((entry) => findRootCauseEntry(entry, all)),
     );
     const causes = await Promise.all([...roots].map((root) => diagnose(root, all, client)));
-    // Sort before merging, so that each merged group is represented by its most urgent diagnosis. Sort again
-    // afterwards, because merging changes the urgency.
+    // Sort before merging, so that the most urgent diagnosis represents each group. Sort again afterwards, because
+    // merging changes the urgency.
     const items = mergeDiagnosesByCause(causes.sort(mostUrgentFirst)).sort(mostUrgentFirst);
     cli.print(
       output === 'json'

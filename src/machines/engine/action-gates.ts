@@ -3,8 +3,8 @@ import type { Action, ManagedResource, Observation } from './managed-resource.ts
 /** A managed resource (an object that the operator maintains for a custom resource), paired with its observed state. */
 export interface ObservedResource {
   /**
-   * The ID of the resource's declaration, which the state machine uses to refer to it. If one declaration expands to
-   * several objects, they all share this ID.
+   * The ID of the resource's declaration, as used by the state machine. If one declaration expands to several objects,
+   * they all share this ID.
    */
   readonly declarationId: string;
   readonly managed: ManagedResource<unknown>;
@@ -12,8 +12,8 @@ export interface ObservedResource {
 }
 
 /**
- * A safety rule that holds back some of the operator's actions for a custom resource. It applies while any of that
- * resource's managed objects satisfies `isTriggeredBy`.
+ * A safety rule that holds back some operator actions for a custom resource. The rule applies while `isTriggeredBy` is
+ * true for any of the resource's objects.
  */
 interface ActionGate {
   readonly isTriggeredBy: (resource: ObservedResource) => boolean;
@@ -62,8 +62,7 @@ const actionGates: Readonly<Record<string, ActionGate>> = {
 };
 
 /**
- * Returns the pending actions of the managed resources by resource ID, except those that a safety rule in `actionGates`
- * holds back.
+ * Returns the pending actions by managed resource ID. Omits any action that a safety rule in `actionGates` holds back.
  */
 export function collectActions(
   resources: readonly ObservedResource[],

@@ -12,20 +12,20 @@ export const Annotation = {
   rotate: `${API_GROUP}/rotate`,
   acceptData: `${API_GROUP}/accept-data`,
   /**
-   * Set on a MariaDB to a Galera cluster UUID. It allows a MariaDB Pod whose data has this UUID to discard that data
-   * and join the running cluster.
+   * On a MariaDB: the UUID of a Galera cluster whose data may be discarded. A Pod with that data may then drop it and
+   * join the running cluster.
    */
   discardClusterData: `${API_GROUP}/discard-cluster-data`,
   /** On a MariaDB: the time of the last backup of all databases (RFC 3339). The backup tool sets it. */
   backedUpAt: `${API_GROUP}/backed-up-at`,
   /**
-   * Set on a custom resource to list objects that it should adopt even though they lack a valid ownership signature.
-   * Example: `Secret/a=<uid>,PersistentVolumeClaim/b=<uid>`.
+   * On a custom resource: the objects to adopt, even without a valid ownership signature. Example:
+   * `Secret/a=<uid>,PersistentVolumeClaim/b=<uid>`.
    */
   adopt: `${API_GROUP}/adopt`,
   /**
-   * On an object to adopt: the custom resource that may adopt it, such as `MariaDB/mariadb`. Setting it requires write
-   * access to the object.
+   * On an object: the custom resource that may adopt it, such as `MariaDB/mariadb`. Only a user with write access to
+   * the object can set this annotation.
    */
   allowAdoptionBy: `${API_GROUP}/allow-adoption-by`,
   /** On a custom resource: the namespace of the operator that manages it. Other operators ignore the resource. */
@@ -35,18 +35,18 @@ export const Annotation = {
   /** On a managed resource: the ownership signature. It cannot be forged without the operator's digest key. */
   signature: `${API_GROUP}/signature`,
   /**
-   * Set on objects that the operator manages by server-side apply. It holds the digest of the last applied desired
-   * state. When the digest changes, the operator applies the object again, which removes obsolete fields.
+   * On an object that the operator applies: a digest of the last applied state. When the desired state changes, the
+   * operator applies the object again, which removes obsolete fields.
    */
   applied: `${API_GROUP}/applied`,
   /**
-   * Set on an HTTPRoute, Ingress or public Service to record the exposure settings for which it was created. When those
-   * settings change, the operator creates a new object instead of updating this one.
+   * On an HTTPRoute, Ingress or public Service: the exposure settings at the time of creation. When those settings
+   * change, the operator creates a new object instead of updating this one.
    */
   exposure: `${API_GROUP}/exposure`,
   /**
-   * Set on an operator-managed object to record when the operator recently reverted outside changes to it. The back-off
-   * before the next revert is computed from this record.
+   * On an operator-managed object: when the operator recently reverted outside changes. This record determines the
+   * back-off before the next revert.
    */
   restored: `${API_GROUP}/drift-reverted`,
   /**
@@ -60,25 +60,25 @@ export const Annotation = {
   key: `${API_GROUP}/key`,
   attempt: `${API_GROUP}/attempt`,
   /**
-   * Set on a Job to the value of the user's `retry` annotation that triggered it. A retry request counts as handled
-   * only once such a Job exists, so it stays pending if creating the Job fails.
+   * On a Job: the value of the `retry` annotation that triggered the Job. A retry request stays pending until such a
+   * Job exists, so a failed creation cannot lose the request.
    */
   retriedFor: `${API_GROUP}/retried-for`,
   /** On a generated Secret: when its keys were last rotated (RFC 3339). */
   rotatedAt: `${API_GROUP}/rotated-at`,
   /**
-   * Set on a generated Secret to the nonce of the last `rotate` request that was carried out. It is written in the same
-   * patch as the new data, so the request stays pending if the rotation fails.
+   * On a generated Secret: the nonce of the last completed `rotate` request. One patch writes both the nonce and the
+   * new data, so a failed rotation leaves the request pending.
    */
   rotatedFor: `${API_GROUP}/rotated-for`,
   /**
-   * Set on one Secret of a custom resource. It holds a copy of the checkpoint (the operator's record of completed work)
-   * that survives the loss of the status.
+   * On one Secret of a custom resource: a copy of the checkpoint (the operator's record of completed work). This copy
+   * survives if the status is lost.
    */
   record: `${API_GROUP}/checkpoint`,
   /**
-   * Set on a Pod template to the digest of the configuration that the Pods read. If the key that produced that digest
-   * has been lost, the workload itself also gets this annotation, with the digest under the current key.
+   * On a Pod template: a keyed digest of the Pods' configuration. If the original key is lost, the workload gets this
+   * annotation too. The workload's digest uses the current key.
    */
   config: `${API_GROUP}/config`,
   /** On a Pod template: the IDs of the certificates that it mounts. */
@@ -87,7 +87,7 @@ export const Annotation = {
 
 /** The finalizer that the operator adds to every custom resource. */
 export const FINALIZER = `${API_GROUP}/cleanup`;
-/** Placeholder that the cache stores instead of other controllers' finalizers when an object has too many of them. */
+/** If an object has too many finalizers from other controllers, the cache stores this placeholder instead of them. */
 export const OMITTED_FINALIZERS_MARKER = '…';
 
 /** The keys of the labels that the operator sets. */
@@ -121,8 +121,8 @@ export const KubernetesLabel = {
 /**
  * Annotations that stop Argo CD and Flux from pruning objects that hold data.
  *
- * Such objects have no owner reference. If one carries a GitOps application's name or labels, the GitOps tool would
- * assume that it was removed from Git and delete it.
+ * These objects have no owner reference, but may carry a GitOps application's name or labels. The GitOps tool would
+ * then delete them, because they are not in Git.
  */
 export const pruneProtectionAnnotations = {
   'argocd.argoproj.io/compare-options': 'IgnoreExtraneous',

@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs';
 
 /**
- * Returns the text of a `.py` or `.sh` file without comments, docstrings and blank lines. The text is embedded in Pod
- * templates and Job inputs, so stripping it prevents a comment edit from restarting Pods.
+ * Returns the text of a `.py` or `.sh` file without comments, docstrings and blank lines. Pod templates and Job inputs
+ * embed this text. Without the stripping, editing a comment would restart Pods.
  *
  * Call it at module level, exactly as `asset(import.meta.url, 'scripts/name.py')`. The build replaces each such call
  * with its result (see `scripts/inline-assets.ts`).
@@ -21,7 +21,10 @@ export function shellCommand(script: string, ...args: readonly (string | number)
   return ['sh', '-ec', script, 'sh', ...args.map(String)];
 }
 
-/** Matches a line end with its comment (group 1), a string, an escaped line end, spaces or any other character. */
+/**
+ * Matches one token of Python source: a line end, string, line continuation, run of spaces or other character. Group 1
+ * captures a line end and any comment before it.
+ */
 const pythonToken = /([ \t]*(?:#[^\n]*)?\n)|("""|'''|"|')(?:\\.|[^\\])*?\2|\\\n|[ \t]+|./gsy;
 
 /**
@@ -51,7 +54,10 @@ export function stripPython(source: string): string {
   return statements.map(withoutDocstring).join('');
 }
 
-/** Matches a line end with its comment (group 1), a here-document operator (delimiter in group 2) or other code. */
+/**
+ * Matches one token of shell code. Group 1 captures a line end and any comment before it. Group 2 captures a
+ * here-document delimiter.
+ */
 const shellCodeToken =
   /((?:(?:(?<!\\\n)^|[ \t]+)#[^\n]*|[ \t]*)\n)|<<<|<<-? *['"\\]?([A-Z_]+)['"]?|\$'(?:\\.|[^\\'])*'|'[^']*'|\\.|\$[({]|./msy;
 const shellQuotedToken = /\\.|\$[({]|./sy;

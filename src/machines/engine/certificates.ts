@@ -34,8 +34,8 @@ export interface ParsedCertificate {
 }
 
 /**
- * The IDs of the operator-generated Secrets whose certificates are parsed and cached. Certificates in user-provided
- * Secrets are always parsed.
+ * The cache parses the certificates in the operator-generated Secrets with these IDs. It always parses the certificates
+ * in user-provided Secrets.
  */
 export const CertificateSecretID = {
   authority: 'authority',

@@ -248,8 +248,8 @@ describe('a checkpoint', () => {
     expect(isJobRunInvalidated(key)).toBe(true);
     expect(isJobRunInvalidated({ image: 'a' })).toBe(false);
     expect(stripInvalidationMarker(key)).toEqual({ image: 'a' });
-    // The invalidation marker must show up as a changed Job input. An operator version that does not recognize the
-    // marker then reruns the Job too.
+    // The marker for a stale Job run must count as a changed Job input. The Job then reruns even under an operator
+    // version that does not recognize the marker.
     expect(changedJobInputs(key, { image: 'a' })).toEqual(['invalidatedBy']);
     expect(containsPatch({ ...checkpoint, jobs: { sync: key } }, { jobs: { sync: key } })).toBe(true);
     expect(containsPatch(checkpoint, { jobs: { sync: key } })).toBe(false);

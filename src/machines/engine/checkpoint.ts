@@ -2,18 +2,18 @@
  * The durable record of completed work: the inputs of successful Jobs, the identity of the database, and digests of
  * generated data.
  *
- * It is stored both in the status and in an annotation on a Secret, so that a lost status does not rerun any Job. It
- * never contains secret values.
+ * The operator stores one copy in the status and one in a Secret annotation. No Job therefore reruns if the status is
+ * lost. The record never contains secret values.
  */
 export interface Checkpoint {
   /**
-   * The UID of the custom resource that last wrote the checkpoint. If the current resource has another UID, it was
-   * recreated and has adopted the existing data.
+   * The UID of the custom resource that last wrote the checkpoint. A different UID means that the resource was
+   * recreated and adopted the existing data.
    */
   readonly owner?: string;
-  /** Maps a resource ID to the inputs with which its Job last succeeded. */
+  /** The inputs of each Job's last successful run, by resource ID. */
   readonly jobs: Readonly<Record<string, JobInputs>>;
-  /** Maps a resource ID to the image with which its workload last completed a rollout. */
+  /** The image of each workload's last completed rollout, by resource ID. */
   readonly completed: Readonly<Record<string, string>>;
   /** Maps `<secret>/<key>` to the digest of the generated value. */
   readonly digests: Readonly<Record<string, string>>;
@@ -31,8 +31,8 @@ export interface Checkpoint {
    */
   readonly jobOutputs: Readonly<Record<string, string>>;
   /**
-   * Maps each annotation with which users request an action, such as `retry`, to the last value that the operator
-   * handled.
+   * The last handled value of each request annotation, such as `retry`. Users set these annotations to request an
+   * action.
    */
   readonly handledRequests: Readonly<Record<string, string>>;
 }
@@ -138,8 +138,8 @@ export function hasValidCheckpointSignature(annotation: string | undefined, sign
 }
 
 /**
- * The name of an extra Job input that marks a successful run in the checkpoint as stale. For example, it is added when
- * another run of the Job starts, because the earlier result may no longer hold.
+ * The name of an extra Job input. In the checkpoint, this input marks a successful run as stale. For example, the
+ * operator adds it when the Job starts again, because the earlier result may no longer hold.
  */
 const invalidationMarker = 'invalidatedBy';
 
@@ -149,8 +149,8 @@ export function invalidateJobRun(inputs: JobInputs): JobInputs {
 }
 
 /**
- * Marks a Job run in the checkpoint as stale because the data that it worked on no longer exists. If the old Job object
- * still exists, pass its UID as `jobUid` so that its success is ignored.
+ * Marks a recorded Job run as stale because the Job's target data no longer exists. If the old Job object still exists,
+ * pass its UID as `jobUid`. The operator then ignores that Job's success.
  */
 export function invalidateForNewData(inputs: JobInputs, jobUid = 'data'): JobInputs {
   return { ...inputs, [invalidationMarker]: jobUid };
@@ -181,9 +181,8 @@ export function containsPatch(checkpoint: Checkpoint, patch: CheckpointPatch): b
 }
 
 /**
- * Returns true if the checkpoint differs from its copy in the Secret annotation, so that the annotation must be
- * rewritten. `owner`, `completed` and `digests` are ignored, because they are safe to lose and not worth an API
- * request.
+ * Returns true if the checkpoint's copy in the Secret annotation must be rewritten. Changes to `owner`, `completed` and
+ * `digests` do not count. These fields are safe to lose, so they do not justify an API request.
  */
 export function needsPersisting(checkpoint: Checkpoint, annotation: string | undefined): boolean {
   const persisted = parseCheckpoint(parseJson(annotation));
@@ -197,9 +196,9 @@ function durableFields({ owner: _, ...checkpoint }: Checkpoint): Checkpoint {
 /**
  * Returns the names of the inputs that differ between two Job runs.
  *
- * Two digests cannot be compared if they were computed with different digest keys. Such an input is compared with
- * `recorded` instead, which is the checkpoint's copy of `before` and may have newer digests. If that comparison is
- * impossible too, the input counts as unchanged.
+ * An input can be a digest, and digests from different keys are not comparable. In that case, the function compares
+ * `after` with `recorded`. `recorded` is the checkpoint's copy of `before`, and may have newer digests. If that fails
+ * too, the input counts as unchanged.
  */
 export function changedJobInputs(before: JobInputs, after: JobInputs, recorded: JobInputs = before): readonly string[] {
   const names = [...new Set([...Object.keys(before), ...Object.keys(after)])].sort();
@@ -213,7 +212,7 @@ export function changedJobInputs(before: JobInputs, after: JobInputs, recorded: 
 const digestPattern = /^[0-9a-f]{8}:[0-9a-f]{32}$/;
 
 /**
- * Returns true if two values are equal, or if they are digests from different digest keys, which cannot be compared.
+ * Returns true if two values are equal. Digests from different keys are not comparable, so they also count as equal.
  */
 export function isSameInputValue(a: string | undefined, b: string | undefined): boolean {
   if (a === b) return true;

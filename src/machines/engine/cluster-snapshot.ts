@@ -6,7 +6,7 @@ import type { KindDefinition } from './kind.ts';
 import type { Checkpoint } from './checkpoint.ts';
 import type { CacheReader, OperatorConfig } from './render-context.ts';
 
-/** The cluster state and operator settings that are the input for observing one custom resource. */
+/** The inputs for observing one custom resource: the cluster state and the operator settings. */
 export interface ClusterSnapshot {
   readonly lookup: CacheReader;
   readonly settings: OperatorConfig;
@@ -36,7 +36,7 @@ export interface ClusterSnapshot {
   /** True if the CRD of this kind is being deleted, which deletes all resources of the kind. */
   readonly crdTerminating: boolean;
   readonly getCustomResource: (kind: string, name: string) => KubeObject | undefined;
-  /** The Events to emit if the checkpoint (the record of completed work) stored in a Secret has no valid signature. */
+  /** Events that report an invalid signature on the Secret's checkpoint (the record of completed work). */
   readonly unsignedCheckpointEvents?: readonly EventSpec[];
 }
 

@@ -24,12 +24,11 @@ export function signCompletedImages(sign: KeyedDigestFn, cr: KubeObject, complet
 }
 
 /**
- * Returns the trustworthy entries of the status field `completed`, which maps each workload's resource ID to the image
- * of its last completed rollout.
+ * Returns the trusted entries of the status field `completed`. That field records each workload's last deployed image.
  *
- * A recorded image bypasses the image allow list, so a user who can write the status must not be able to add one. If
- * the field has a valid signature, all entries are trusted. If not, for example after the signing key was lost, only
- * images that are allowed or currently running are trusted.
+ * A recorded image bypasses the image allow list, so the operator must reject entries that a user wrote. With a valid
+ * signature, all entries are trusted. Without one, only allowed or currently running images are trusted. This happens,
+ * for example, after the signing key is lost.
  */
 export function trustedCompletedImages(kind: KindDefinition, cr: KubeObject, inputs: RenderInputs): CompletedImages {
   const { digest: sign, lookup, settings } = inputs;
@@ -39,15 +38,15 @@ export function trustedCompletedImages(kind: KindDefinition, cr: KubeObject, inp
   const entries = Object.entries(completed);
   if (entries.length === 0 || readStoredStatus(cr)?.machine.signature === signCompletedImages(sign, cr, completed))
     return completed;
-  // Build a full render context to list the managed objects. Which objects exist, such as one per database replica, can
-  // depend on the spec, the live objects and the checkpoint.
+  // Build a full render context to list the managed objects. The list can depend on the spec, the live objects and the
+  // checkpoint. For example, there may be one object per database replica.
   const scope = createRenderContext(kind, { spec: {}, ...cr }, { ...inputs, statusCheckpoint }, statusCheckpoint);
   const resources = expandInstances(kind.managedResources, scope);
   const isTrusted = ([id, image]: readonly [string, string]): boolean => {
     const managed = resources.find((candidate) => candidate.id === id);
     if (managed === undefined) return false;
-    // Trust an allowed image. Also trust the entry of a child custom resource, which holds no image and only records
-    // that the child was Ready.
+    // Trust an allowed image, and trust any entry for a child custom resource. A child's entry holds no image. It only
+    // records that the child was Ready.
     if (managed.type.group === API_GROUP || isImageAllowed(image, settings)) return true;
     const live = lookup.get(managed.type, { namespace: scope.namespace, name: managed.name(scope) });
     const isControlled = live !== undefined && getControllerRef(live)?.uid === cr.metadata.uid;

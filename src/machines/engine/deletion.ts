@@ -104,8 +104,8 @@ export function planDeletion(
 }
 
 /**
- * Returns a status that delays the resource's deletion while one of its database migrations runs, or undefined if none
- * runs. The resource then keeps its reference to the MariaDB, which prevents the MariaDB's deletion (ADR 29).
+ * Returns a status that delays deletion while a database migration runs, or undefined if none runs. During the delay,
+ * the resource still refers to its MariaDB, so the MariaDB cannot be deleted (ADR 29).
  */
 function migrationStatus(kind: KindDefinition, scope: RenderContext<unknown>): StepStatus | undefined {
   const [pod] = kind.managedResources.flatMap((managed) => managed.runningMigration?.(scope) ?? []);
@@ -133,8 +133,8 @@ function unreferencedStatus(scope: RenderContext<unknown>, referrer: ReferringRe
 }
 
 /**
- * Plans the deletion of a child custom resource that its parent will recreate. Its objects are handed over to the
- * parent instead of removed, so references to it and its deletion policy are ignored.
+ * Plans the deletion of a child custom resource that its parent will recreate. The plan hands the child's objects over
+ * to the parent. It therefore ignores the deletion policy and any references to the child.
  */
 function planRecreation(kind: KindDefinition, scope: RenderContext<unknown>): DeletionPlan {
   const { cr } = scope;
@@ -165,9 +165,9 @@ function skipRemovalSteps(stopped: StepStatus, explanation: string): MachineInpu
 }
 
 /**
- * Returns true if the resource was deleted with `--cascade=orphan`. The `orphan` finalizer shows this only until the
- * garbage collector has removed the owner references from the resource's objects. After that, the missing owner
- * references are the only evidence.
+ * Returns true if the resource was deleted with `--cascade=orphan`. At first, the resource has the `orphan` finalizer.
+ * The garbage collector then removes that finalizer and the owner references of the resource's objects. Afterwards, the
+ * missing references are the only evidence.
  */
 function isOrphaned(kind: KindDefinition, scope: RenderContext<unknown>): boolean {
   if (scope.cr.metadata.finalizers?.includes('orphan') === true) return true;
@@ -189,8 +189,8 @@ function planOrphanDeletion(scope: RenderContext<unknown>): DeletionPlan {
 
 /**
  * Plans the deletion of a custom resource whose CRD is being deleted, as during an uninstall. The control plane must
- * survive this, so the plan removes the owner references from the resource's objects to prevent their garbage
- * collection. The objects are re-adopted when the CRD and the resource are created again.
+ * survive, so the plan removes the owner references from the resource's objects. The operator re-adopts the objects
+ * when the CRD and the resource are recreated.
  */
 function planCrdDeletion(
   kind: KindDefinition,
@@ -245,9 +245,9 @@ export function listRecreatableObjects(kind: KindDefinition, scope: RenderContex
 }
 
 /**
- * Returns the existing Jobs whose work a cleanup Job must undo but that are missing from the checkpoint (the record of
- * completed work). Such a Job may already have done its work. The caller records it before deleting it, because a
- * deleted Job leaves no other trace.
+ * Returns the existing Jobs that need cleanup but are missing from the checkpoint (the record of completed work). Such
+ * a Job may already have done its work. The caller must record the Job before deleting it, because a deleted Job leaves
+ * no other trace.
  */
 function findUnrecordedJobs(
   kind: KindDefinition,
@@ -266,8 +266,8 @@ function findUnrecordedJobs(
 }
 
 /**
- * Extends the action that creates a cleanup Job so that it first marks the Job runs that the cleanup undoes as stale.
- * If the deletion is interrupted and a resource with the same name is created, those Jobs then run again.
+ * Adds a checkpoint write before the creation of a cleanup Job. The cleanup undoes earlier Job runs, so the write marks
+ * those runs as stale. If the deletion is interrupted, a new resource with the same name then reruns those Jobs.
  */
 function withJobInvalidation(
   kind: KindDefinition,
@@ -297,8 +297,8 @@ export interface OwnedObject {
 }
 
 /**
- * Returns the child custom resources to delete next: those of the last reconcile step that still has any. Children are
- * thus deleted in reverse order of creation.
+ * Returns the child custom resources to delete next. They belong to the last reconcile step that still has children.
+ * Deletion therefore reverses the order of creation.
  */
 function lastNestedResources(
   kind: KindDefinition,

@@ -7,8 +7,8 @@ export type KeyedDigestFn = (text: string) => string;
 /**
  * Derives the digest function for one namespace, with its own digests and key ID.
  *
- * Digests appear in statuses and annotations. With shared digests, a user who can write a Secret in one namespace could
- * test whether another namespace has the same value.
+ * Users can read digests in statuses and annotations. If namespaces shared digests, a user could guess another
+ * namespace's Secret value and confirm the guess in their own namespace.
  */
 export function namespacedDigest(digest: KeyedDigestFn, namespace: string): KeyedDigestFn {
   // Derive the namespace's key ID, which is the prefix of its digests. Do not change the `key-id:` string, because the

@@ -37,8 +37,8 @@ export function observeWithImagePolicy(
 }
 
 /**
- * Returns a status message if a workload runs an image that is outside the allow list and is accepted only because it
- * was deployed earlier.
+ * Returns a status message if a workload runs an image outside the allow list. The operator tolerates such an image if
+ * it was deployed earlier.
  */
 export function describeToleratedImage(kind: KindDefinition, scope: RenderContext<unknown>): string | undefined {
   for (const managed of expandInstances(kind.managedResources, scope)) {
@@ -71,8 +71,8 @@ function wasImageDeployed(kind: KindDefinition, scope: RenderContext<unknown>, i
 }
 
 /**
- * Describes, for an error message, where the user must change the image. If a control plane owns the resource that sets
- * the image, the text refers to the control plane.
+ * Returns error message text that tells the user where to change the image. If the image is set on a control plane's
+ * child resource, the text names the control plane.
  */
 function describeImageField(kind: KindDefinition, scope: RenderContext<unknown>, image: string): string {
   const other = dependencyObjects(kind, scope).find((object) => object.spec?.image === image);
@@ -91,8 +91,8 @@ function dependencyObjects(kind: KindDefinition, scope: RenderContext<unknown>):
 }
 
 /**
- * Returns advice for when an admission policy has rewritten an image to point to a mirror. The advice explains how to
- * configure the mirror's image directly. Returns an empty string if the desired and live images are the same.
+ * Returns advice for when an admission policy has redirected an image to a mirror. The advice explains how to configure
+ * the mirror directly. Returns an empty string if the desired and live images match.
  */
 export function imageRewriteHint(
   { settings }: Pick<RenderContext<unknown>, 'settings'>,
@@ -130,8 +130,8 @@ export function isImageAllowed(image: string, { imagePrefix, allowedImages }: Op
   const name = normalizeImageName(image);
   const defaultPrefix = normalizeImageName(`${imagePrefix}/x`).slice(0, -'/x'.length);
   return [defaultPrefix, ...allowedImages].some((prefix) => {
-    // Match the prefix only if the name ends there or continues with `/`, `@` or a tag. A colon followed by a path
-    // starts a port number, which would be a different registry.
+    // After the prefix, the name must end or continue with `/`, `@` or a tag. A colon with a path after it starts a
+    // port number, which means a different registry.
     return name.startsWith(prefix) && /^($|\/|@|:[^/]*$)/.test(name.slice(prefix.length));
   });
 }

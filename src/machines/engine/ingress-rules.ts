@@ -1,21 +1,21 @@
 /**
- * The Pod ports of a custom resource that accept connections, grouped by the clients that may connect. The resource's
- * own Pods can reach each other on any port.
+ * The open Pod ports of a custom resource, grouped by allowed client. The resource's own Pods can reach each other on
+ * any port.
  */
 export interface IngressRules {
   readonly publicPorts?: readonly number[];
-  /** The ports that are open to the Pods of kinds that depend on this one. */
+  /** The ports that the Pods of dependent kinds may connect to. */
   readonly dependents?: readonly number[];
   /**
-   * The ports that are open to kinds that do not depend on this kind directly, by kind name. For example, Nova connects
-   * to the OVN southbound database.
+   * Maps other kinds to the ports that they may connect to without a direct dependency. For example, Nova connects to
+   * the OVN southbound database.
    */
   readonly otherKinds?: Readonly<Record<string, readonly number[]>>;
   /** The ports that are open to Pods that use the host network. */
   readonly nodes?: readonly number[];
 }
 
-/** Ingress rules together with the names of the kinds that depend on this kind. */
+/** A kind's ingress rules, plus the names of its dependent kinds. */
 export interface ResolvedIngressRules extends IngressRules {
   readonly dependentKinds: readonly string[];
 }

@@ -1,7 +1,7 @@
 /**
- * The formats that the output of a successful Job may have. Matching output is copied into the status without
- * redaction, so a format must never match a value of an operator-managed Secret. All other Pod output is redacted
- * first.
+ * The allowed formats for the output of a successful Job. The operator copies matching output into the status without
+ * redaction. A format must therefore never match a value in an operator-managed Secret. All other Pod output is
+ * redacted.
  */
 export const jobOutputPatterns = {
   uuid: /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/,

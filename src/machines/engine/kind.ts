@@ -55,9 +55,8 @@ export interface Dependency<Spec> {
 }
 
 /**
- * Describes how a kind is reconciled, as an ordered list of steps. Each step has a state in the state machine and a
- * status condition, both named after the step. The name, such as `DBSynced`, states what is true once the step is
- * complete.
+ * Describes how a kind is reconciled, as an ordered list of steps. Each step gives its name to a machine state and to a
+ * status condition. The name describes the step's result, such as `DBSynced`.
  */
 export interface ReconcilePlan<Spec, DependencyName extends string = string> {
   /**
@@ -83,8 +82,8 @@ export interface ReconcilePlan<Spec, DependencyName extends string = string> {
    */
   readonly scaleTarget?: string;
   /**
-   * The HTTP API that the kind serves to users. The workload named in `scaleTarget` serves it, and the API's Service
-   * has the same name suffix as that workload.
+   * The HTTP API that the kind offers to users. It runs in the `scaleTarget` workload. The API's Service has the same
+   * name suffix as that workload.
    */
   readonly api?: ApiEndpoint;
   /** The allowed ingress traffic. By default, any client may connect to the `api` ports. */
@@ -92,8 +91,8 @@ export interface ReconcilePlan<Spec, DependencyName extends string = string> {
   /** Returns the settings that all Pods of the custom resource get. By default there are none. */
   readonly podDefaults?: (scope: RenderContext<Spec>) => PodDefaults;
   /**
-   * The ID of the generated Secret that keeps a durable copy of the checkpoint (the record of completed work) in an
-   * annotation.
+   * The ID of a generated Secret. An annotation on that Secret holds a durable copy of the checkpoint (the record of
+   * completed work).
    */
   readonly checkpointSecret?: string;
   readonly status?: (scope: RenderContext<Spec>) => Record<string, unknown>;
@@ -114,7 +113,7 @@ export interface ApiEndpoint {
   readonly hasLongTransfers?: true;
 }
 
-/** Returns the ingress rules of a kind, together with the kinds that declare a dependency on it. */
+/** Returns a kind's ingress rules and the names of its dependent kinds. */
 export function resolveIngressRules(
   { declaration, plan }: KindDefinition,
   kinds: readonly KindDefinition[],
@@ -136,8 +135,8 @@ export interface ConditionInput {
 }
 
 /**
- * One step of a kind's reconciliation: a group of operator-managed objects that must all be complete for the step to be
- * done. Each step is one state of the state machine.
+ * One step of a kind's reconciliation, and one state of its state machine. A step is a group of operator-managed
+ * objects. It is done when all of them are complete.
  */
 export interface ReconcileStep<Spec, DependencyName extends string = string> {
   /** The step's description in the state diagram. Write it to complete the sentence "In this state …". */
@@ -174,8 +173,8 @@ export interface KindDefinition<Spec = unknown> {
 }
 
 /**
- * A kind definition with a typed `type`. Objects that are read with it have the spec and status types of the kind's
- * schemas.
+ * A kind definition whose `type` carries the kind's spec and status types. Client reads with this `type` return typed
+ * objects.
  */
 export interface TypedKind<Spec, Status> extends Omit<KindDefinition, 'type'> {
   readonly type: ResourceType<StoredResource<Spec, Status>>;
@@ -244,8 +243,8 @@ export function defineKind<
 }
 
 /**
- * Caches the result of `parseSpec` by the identity of the raw spec object. Hits are frequent, because the watch cache
- * reuses a spec object across status updates and between resources of a kind that have equal specs.
+ * Caches the result of `parseSpec` for each raw spec object. Hits are frequent, because the watch cache reuses a spec
+ * object across status updates. Resources of one kind also share the object if their specs are equal.
  */
 const parsedSpecs = new WeakMap<object, { readonly kind: KindDefinition; readonly spec: object | string }>();
 

@@ -4,9 +4,9 @@ import type { RenderContext } from './render-context.ts';
 /**
  * Prevents Jobs that share a lock from running concurrently.
  *
- * Jobs compete for a lock when a spec change reruns the Job of one reconcile step while the Job of a subsequent step
- * exists. A running Job always keeps the lock. If neither is running, the Job of the earlier step gets the lock and the
- * other Job is deleted.
+ * A spec change can rerun one step's Job while a later step's Job still exists. The two Jobs then compete for the lock.
+ * A running Job always keeps the lock. If neither is running, the earlier step's Job gets the lock and the other Job is
+ * deleted.
  */
 export class JobLocks {
   readonly #resources: readonly ManagedResource<unknown>[];
@@ -23,8 +23,8 @@ export class JobLocks {
   }
 
   /**
-   * Applies the lock to a Job that is about to be created. If another Job holds the lock, the returned observation
-   * reports that the Job is waiting and has no create action.
+   * Checks the lock before a Job is created. If another Job holds the lock, returns a waiting observation without the
+   * create action.
    */
   guard(managed: ManagedResource<unknown>, observation: Observation): Observation {
     const { action, ...rest } = observation;

@@ -7,8 +7,8 @@ import type { SecretTemplate } from './secret-template.ts';
 /** Declares one Kubernetes object that the operator manages for a custom resource. */
 export interface ManagedResource<Spec> {
   /**
-   * Identifies this managed resource among those of the same custom resource kind. It is usually the suffix of the
-   * object's name.
+   * The ID of this managed resource, unique within the custom resource kind. It is usually the suffix of the object's
+   * name.
    */
   readonly id: string;
   readonly type: ResourceType;
@@ -21,9 +21,9 @@ export interface ManagedResource<Spec> {
   readonly retain: boolean;
   readonly name: (scope: RenderContext<Spec>) => string;
   /**
-   * Expands this declaration into one managed resource per object, for a declaration that covers a variable number of
-   * objects. The result includes objects left over from an earlier spec. Each instance's ID starts with this
-   * declaration's ID, and one effect of the state machine reconciles all instances.
+   * Returns one managed resource per object if this declaration covers a variable number of objects. The result
+   * includes objects left from an earlier spec. Each returned ID starts with this declaration's ID. One state machine
+   * effect reconciles them all.
    */
   readonly instances?: (scope: RenderContext<Spec>) => readonly ManagedResource<Spec>[];
   /**
@@ -58,21 +58,24 @@ export interface ManagedResource<Spec> {
    */
   readonly rotationTargets?: string | readonly string[];
   /**
-   * Names the Pods that a credential rotation restarts: those of this custom resource (`self`), or also those of the
-   * resources that depend on it (`dependents`). Set it if the rotation invalidates the old credential immediately. The
-   * rotation then waits until those Pods can be replaced.
+   * Selects the Pods that restart after a credential rotation. `self` means this custom resource's Pods, and
+   * `dependents` adds the Pods of its dependents. Set this field if rotating invalidates the old credential
+   * immediately. The rotation then waits until those Pods can be replaced.
    */
   readonly rotationRestarts?: 'self' | 'dependents' | undefined;
   /** Returns the objects that this resource reads but does not own. The operator watches each one by name. */
   readonly watches?: (scope: RenderContext<Spec>) => readonly ExternalRef[];
 }
 
-/** A mutex for Jobs. Of a custom resource's Jobs that share a lock name, only one runs at a time. */
+/** A mutex for the Jobs of one custom resource. Jobs with the same lock name run one at a time. */
 export interface JobLock<Spec> {
   readonly name: string;
   /**
-   * Returns how this Job holds the lock. The result is `running` for a running Job, a delete action for a Job that
-   * exists but has not started, and undefined for a Job that does not hold the lock.
+   * Returns this Job's hold on the lock:
+   *
+   * - `running`: the Job is running.
+   * - A delete action: the Job exists but has not started.
+   * - Undefined: the Job does not hold the lock.
    */
   readonly holderState: (scope: RenderContext<Spec>) => 'running' | Action | undefined;
 }
@@ -123,16 +126,13 @@ export type Health = 'ready' | 'progressing' | 'failed' | 'absent' | 'lost' | 'b
 /** The result of comparing a managed resource with its desired state. */
 export interface Observation {
   readonly health: Health;
-  /**
-   * True if the resource has reached the current desired state and nothing has invalidated that since. A Pod restart
-   * does not reset it.
-   */
+  /** True if the resource has reached its current desired state. A Pod restart does not reset this flag. */
   readonly completed: boolean;
   /** A CamelCase reason for the health, which is reported in the status condition. */
   readonly reason: string;
   /**
-   * A status message that names the object and the state that the operator is waiting for. It is one sentence without a
-   * final period.
+   * A status message: one sentence without a final period. It names the object and the state that the object must
+   * reach.
    */
   readonly message: string;
   /** The Kubernetes object whose state determines the reported health. */
@@ -160,8 +160,7 @@ export interface Observation {
   /** For a workload that serves requests: true if it is serving, regardless of its Pod count or a rollout. */
   readonly available?: boolean;
   /**
-   * The start time of the workload's most recent interruption, the one that preceded `since`. Undefined if the object
-   * no longer records it.
+   * The time at which the workload's last interruption started. Undefined if the object no longer records that time.
    */
   readonly interruptedAt?: number | undefined;
   /** True if a requested change is being rolled out. */
@@ -169,13 +168,13 @@ export interface Observation {
   /** True if Pods have disappeared unexpectedly. */
   readonly podsLost?: boolean;
   /**
-   * True if the observation is only informational, such as that of a cleanup. It then affects neither the completion
-   * nor the health of the provisioning step that contains the resource.
+   * True if the observation is only informational, as for a cleanup. The provisioning step ignores it when computing
+   * completion and health.
    */
   readonly nonBlocking?: boolean;
   /**
-   * True if the current spec requires no work from this resource. The observation's message is then left out of the
-   * condition of the completed provisioning step.
+   * True if the current spec requires no work from this resource. The completed provisioning step then omits this
+   * observation's message from its condition.
    */
   readonly isUnneeded?: boolean;
   readonly action?: Action;
@@ -203,7 +202,10 @@ export interface Observation {
 /** The observation fields of a resource that has nothing to do for the current spec. */
 export const unneeded = { reason: 'NotNeeded', isUnneeded: true } as const;
 
-/** A workload with missing Pods, or a Pod that is not ready, whose cause must be looked up in Events. */
+/**
+ * Identifies a workload with missing Pods, or an unready Pod. The operator must fetch its Kubernetes Events to find the
+ * cause.
+ */
 export interface PendingDiagnosis {
   readonly uid: string;
   readonly namespace: string;
@@ -221,8 +223,8 @@ export interface EventSpec {
 /** Describes one API operation for the runtime to execute. Every action is idempotent. */
 export type Action =
   /**
-   * Creates the object if no object with its name exists. If one exists and is owned by the custom resource but has
-   * lost its labels, it is adopted again.
+   * Creates the object unless the name is taken. If the existing object belongs to the custom resource but has lost its
+   * labels, the operator adopts it again.
    */
   | {
       readonly verb: 'create';
@@ -233,8 +235,8 @@ export type Action =
       /** True if the object existed in its desired state and another client deleted it. */
       readonly isRecreation?: boolean;
       /**
-       * An update to the checkpoint (the operator's persisted record of Job runs) that is saved before the object is
-       * created. It ensures that a Job is on record even if the Job starts and is then deleted.
+       * An update to the checkpoint (the persisted record of Job runs). The operator saves it before creating the Job,
+       * so the run is recorded even if the Job is later deleted.
        */
       readonly writeAhead?: CheckpointPatch;
     }
@@ -251,8 +253,8 @@ export type Action =
       readonly fields?: readonly string[];
       readonly why: string;
       /**
-       * An update to the checkpoint (the operator's persisted record of completed work) that is saved before the object
-       * is applied.
+       * An update to the checkpoint (the persisted record of completed work). The operator saves it before applying the
+       * object.
        */
       readonly writeAhead?: CheckpointPatch;
     }
@@ -310,9 +312,10 @@ export type Action =
     };
 
 /**
- * Why the operator updates an object that no other client changed. An update without a cause reverts drift.
+ * The reason for an update that the operator itself initiates. An update without a cause reverts another client's
+ * change (drift).
  *
- * - `desiredState`: the desired object differs from the one that the operator last applied.
+ * - `desiredState`: the desired object has changed since the operator last applied it.
  * - `ownershipMetadata`: the object lacks the current ownership signature or the GitOps prune protection.
  */
 export type UpdateCause = 'desiredState' | 'ownershipMetadata';
@@ -321,8 +324,8 @@ export type UpdateCause = 'desiredState' | 'ownershipMetadata';
 export type FileTemplates = Readonly<Record<string, SecretTemplate>>;
 
 /**
- * Maps `<secret>/<key>` to the digest that the Secret value had when an action was planned. If a value has changed
- * since, the action must be planned again.
+ * Maps `<secret>/<key>` to the value's digest at planning time. If a value changes later, the action must be planned
+ * again.
  */
 export type SecretValueDigests = Readonly<Record<string, string>>;
 

@@ -61,8 +61,8 @@ export interface ObservedState {
   readonly availability: ServiceAvailability;
   readonly conditions?: readonly ConditionInput[];
   /**
-   * A message that is set if a workload runs an image that is not allowed, but is tolerated because it was already
-   * deployed.
+   * A message about a disallowed image. It is set if the operator tolerates such an image because a workload already
+   * runs it.
    */
   readonly toleratedImageMessage?: string | undefined;
   /**
@@ -137,8 +137,8 @@ export function observeCustomResource(
 }
 
 /**
- * Evaluates the guards of all workflows, such as an upgrade. Also reports whether the updated checkpoint (the record of
- * completed work) would move a workflow to another state.
+ * Evaluates the guards of all workflows, such as an upgrade. Also reports whether newly completed work would move a
+ * workflow to another state.
  */
 function observeWorkflows(
   kind: KindDefinition,
@@ -158,8 +158,8 @@ function observeWorkflows(
 }
 
 /**
- * Builds the render context with an updated checkpoint (the record of completed work). Entries that refer to data that
- * has since been replaced or restored are invalidated first.
+ * Builds the render context after updating the checkpoint (the record of completed work). The update invalidates
+ * entries that are obsolete because a Secret was restored or a database was replaced.
  */
 function createPatchedRenderContext(
   kind: KindDefinition,
@@ -204,8 +204,8 @@ function observeSteps(kind: KindDefinition, scope: RenderContext<unknown>, termi
 }
 
 /**
- * Removes a credential rotation from an observation if the rotation has to wait for the resource to be Ready. Counting
- * it as pending work would make the resource unready, so the rotation could never start.
+ * Removes a credential rotation from an observation while the rotation waits for the resource to be Ready. A pending
+ * action would keep the resource unready, so the rotation could never start.
  */
 function withoutGatedRotation(observed: ObservedResource): ObservedResource {
   const { action: _, ...observation } = observed.observation;
@@ -239,7 +239,10 @@ function lifecycleOf(cr: KubeObject): LifecyclePhase {
   return cr.metadata.annotations?.[Annotation.paused] === 'true' ? 'paused' : 'live';
 }
 
-/** Builds the context that the managed resources of a custom resource use to render and observe their objects. */
+/**
+ * Builds the context for one custom resource. Its managed resources use the context to render and observe their
+ * objects.
+ */
 export function createRenderContext(
   kind: KindDefinition,
   cr: CustomResource<unknown>,
@@ -346,14 +349,14 @@ function updateAttempts(
 }
 
 /**
- * Returns the update to the checkpoint (the record of completed Jobs) that is needed after another client overwrote
- * generated Secrets, as a restore from backup does.
+ * Handles generated Secrets that another client overwrote, as a restore from backup does. Returns an update to the
+ * checkpoint (the record of completed Jobs).
  *
- * A restore also brings back an old copy of the checkpoint, which is stored in an annotation. There are two cases:
+ * A restore also brings back an old checkpoint, which is stored in an annotation. There are two cases:
  *
- * - A new custom resource that adopts the old copy reruns every Job after each restore.
- * - A custom resource that existed before the restore takes handled requests and Job outputs from its status, which is
- * newer. It reruns only the Jobs that set passwords, and only if the two copies differ for those Jobs.
+ * - The custom resource is new. It adopts the old checkpoint and reruns every Job.
+ * - The custom resource predates the restore. It takes handled requests and Job outputs from the newer checkpoint in
+ * its status. It reruns the Jobs that set passwords, but only if the two checkpoints differ for those Jobs.
  */
 function patchForRestoredSecrets(kind: KindDefinition, scope: RenderContext<unknown>): CheckpointPatch | undefined {
   const { cr, namespace, lookup, checkpoint, statusCheckpoint } = scope;

@@ -96,8 +96,8 @@ describe('an existing object without a controller', () => {
   it('is owned without a signature if the status records its contents', () => {
     const stored = { digests: { 'pw/password': digest('v1') } };
     expect(conflictReason(secret(ownerAnnotationOnly), { stored })).toBeUndefined();
-    // The same digests do not prove ownership if they come from the checkpoint annotation instead of the status. Any
-    // user with write access to the Secret can set that annotation.
+    // Digests prove ownership only if they come from the status. Here they come from the checkpoint annotation, which
+    // anyone with write access to the Secret can set.
     expect(conflictReason(secret(ownerAnnotationOnly), { checkpoint: stored })).toBe('NameConflict');
     expect(conflictReason(secret(ownerAnnotationOnly), { stored: { digests: { 'pw/password': digest('v2') } } })).toBe(
       'NameConflict',

@@ -123,8 +123,8 @@ export function isTrustedSecret<Spec>(
 }
 
 /**
- * Returns the object's owner as `Kind/name` if its ownership signature belongs to a different custom resource that
- * still exists. Such an object can never be adopted.
+ * Returns another existing custom resource (`Kind/name`) that owns the object, according to the ownership signature.
+ * Such an object can never be adopted.
  */
 function findOtherLiveOwner<Spec>(
   scope: RenderContext<Spec>,
@@ -152,8 +152,8 @@ export function ownedObjectExists<Spec>(
 }
 
 /**
- * Returns an observation if the live object cannot be managed because it is not owned or is too large to read.
- * Otherwise returns undefined.
+ * Returns an observation that reports an unowned or oversized live object. Returns undefined if the operator can manage
+ * the object.
  */
 export function findOwnershipConflict<Spec>(
   scope: RenderContext<Spec>,
@@ -198,9 +198,9 @@ function observeOversized(
 }
 
 /**
- * Returns true if both the custom resource and the object are annotated to allow the adoption. The custom resource must
- * list the object's kind, name and UID, and the object must name the custom resource. Requiring both prevents a user
- * who can edit only custom resources from taking over other objects through the operator.
+ * Returns true if annotations on both sides allow the adoption. The custom resource must list the object's kind, name
+ * and UID. The object must name the custom resource. Permission to edit custom resources is therefore not enough to
+ * take over other objects.
  */
 export function isAdoptionAuthorized(cr: KubeObject, live: KubeObject): boolean {
   const requested = cr.metadata.annotations?.[Annotation.adopt] ?? '';

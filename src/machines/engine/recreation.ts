@@ -7,9 +7,9 @@ import { readStoredStatus } from './status/stored-status.ts';
 import type { ClusterSnapshot } from './cluster-snapshot.ts';
 
 /**
- * Handles a nested custom resource that is deleted while its control plane still needs it. The control plane recreates
- * the resource, and temporarily owns its objects so that they keep running. If the control plane is deleted in the
- * meantime, those objects are garbage collected. See docs/adr/0034-replace-before-removing.md.
+ * Handles the deletion of a nested custom resource that the control plane still needs. The control plane recreates the
+ * resource. Meanwhile, the control plane owns the resource's objects so that they keep running. Deleting the control
+ * plane during that time also deletes those objects. See docs/adr/0034-replace-before-removing.md.
  */
 
 /** Returns true if the parent of this terminating resource will create it again. */
@@ -24,7 +24,8 @@ export function willBeRecreated(
   const parentKind = kinds.find(({ declaration }) => declaration.kind === parent.kind);
   if (parentKind === undefined) return false;
   const spec = parseSpec(parentKind, parent['spec'] ?? {});
-  // If the parent's spec is invalid, assume that the parent still needs this resource, so that its data is kept.
+  // If the parent's spec is invalid, assume that the parent still needs this resource. That assumption protects the
+  // resource's data.
   if (typeof spec === 'string') return true;
   const parentScope = { ...scope, kind: parent.kind, name: parent.metadata.name, cr: { ...parent, spec } };
   return parentKind.managedResources.some(
@@ -70,9 +71,9 @@ export function completeOwnershipTransfer(
 }
 
 /**
- * Wraps a cluster snapshot to detect whether a nested custom resource reads a dependency that is absent or has no
- * status yet. Such a dependency is being recreated. A desired state rendered without it is incomplete, and applying
- * that state would restart Pods twice.
+ * Wraps a cluster snapshot to detect missing dependencies of a nested custom resource. A dependency is missing if it is
+ * absent or has no status, which happens while it is recreated. The desired state is then incomplete, and applying it
+ * would restart Pods twice.
  */
 export function trackMissingDependencies(
   cr: KubeObject,

@@ -35,8 +35,8 @@ export interface CachedSecret extends KubeObject, Pick<Secret, 'type' | 'immutab
   /** The time at which a client other than the operator last wrote the data. */
   externallyModifiedAt?: string;
   /**
-   * Set if the Secret's checkpoint annotation (the record of completed work) was restored from a backup. It can then be
-   * older than the copy in the custom resource's status.
+   * Set if a restore from backup wrote the Secret's checkpoint annotation (the record of completed work). The
+   * annotation may then be older than the copy in the custom resource's status.
    */
   hasRestoredCheckpoint?: true;
   /**
@@ -45,10 +45,7 @@ export interface CachedSecret extends KubeObject, Pick<Secret, 'type' | 'immutab
    */
   invalidKeys?: readonly string[];
   certificates?: SecretCertificates;
-  /**
-   * Identifies the certificates in an operator-managed Secret. Maps each key that holds certificates to the
-   * `certificateID` of each one.
-   */
+  /** Maps each key of an operator-managed Secret to the IDs (`certificateID`) of the certificates under that key. */
   certificateIDs?: Readonly<Record<string, readonly string[]>>;
 }
 
@@ -57,8 +54,8 @@ export interface CachedPod extends KubeObject {
   /** The value of `spec.nodeName`. */
   nodeName?: string;
   /**
-   * The cached fields of the Pod's status. In each container status, `image` holds the image from the Pod spec instead
-   * of the one that the container runtime reports.
+   * The cached fields of the Pod's status. In each container status, `image` comes from the Pod spec, not from the
+   * container runtime.
    */
   status?: Pick<
     Wire<V1PodStatus>,
@@ -70,8 +67,8 @@ export interface CachedPod extends KubeObject {
 export interface CachedJob extends KubeObject, Pick<Job, 'status'> {}
 
 /**
- * The form in which the cache stores an object of type `T`. `cacheTransform` also removes the managed fields and most
- * third-party labels and annotations from every object, and reduces an oversized one to an `OversizedObject`.
+ * The cached form of an object of type `T`. For all types, `cacheTransform` removes the managed fields and most
+ * third-party labels and annotations. An oversized object becomes an `OversizedObject`.
  */
 export type Cached<T extends KubeObject> = T extends { kind: 'Secret' }
   ? CachedSecret
@@ -104,22 +101,22 @@ export interface ResolvedDependency<Spec = unknown, Status = unknown> {
 export interface CacheReader {
   get<T extends KubeObject>(type: ResourceType<T>, ref: ObjectRef): Cached<T> | undefined;
   /**
-   * Returns true if the operator cannot tell whether an external object exists, because it has not read the object yet
-   * or lacks permission to. Use it when `get` returns undefined.
+   * Returns true if the existence of an external object is unknown: the operator has not read it yet, or lacks
+   * permission. Call this method when `get` returns undefined.
    */
   isExistenceUnknown(type: ResourceType, ref: ObjectRef): boolean;
   /** Returns true if the API server serves this optional resource type. */
   isServed(type: ResourceType): boolean;
   /**
-   * Returns the cause that Kubernetes Events give for a problem of the object with this UID: why the Pods of a workload
-   * or Job are denied admission, or why a Pod's probe fails. Returns undefined if no cause has been fetched.
+   * Returns the cause of an object's problem, taken from Kubernetes Events. The cause explains a rejected Pod creation
+   * or a failing probe. Returns undefined if no cause has been fetched.
    */
   diagnosis(uid: string): string | undefined;
   /** Returns the objects of this type that have the labels of this custom resource, regardless of their creator. */
   listLabeled<T extends KubeObject>(type: ResourceType<T>): readonly Cached<T>[];
   /**
-   * Returns the names of the nodes that run a Pod of `component`. `resource` is the custom resource in this namespace
-   * that those Pods belong to.
+   * Returns the names of the nodes that run a Pod of `component`. Only the Pods of `resource`, a custom resource in
+   * this namespace, count.
    */
   nodesRunning(resource: Pick<ResolvedDependency, 'kind' | 'name'>, component: string): readonly string[];
   /**
@@ -142,8 +139,8 @@ export interface PodDefaults {
 }
 
 /**
- * All inputs that a managed resource may use to render its desired state and to observe the live object. Equal contexts
- * give equal results.
+ * The inputs for rendering a managed resource's desired state and observing its live object. Equal contexts give equal
+ * results.
  */
 export interface RenderContext<Spec> {
   readonly kind: string;
@@ -160,8 +157,8 @@ export interface RenderContext<Spec> {
    */
   readonly checkpoint: Checkpoint;
   /**
-   * The copy of the checkpoint (the record of completed work) that is stored in the status. Normally only the operator
-   * can write this copy. Undefined if there is no status.
+   * The status's copy of the checkpoint (the record of completed work). Normally only the operator can write this copy.
+   * Undefined if there is no status.
    */
   readonly statusCheckpoint: Checkpoint | undefined;
   /** Returns the images with which the given custom resource has completed a rollout. */
@@ -169,8 +166,8 @@ export interface RenderContext<Spec> {
   /** The failed Job runs so far, by resource ID. */
   readonly attempts: FailedJobAttempts;
   /**
-   * Returns the value of an annotation with which a user requests an action, such as `rotate`. Returns undefined if the
-   * operator has already handled that value.
+   * Returns the value of a request annotation, such as `rotate`. Returns undefined if the operator has already handled
+   * that request.
    */
   readonly pendingRequest: (annotation: keyof typeof Annotation) => string | undefined;
   readonly ingressRules: ResolvedIngressRules;

@@ -59,8 +59,8 @@ function validateRotationRequest(
   kind: Pick<KindDefinition, 'managedResources' | 'type'>,
   request: string | undefined,
 ): string | undefined {
-  // Return early without the annotation, which is the common case. This avoids listing the rotation targets in every
-  // reconcile.
+  // Return early if there is no `rotate` annotation, which is the common case. This avoids listing the rotation targets
+  // in every reconcile.
   if (request === undefined) return undefined;
   const targets = listRotationTargets(kind);
   if (targets.includes(request.split('=')[0] ?? '') && !hasMultipleRotationTargets(request)) return undefined;

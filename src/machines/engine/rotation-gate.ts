@@ -10,20 +10,20 @@ import type { ClusterSnapshot } from './cluster-snapshot.ts';
 export const ROTATION_PENDING = 'RotationPending';
 
 /**
- * The suffix of a `rotate` annotation value that starts the rotation without waiting for the resource to be Ready. It
- * is needed when the rotation itself is what repairs the resource.
+ * A suffix for the `rotate` annotation's value. With it, the rotation starts even if the resource is not Ready. Users
+ * need it when the rotation itself repairs the resource.
  */
 export const FORCE_ROTATION_SUFFIX = ':force';
 
 /**
- * How often a waiting rotation rechecks the resources that depend on this one. Polling is needed because their changes
- * do not trigger a reconcile of this resource.
+ * The interval at which a waiting rotation rechecks dependent resources. Polling is needed because their changes do not
+ * trigger a reconcile of this resource.
  */
 const DEPENDENT_POLL_MS = 10_000;
 
 /**
- * Returns true if the observed action is a credential rotation that must wait until Pods can be replaced. That applies
- * if it invalidates the old credential immediately and the user did not force it.
+ * Returns true if the action is a credential rotation that must wait until Pods can be replaced. A rotation must wait
+ * if it invalidates the old credential immediately, unless the user forced it.
  */
 export function isGatedRotation({ rotationRestarts }: ManagedResource<unknown>, { action }: Observation): boolean {
   return (

@@ -11,8 +11,8 @@ export interface SecretValueRef {
   readonly secret: string;
   readonly key: string;
   /**
-   * Set if the Secret is one that a user provides and names in the spec. Without this flag, the Secret must belong to
-   * the expected custom resource (`owner`), or it is treated as missing.
+   * Set if a user provides the Secret and names it in the spec. Any other Secret counts as missing unless it belongs to
+   * `owner`.
    */
   readonly providedBy?: 'user';
   /** The custom resource that owns the Secret, such as `RabbitMQ/cloud`. Defaults to the resource that reads it. */
@@ -74,11 +74,11 @@ const maxOptionLength = 1024;
 const brokerHost = String.raw`[^\s/?#@,:[\]]+:[^\s/?#@,[\]]*@[\w.-]+:\d+`;
 
 /**
- * Matches a valid broker URL: `rabbit://user:password@host:5672,…/vhost?query`.
+ * Matches a valid broker URL: `rabbit://user:password@host:5672,…/vhost?query`. The pattern is strict for two reasons:
  *
- * The pattern is strict for two reasons. oslo.messaging would include an unescaped password in its error message. Nova
- * rebuilds the URL for the cell mapping (`CellMapping._format_url`), which turns a missing part into `None` and drops
- * IPv6 brackets and the leading slashes of the virtual host.
+ * - oslo.messaging would include an unescaped password in its error message.
+ * - Nova rebuilds the URL for the cell mapping (`CellMapping._format_url`). It turns a missing part into `None`. It
+ * also drops IPv6 brackets and the virtual host's leading slashes.
  */
 const brokerUrlPattern = new RegExp(
   String.raw`^rabbit://${brokerHost}(?:,${brokerHost})*(?://|/(?:[^\s?#/][^\s?#]*)?)?(?:\?[^\s#]*)?$`,

@@ -30,8 +30,8 @@ export function checkpointSignature({ sign, namespace, kind, name }: SigningCont
 }
 
 /**
- * Returns true if the ownership signature of `live` was made with the operator's current key, but for a different
- * object or custom resource than `desired`.
+ * Returns true if the ownership signature of `live` uses the operator's current key but differs from the signature of
+ * `desired`. Such a signature was made for another object or custom resource.
  */
 export function isSignedForOtherObject(live: KubeObject, desired: KubeObject): boolean {
   const [actual, expected] = [live, desired].map(({ metadata }) => metadata.annotations?.[Annotation.signature]);
@@ -39,12 +39,11 @@ export function isSignedForOtherObject(live: KubeObject, desired: KubeObject): b
 }
 
 /**
- * Returns true if the custom resource's status lists this Secret or volume as its own. This lets the operator sign the
- * object again after the signing key was lost.
+ * Returns true if the custom resource's status lists this Secret or volume as its own. The operator can then sign the
+ * object again after losing the signing key.
  *
- * The object must also have the operator's label, which only someone with write access to the object can set. The
- * status alone is not proof, because it may have been copied from an adopted checkpoint annotation or written by
- * another client.
+ * The object must also have the operator's label, because setting a label requires write access to the object. The
+ * status alone is not proof: it may come from an adopted checkpoint annotation or from another client.
  */
 export function isRecordedInStatus(statusCheckpoint: Checkpoint | undefined, id: string, live: KubeObject): boolean {
   const { uid = '', labels } = live.metadata;
@@ -56,9 +55,9 @@ export function isRecordedInStatus(statusCheckpoint: Checkpoint | undefined, id:
 }
 
 /**
- * Returns true if at least one value of the Secret matches its digest in the custom resource's status. One match is
- * enough, because other values may have been rotated. A digest made with an earlier operator key cannot be compared and
- * counts as a match.
+ * Returns true if any value of the Secret matches its digest in the custom resource's status. One match is enough,
+ * because other values may have been rotated. Digests from an earlier operator key cannot be compared, so they count as
+ * matches.
  */
 function matchesRecordedDigest(statusCheckpoint: Checkpoint | undefined, id: string, live: KubeObject): boolean {
   const recorded = Object.entries(statusCheckpoint?.digests ?? {}).filter(

@@ -5,8 +5,8 @@ import type { RenderContext } from './render-context.ts';
  * A multi-stage operation on a running resource, such as an upgrade. It is a parallel region of the kind's state
  * machine. Managed resources read its state with `scope.workflowState(workflow)`. See docs/contributing/workflows.md.
  *
- * Each reconcile finds the current state by starting at the first state and following the transitions whose guards are
- * satisfied. The state therefore depends only on the cluster, and never on the stored status.
+ * Each reconcile starts at the first state and follows the transitions whose guards pass. The current state therefore
+ * depends only on the cluster, never on the stored status.
  */
 export interface Workflow<Spec, State extends string = string, GuardName extends string = string> {
   /** The CamelCase name of the workflow, which is also the name of its parallel region in the state machine. */

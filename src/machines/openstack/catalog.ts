@@ -89,8 +89,8 @@ function getKeystoneDataID<Spec>(scope: RenderContext<Spec>): string | undefined
 }
 
 /**
- * Detects that Keystone's database was replaced after this service registered in the catalog. Returns the update to the
- * checkpoint (the record of completed Jobs) that makes the registration Job run again.
+ * Reruns the catalog registration Job if Keystone's database was replaced after the last run. Returns the necessary
+ * update to the checkpoint (the record of completed Jobs).
  */
 export function onKeystoneDataReplaced<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
   const currentDataID = getKeystoneDataID(scope);
@@ -98,8 +98,8 @@ export function onKeystoneDataReplaced<Spec>(scope: RenderContext<Spec>): Checkp
   const recordedDataID = scope.checkpoint.jobOutputs['endpoint-create'];
   if (currentDataID === undefined || inputs === undefined || recordedDataID === currentDataID) return undefined;
   const jobOutputs = { 'endpoint-create': currentDataID };
-  // If no identifier of Keystone's database was stored when the Job completed, a replacement cannot be detected. Store
-  // the current identifier without rerunning the Job.
+  // Store the identifier of Keystone's database if none is recorded yet. Do not rerun the Job, because only a changed
+  // identifier indicates a replaced database.
   if (recordedDataID === undefined) return { jobOutputs };
   return {
     jobOutputs,

@@ -9,9 +9,9 @@ export function hasOwnedSecret<Spec>(scope: RenderContext<Spec>, id: string): bo
 }
 
 /**
- * Returns a `Skipped` observation if a cleanup Job cannot or need not run, or undefined if it should run. The Job
- * cannot run without its configuration Secret or the dependency that it cleans up. A skip emits a warning Event, unless
- * the Job whose work it reverts never completed.
+ * Returns a `Skipped` observation if a cleanup Job is impossible or unnecessary, or undefined if the Job should run.
+ * The Job needs its configuration Secret and the dependency that it cleans up. Skipping emits a warning Event only if
+ * the setup Job (`setupJobId`) had completed.
  */
 export function observeSkippedCleanup<Spec>(
   scope: RenderContext<Spec>,

@@ -28,7 +28,7 @@ export function clusteringField(mode: string) {
 }
 
 /**
- * Returns the CEL rules for `clusterableServerFields` and for the `clusteringField` with the name `flagField`.
+ * Returns the CEL rules for `clusterableServerFields` and the clustering flag. `flagField` is the flag's name.
  * `cluster` is a noun phrase for the messages, such as "a Galera cluster".
  */
 export function clusterableServerRules(flagField: string, cluster: string): readonly CelValidationRule[] {
@@ -75,9 +75,8 @@ interface ClusterableServerOptions<Spec, Flag> {
 }
 
 /**
- * Declares the StatefulSet of a server that can be converted to a cluster, and returns it with the options for its
- * PVCs. Cluster members are spread across nodes. A standalone server is prevented from starting on volumes that a
- * cluster has used.
+ * Declares the StatefulSet of a server that can be converted to a cluster. Also returns the options for its PVCs.
+ * Cluster members are spread across nodes. The operator refuses to start a standalone server on a cluster's volumes.
  */
 export function clusterableServer<
   Spec extends PodScheduling & Record<Flag, boolean> & { readonly spread?: 'Required' | 'Preferred' | undefined },

@@ -70,8 +70,8 @@ export function configSecret<Spec>(options: {
 }
 
 /**
- * Returns true if a certificate or key that the configuration refers to is damaged. The configuration Secret then keeps
- * its existing copy until the certificate is reissued.
+ * Returns true if the referenced certificate or key is damaged. The configuration Secret then keeps its existing copy
+ * until the certificate is reissued.
  */
 function isDamagedPem<Spec>(
   { lookup, namespace }: RenderContext<Spec>,
@@ -117,8 +117,8 @@ export function configSourceDigest<Spec>(
 interface CachedConfig {
   readonly files: FileTemplates;
   /**
-   * Cached digests of the configuration templates and the Secret values that they reference, keyed by the joined names
-   * of the files that each digest covers.
+   * Caches digests of the configuration. Each digest covers some templates and the Secret values that they reference.
+   * The key is the joined file names.
    */
   readonly sourceDigests: Map<string, string>;
 }

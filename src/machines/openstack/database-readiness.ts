@@ -5,16 +5,18 @@ import type { ContainerOptions } from '../resources/pod-spec.ts';
 import { usesClusteredDependency } from './availability.ts';
 import { databaseFailoverTimeoutSeconds } from './timeouts.ts';
 
-/** The settings of the small WSGI application that serves the readiness probe by checking the database connection. */
+/**
+ * Settings for the small WSGI application that serves the readiness probe. The application checks the database
+ * connection.
+ */
 export interface ReadinessOptions {
   /** The configuration file that contains the database URL. */
   readonly conf: string;
   /** The section with the `connection` option. Defaults to `database`. */
   readonly section?: string;
   /**
-   * Python code that runs before the API process accepts requests. Use it to load the service's policy early if the
-   * service would load it during the first request without a lock. A concurrent request could then be denied by the
-   * incomplete policy.
+   * Python code that runs before the API process accepts requests. Use it to preload a policy that the service loads
+   * lazily and without a lock. A half-loaded policy could deny a concurrent request.
    */
   readonly preload?: string | undefined;
 }
@@ -22,8 +24,8 @@ export interface ReadinessOptions {
 export const readinessPath = '/readyz';
 
 /**
- * Returns a readiness probe that checks the database connection, which every request needs. A Pod becomes unready only
- * after about 30 s of failures, so that a brief database outage does not remove all endpoints of the Service.
+ * Returns a readiness probe that checks the database connection. A Pod becomes unready only after about 30 s of
+ * failures. A brief database outage therefore leaves the Service's endpoints in place.
  */
 export function databaseReadinessProbe({
   readiness,
@@ -35,7 +37,7 @@ export function databaseReadinessProbe({
 
 const readinessScript = asset(import.meta.url, 'scripts/ready.py');
 
-/** Returns the WSGI application that serves `readinessPath` and its settings, as files for the `-config` Secret. */
+/** Returns two files for the `-config` Secret: the readiness probe's WSGI application and its settings. */
 export function databaseReadinessFiles<Spec>(
   scope: RenderContext<Spec>,
   { conf, section = 'database', preload }: ReadinessOptions,

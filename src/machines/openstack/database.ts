@@ -62,8 +62,8 @@ export function databaseConnectionUrl(database: ServiceDatabase, name = database
 }
 
 /**
- * Returns the database's data ID: the UID of the PVC that holds MariaDB's data. If MariaDB's status has no ID, returns
- * the one that this resource last saved, so that a missing status is not mistaken for a replaced volume.
+ * Returns the database's data ID, which is the UID of MariaDB's data PVC. If MariaDB's status omits the ID, returns the
+ * last saved ID. A missing status is then not mistaken for a replaced volume.
  */
 export function getDatabaseDataID<Spec>(scope: RenderContext<Spec>): string | undefined {
   return getDatabaseServerStatus(scope).dataID ?? scope.checkpoint.dataID;
@@ -79,8 +79,8 @@ function getDatabaseServerStatus<Spec>(scope: RenderContext<Spec>): DatabaseServ
 }
 
 /**
- * Returns the data ID, which identifies the volume that holds the database. Returns a result that blocks Jobs if the ID
- * is unknown or differs from the one that this resource saved earlier.
+ * Returns the data ID, which identifies the database's volume. If the ID is unknown or has changed since it was saved,
+ * returns a result that blocks Jobs.
  */
 export function verifyDatabaseDataID<Spec>(scope: RenderContext<Spec>): string | BlockedResult {
   const server = scope.dependency('database');
@@ -114,9 +114,9 @@ export function verifyDatabaseDataID<Spec>(scope: RenderContext<Spec>): string |
 }
 
 /**
- * Returns evidence that the database already exists, such as a recorded Job run or an API Deployment, or undefined if
- * there is none. An existing database may contain encrypted data, so its key must not be regenerated. The text is used
- * in the `SecretLost` message.
+ * Describes evidence that the database already exists, such as a recorded Job run or an API Deployment. Returns
+ * undefined without such evidence. An existing database may hold encrypted data, so its key must not be regenerated.
+ * The `SecretLost` message includes this text.
  */
 export function describeExistingDatabase<Spec>(scope: RenderContext<Spec>): string | undefined {
   if (Object.keys(scope.checkpoint.jobs).length > 0)
@@ -138,18 +138,18 @@ export function describeExistingDatabase<Spec>(scope: RenderContext<Spec>): stri
 }
 
 /**
- * Returns the update to the checkpoint (the persisted record of completed Jobs) after a user confirms restored or empty
- * MariaDB data with the `accept-data` annotation. Returns undefined if nothing changes.
+ * Returns an update to the checkpoint (the persisted record of completed Jobs), or undefined if nothing changes. The
+ * update is due when a user confirms MariaDB's data with the `accept-data` annotation.
  *
- * A restored backup can be of any age, so all recorded Job runs are invalidated and the idempotent Jobs run again. If
- * the annotation declares the data `=empty`, the recorded runs are dropped.
+ * A restored backup can be of any age, so the update invalidates all recorded runs and the idempotent Jobs run again.
+ * If the annotation declares the data `=empty`, the update drops the recorded runs.
  */
 export function checkpointPatchForAcceptedData<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
   const { dataID, acceptedData: accepted = 'nothing' } = getDatabaseServerStatus(scope);
   const { dataID: recordedID, handledRequests, jobs } = scope.checkpoint;
   if (dataID !== undefined && recordedID !== dataID && isOnOtherServer(scope)) {
-    // This resource now refers to a different MariaDB. An `accept-data` annotation that already exists there was meant
-    // for other services, so save its value and wait until the user changes it.
+    // This resource now refers to a different MariaDB. Any existing `accept-data` annotation on that MariaDB was meant
+    // for other services. Save the annotation's value and wait until the user changes it.
     const reference = `${scope.cr.metadata.uid}/${scope.dependency('database').name} `;
     const earlier = handledRequests['earlierAcceptance'];
     if (earlier?.startsWith(reference) !== true)
@@ -161,8 +161,8 @@ export function checkpointPatchForAcceptedData<Spec>(scope: RenderContext<Spec>)
   const lastHandled = recordedID === dataID ? handledRequests['acceptedData'] : 'replaced';
   if (lastHandled === accepted) return undefined;
   const handledPatch = { handledRequests: { acceptedData: accepted } };
-  // Save the `accept-data` value without rerunning any Job if it is the first value observed, or if it does not name
-  // the current volume.
+  // Save the `accept-data` value but rerun no Job in two cases: the value is the first one observed, or it does not
+  // name the current volume.
   if (lastHandled === undefined || !isAccepted) return handledPatch;
   const isEmpty = /=empty(:|$)/.test(accepted);
   const invalidatedJobs = Object.entries(jobs).map(([id, inputs]) => {
@@ -183,7 +183,7 @@ export function checkpointPatchForAcceptedData<Spec>(scope: RenderContext<Spec>)
   };
 }
 
-/** Returns true if the resource refers to a different MariaDB than the one on which its database was created. */
+/** Returns true if the resource now refers to a different MariaDB than when its database was created. */
 function isOnOtherServer<Spec>(scope: RenderContext<Spec>): boolean {
   const recorded = scope.checkpoint.handledRequests['databaseServer'];
   return recorded !== undefined && recorded !== scope.dependency('database').name;
@@ -271,8 +271,8 @@ export function databaseCreateJob<Spec extends DatabaseSpec>(
 }
 
 /**
- * Returns an ID that changes when the database is recreated or restored. The ID is the UID of the first `db-create` Job
- * that ran since then.
+ * Returns an ID that changes whenever the database is recreated or restored. The ID is the UID of the first `db-create`
+ * Job after that event.
  */
 export function getDatabaseInstanceID<Spec>({ checkpoint }: RenderContext<Spec>): string | undefined {
   return checkpoint.jobOutputs['db-create'] ?? checkpoint.dataID;

@@ -61,9 +61,8 @@ export interface SchemaMigrationOptions<Spec> {
   /** Returns the reason why the service cannot start an upgrade yet, or undefined if it can. */
   readonly upgradeBlocker?: (scope: RenderContext<Spec>) => BlockedResult | undefined;
   /**
-   * Set this for a service whose older processes refuse to start once a newer release has run. Returns the desired
-   * image of each affected Deployment, keyed by its ID. A rollback is possible only until the first of these
-   * Deployments is updated.
+   * Set this if a service's older processes refuse to start once a newer release has run. The function maps each
+   * affected Deployment's ID to its desired image. Updating any of these Deployments makes a rollback impossible.
    */
   readonly rollbackGuardImages?: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
   /**
@@ -127,8 +126,8 @@ export function dbSyncJob<Spec extends ImageSpec & DatabaseSpec>(
 }
 
 /**
- * Removes the saved target release of an upgrade once the migration has completed. A stale copy of the resource's
- * status can bring that entry back, and it would then be mistaken for another upgrade.
+ * Clears the saved target release once the upgrade's migration has completed. A stale status can bring the entry back,
+ * and the operator would mistake it for another upgrade.
  */
 function clearPendingUpgrade<Spec>({ checkpoint }: RenderContext<Spec>, observation: Observation): Observation {
   if (observation.health !== 'ready' || checkpoint.jobOutputs[id] === undefined) return observation;
@@ -199,8 +198,8 @@ export function dbContractJob<Spec extends ImageSpec & DatabaseSpec>(
 }
 
 /**
- * Saves the start of the contract migration, which drops obsolete tables and columns, before its Job is created. A
- * rollback is unsafe as soon as that Job exists.
+ * Records that the contract migration has started, before the operator creates the Job. This migration drops obsolete
+ * tables and columns, so a rollback is unsafe as soon as the Job exists.
  */
 function withStartRecorded(observation: Observation): Observation {
   if (observation.action?.verb !== 'create') return observation;
@@ -209,8 +208,8 @@ function withStartRecorded(observation: Observation): Observation {
 }
 
 /**
- * Returns the inputs of a data migration Job, which reruns whenever its inputs change. After a rollback to an older
- * release, returns the inputs of the last run, so that the Job does not rerun.
+ * Returns the inputs of a data migration Job. The Job reruns whenever they change. A rollback to an older release keeps
+ * the last run's inputs, which prevents a rerun.
  */
 export function migrationJobInputs<Spec extends ImageSpec & DatabaseSpec>(
   scope: RenderContext<Spec>,
@@ -268,8 +267,8 @@ function observeSchemaRollback<Spec extends ImageSpec & DatabaseSpec>(
 }
 
 /**
- * During a rollback, observes the db-sync Job that is left over from the upgrade to release `newest`. The Job is
- * canceled if it has not started.
+ * Observes the leftover db-sync Job when the upgrade to release `newest` is rolled back. Cancels the Job if it has not
+ * started.
  */
 function observeUpgradeJob<Spec extends ImageSpec>(
   scope: RenderContext<Spec>,
@@ -314,7 +313,7 @@ function observeUpgradeJob<Spec extends ImageSpec>(
   return undefined;
 }
 
-/** Allows the rollback of the Pods after a migration that did not complete, and warns that the schema may be partly changed. */
+/** Lets the Pods roll back after an incomplete migration. Warns that the schema may be partly changed. */
 function incompleteMigration<Spec>(scope: RenderContext<Spec>, oldRelease: string, newRelease: string): Observation {
   const message =
     `${scope.kind}/${scope.name}: the schema migration from release ${oldRelease} to ${newRelease} did not complete. If the migration had started, the database schema ` +

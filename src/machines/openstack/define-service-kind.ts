@@ -72,7 +72,7 @@ export type BaseServiceSpec = Omit<z.output<z.ZodObject<typeof commonServiceFiel
 
 type StandardStepName = 'SecretsReady' | 'DBCreated' | 'DBSynced' | 'Deployed' | 'Bootstrapped';
 
-/** The values that `defineServiceKind` derives for the `steps` hook. */
+/** The `steps` hook receives this context. It holds the service's URL and its rotatable credentials. */
 export interface ServiceKindContext<Spec> {
   /** Returns the cluster-internal URL that the catalog lists. */
   readonly url: (scope: RenderContext<Spec>) => string;
@@ -85,8 +85,8 @@ export interface CommonServiceOptions<Spec, Context> extends Pick<
   'dependencies' | 'allowFrom' | 'conditions' | 'status'
 > {
   /**
-   * The kind, such as `Placement`. It can have at most 11 characters, because a control plane appends it to its own
-   * name to name the service's resource.
+   * The kind, such as `Placement`. The limit is 11 characters, because a control plane names each service resource
+   * `<control plane>-<service>`.
    */
   readonly kind: string;
   /** The lowercase plural that names the CRD. Defaults to `defaultPlural(kind)`. Set it for an irregular plural. */
@@ -100,8 +100,8 @@ export interface CommonServiceOptions<Spec, Context> extends Pick<
   /** The catalog entry. `roles` defaults to `['service']`. `path` is appended to the URL, such as `/v3`. */
   readonly catalog: { readonly type: string; readonly roles?: readonly string[]; readonly path?: string };
   /**
-   * The service-specific options that `spec.extraConfig` must not set. The options of the shared OpenStack libraries
-   * are always restricted.
+   * Service-specific options that `spec.extraConfig` must not set. Options of the shared OpenStack libraries are always
+   * restricted.
    */
   readonly restrictedOptions: readonly RestrictedOptions[];
   readonly controlPlane?: ControlPlaneIntegration;
@@ -119,8 +119,8 @@ export interface CommonServiceOptions<Spec, Context> extends Pick<
   /** Returns the reason why the configuration cannot be rendered yet, or undefined if it can. */
   readonly configBlocker?: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
   /**
-   * Returns the update to the operator's record of completed Jobs after a user confirms a database restore. Defaults to
-   * `checkpointPatchForAcceptedData`.
+   * Runs after a user confirms a database restore. Returns an update to the operator's record of completed Jobs.
+   * Defaults to `checkpointPatchForAcceptedData`.
    */
   readonly onDataAccepted?: (scope: RenderContext<Spec>) => CheckpointPatch | undefined;
   readonly stepDescriptions?: Partial<Record<StandardStepName, string>>;
@@ -133,8 +133,8 @@ export interface CommonServiceOptions<Spec, Context> extends Pick<
 
 interface ServiceKindOptions<Spec> extends CommonServiceOptions<Spec, ServiceKindContext<Spec>> {
   /**
-   * The API's endpoint. `workload` is the name suffix of its Deployment and defaults to `api`. `otherServices` lists
-   * the name suffixes of further Services that its TLS certificate must cover.
+   * The API's endpoint. `workload` is the Deployment's name suffix and defaults to `api`. The TLS certificate also
+   * covers the Services whose name suffixes are in `otherServices`.
    */
   readonly api: ApiEndpoint & {
     readonly workload?: string;
@@ -244,7 +244,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
   return untyped as TypedService<Fields, Status>;
 }
 
-/** The values that `defineServiceKind` derives from the options for the standard steps. */
+/** Inputs for building a service's standard reconcile steps, such as its catalog entry and its dependencies. */
 interface DerivedServiceParts {
   readonly entry: Parameters<typeof catalogRegistrationJob<BaseServiceSpec>>[0];
   /** False only for Keystone, which has no catalog Job and no service user. */
@@ -315,7 +315,10 @@ function buildStandardSteps(
   };
 }
 
-/** Returns the parts that RabbitMQ adds to a service. They are empty if the service does not use it. */
+/**
+ * Returns the spec fields, dependencies, Secrets, credentials and cleanup that a service needs for RabbitMQ. All are
+ * empty for a service without RabbitMQ.
+ */
 function messagingIntegration(access: BrokerAccess | undefined) {
   if (access === undefined) return { fields: {}, dependencies: {}, secrets: [], credentials: [], cleanUp: [] };
   return {

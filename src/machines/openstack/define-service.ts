@@ -37,7 +37,7 @@ type ContainerOverrides<Spec> = (scope: RenderContext<Spec>, defaults: Container
 /** An executable of the Kolla virtual environment and its arguments. The `--config-file` arguments are added. */
 type ServiceCommand = readonly [executable: string, ...args: string[]];
 
-/** The values that `defineOpenStackService` derives for the `steps` hook. */
+/** The `steps` hook of `defineOpenStackService` receives this context. It adds a function that builds containers. */
 interface ServiceContext<Spec> extends ServiceKindContext<Spec> {
   /** Returns a container that runs a command with the image, the user and the configuration of the service. */
   readonly container: (scope: RenderContext<Spec>, name: string, command: ServiceCommand) => ContainerOptions;
@@ -94,7 +94,7 @@ interface ServiceOptions<Spec> extends CommonServiceOptions<Spec, ServiceContext
    */
   readonly config: Readonly<Record<string, (scope: RenderContext<Spec>) => IniSections>>;
   /**
-   * Returns additional files to mount in every container, as a map from the mount path to a key of the `-config`
+   * Returns additional files to mount in every container. Each entry maps a mount path to a key of the `-config`
    * Secret.
    */
   readonly mountedFiles?: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;

@@ -13,12 +13,12 @@ interface DowngradeGuardOptions<Spec> {
 }
 
 /**
- * Prevents a downgrade of a StatefulSet whose server cannot read the data of a newer version, such as MariaDB or
- * RabbitMQ.
+ * Prevents the downgrade of a StatefulSet. Servers such as MariaDB and RabbitMQ cannot read data that a newer version
+ * wrote.
  *
- * The operator saves each version before it updates the StatefulSet, and afterward rejects older images. The exception
- * is a newer version that provably never started, for example because its image cannot be pulled. Versions are read
- * from image tags. An image without a version in its tag is always accepted.
+ * The operator saves each version before it updates the StatefulSet, and afterward rejects older images. It allows a
+ * downgrade if the newer version provably never started, for example because the image pull failed. Versions come from
+ * image tags. A tag without a version is always accepted.
  */
 export function preventDowngrade<Spec>(
   statefulSet: ManagedResource<Spec>,
@@ -39,9 +39,8 @@ function observeWithDowngradeGuard<Spec>(
   const live = scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name });
   const pods = listComponentPods(scope, statefulSet.id);
 
-  // The keys under which the version history is saved. `started` lists the versions observed in a running Pod.
-  // `applied` lists the versions that a Pod may have run unobserved. `claims` lists the UIDs of the PVCs that the
-  // history applies to.
+  // The operator saves the version history under these keys. `started` lists the versions that it observed in a running
+  // Pod. `applied` lists the versions that may have run unobserved. `claims` identifies the history's PVCs by UID.
   const keys = {
     started: `${statefulSet.id}-started`,
     applied: `${statefulSet.id}-applied`,
@@ -52,8 +51,8 @@ function observeWithDowngradeGuard<Spec>(
   const recorded = (key: string): string[] => (isSameData ? readCheckpointList(key) : []);
   const running = pods.filter((pod) => hasAnyPodStarted([pod])).flatMap((pod) => versionsIn(podImage(pod, live)));
   const started = newestVersions([...recorded(keys.started), ...running]);
-  // Assume that the version in the Pod template may have run. Skip it only if the StatefulSet is scaled to zero and a
-  // version history is saved for these PVCs.
+  // Assume that the Pod template's version may have run. The exception is a StatefulSet that is scaled to zero and has
+  // a saved version history.
   const template =
     live !== undefined && (liveReplicas({ live }) > 0 || !isSameData) ? versionsIn(workloadImage(live)) : [];
   const applied = areAllStartsObserved(live, pods) ? [] : [...recorded(keys.applied), ...template];
@@ -89,8 +88,8 @@ function observeWithDowngradeGuard<Spec>(
 }
 
 /**
- * Returns true if the current Pods show reliably which versions have started. Every Pod must exist and either have
- * started or be unable to start, and no Pod may be about to be replaced.
+ * Returns true if the current Pods reliably show which versions have started. All Pods must exist, and none may be due
+ * for replacement. Each Pod must have started or be unable to start.
  */
 function areAllStartsObserved(live: StatefulSet | undefined, pods: readonly CachedPod[]): boolean {
   if (live === undefined || pods.length === 0 || pods.length < liveReplicas({ live })) return false;
@@ -122,8 +121,8 @@ function newestVersions(versions: readonly string[]): string[] {
 }
 
 /**
- * Returns true if `version` is older than `otherVersion`. An OpenStack release, such as 2025.1, and a server version,
- * such as 11.4, are not comparable, so the result is false for such a pair.
+ * Returns true if `version` is older than `otherVersion`. Returns false when comparing an OpenStack release (2025.1)
+ * with a server version (11.4).
  */
 export function isOlderVersion(version: string, otherVersion: string): boolean {
   const [[major = 0, minor = 0], [otherMajor = 0, otherMinor = 0]] = [version, otherVersion].map((text) =>

@@ -113,8 +113,9 @@ function validationRulesFor(restricted: readonly RestrictedOptions[]): readonly 
 }
 
 /**
- * Returns a CEL expression that is true if the entry sets one of the options. A substring search is shorter than a list
- * and has a lower CEL cost than a regular expression. Section names are case-insensitive.
+ * Returns a CEL expression that is true if an `extraConfig` entry sets one of `options`. Section names are
+ * case-insensitive. The expression uses a substring search, which is shorter than a list and cheaper than a regular
+ * expression.
  */
 function matchesAnyOption(options: readonly string[]): string {
   const names = options.filter((option) => !option.includes('/'));

@@ -1,6 +1,6 @@
 /**
- * A fragment for validation messages that names the rejected option, such as "option auth_url in section
- * [keystone_authtoken] of nova.conf". Embed it in a single-quoted CEL string.
+ * Names the rejected option in a validation message, such as "option auth_url in section [keystone_authtoken] of
+ * nova.conf". Embed this fragment in a single-quoted CEL string.
  */
 export const optionName = "option ' + self.key + ' in section [' + self.section + '] of ' + self.file + '";
 
@@ -72,7 +72,9 @@ export const castellanOptions: RestrictedOptions = {
   code: 'api_class key_manager/backend',
 };
 
-/** Returns the names in one group of a service's restricted options, including those of the shared libraries. */
+/**
+ * Returns the names of a service's restricted options in `group`. The result includes the shared libraries' options.
+ */
 export function restrictedOptionNames(lists: readonly RestrictedOptions[], group: string): readonly string[] {
   return [sharedLibraryOptions, ...lists].flatMap(
     (list) => list[group as keyof RestrictedOptions]?.match(/\S+/g) ?? [],

@@ -41,7 +41,7 @@ export function getKeystoneRegion<Spec>(scope: RenderContext<Spec>): string {
   return keystoneSpec(scope).region ?? 'RegionOne';
 }
 
-/** Returns the Secret name and key of the admin password of the resource's Keystone. */
+/** Returns the Secret name and key that hold the admin password for the resource's Keystone. */
 export function dependencyAdminPasswordRef<Spec>(scope: RenderContext<Spec>): {
   readonly secret: string;
   readonly key: string;
@@ -58,8 +58,8 @@ export function keystoneAdminPasswordRef(
 }
 
 /**
- * Blocks rendering of the configuration until the Keystone resource exists, because the region comes from its spec.
- * Returns undefined if it exists.
+ * Blocks configuration rendering until the Keystone resource exists, because the region comes from Keystone's spec.
+ * Returns undefined once Keystone exists.
  */
 export function checkKeystoneExists<Spec>(scope: RenderContext<Spec>): UndeterminedState | undefined {
   const keystone = scope.dependency('identity');

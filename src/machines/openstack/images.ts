@@ -8,8 +8,8 @@ export function imageFor<Spec extends ImageSpec>(scope: RenderContext<Spec>, nam
 }
 
 /**
- * Returns the image that a dependency, such as MariaDB, runs. Use it for any Pod that receives the dependency's
- * password. This resource's own image could leak the password to the user who chose that image.
+ * Returns the image of a dependency, such as MariaDB. Use it for any Pod that receives the dependency's password. A
+ * user chooses this resource's own image, so that image could leak the password.
  */
 export function dependencyImage<Spec>(scope: RenderContext<Spec>, dependency: string, name: string): string {
   const { object } = scope.dependency(dependency);
@@ -21,8 +21,8 @@ function kollaImage<Spec>({ settings }: RenderContext<Spec>, name: string, relea
 }
 
 /**
- * Returns the image `name` for a service that has several images, by replacing the repository name `base` in
- * `spec.image` with `name`. If the repository in `spec.image` is not named `base`, returns `spec.image` unchanged.
+ * Returns one of a service's several images. It takes `spec.image` and replaces the repository name `base` with `name`.
+ * If the repository has another name, `spec.image` is returned unchanged.
  */
 export function relatedServiceImage<Spec extends ImageSpec>(
   scope: RenderContext<Spec>,

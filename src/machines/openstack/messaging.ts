@@ -51,7 +51,7 @@ export function externalMessageQueueSecret<Spec extends MessagingSpec>(): Manage
   });
 }
 
-/** The managed resource ID of the Secret that holds the passwords of a service's dedicated RabbitMQ users. */
+/** Identifies the managed Secret that holds the passwords of a service's RabbitMQ users. */
 export const brokerUserSecretId = 'broker-user';
 
 /** Describes the RabbitMQ users that the operator creates for one service when `spec.leastPrivilege` is enabled. */
@@ -74,8 +74,8 @@ export function hasDedicatedBrokerUser(spec: MessagingSpec): boolean {
 }
 
 /**
- * Returns the prefix of the names of a resource's RabbitMQ users. The prefix is unique, because resource names cannot
- * contain `_`.
+ * Returns the name prefix for a resource's RabbitMQ users. The prefix is unique, because resource names cannot contain
+ * `_`.
  */
 export function brokerUserNamePrefix<Spec>({ kind, name }: RenderContext<Spec>): string {
   return `${kind.toLowerCase()}_${name}_`;
@@ -132,8 +132,8 @@ export const amqpsPort = 5671;
 export const rabbitmqManagementTlsPort = 15671;
 
 /**
- * Returns the RabbitMQ ports that the readiness probe checks for an open connection. Returns an empty list for an
- * external broker, because its port is known only from the user-provided Secret.
+ * Returns the RabbitMQ ports on which the readiness probe expects an open connection. The list is empty for an external
+ * broker, because only the user's Secret contains its port.
  */
 export function messagingProbePorts<Spec extends MessagingSpec>(scope: RenderContext<Spec>): readonly number[] {
   return scope.cr.spec.messageQueue.secretName === undefined ? [amqpsPort] : [];

@@ -7,8 +7,8 @@ import type { RenderContext } from '../engine/render-context.ts';
 import { optionalResource, type DisabledReason } from '../resources/optional-resource.ts';
 
 /**
- * A role that a node label assigns to a node. Each role has one label key, whose value names a custom resource, so a
- * node can serve only one cloud in that role.
+ * A role that a node gets through a label. Each role has one label key, and the label's value names a custom resource.
+ * A node can therefore serve only one cloud per role.
  */
 export type NodeRole = 'network' | 'compute';
 
@@ -24,11 +24,11 @@ interface NodeAgentOptions<Spec> {
 }
 
 /**
- * Wraps a workload that runs privileged Pods on nodes, so that it exists only where such Pods are permitted.
+ * Wraps a workload with privileged Pods, so that the workload exists only where such Pods are permitted.
  *
  * The operator must allow privileged Pods, and the namespace must enforce the Pod Security level `privileged`. If
- * either is not the case, the workload is deleted, reconciliation continues without it, and a condition explains how to
- * enable it. While the Namespace cannot be read, an existing workload is left unchanged.
+ * either requirement is unmet, the operator deletes the workload and continues to reconcile. A condition explains how
+ * to enable the workload. While the Namespace cannot be read, an existing workload is left unchanged.
  */
 export function privilegedNodeAgent<Spec>(
   resource: ManagedResource<Spec>,

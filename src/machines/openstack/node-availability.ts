@@ -23,7 +23,7 @@ interface NodeAvailabilityOptions<Spec> {
   readonly unusable?: (scope: RenderContext<Spec>) => UnusableNodes | undefined;
 }
 
-/** Nodes that are reachable but must not count as ready, and the condition reason and message for them. */
+/** Lists reachable nodes that must not count as ready. `reason` and `message` explain why in the status condition. */
 export interface UnusableNodes {
   readonly nodes: readonly string[];
   readonly reason: string;
@@ -54,8 +54,8 @@ export function toNodesStatus({ unreachable, ...counts }: NodesStatus): NodesSta
 }
 
 /**
- * Returns a status condition that is True while at least one node is ready (ADR 15). If some nodes are unreachable or
- * unusable, the message names them. If none are, the reason is `Available`.
+ * Returns a status condition that is True while at least one node is ready (ADR 15). The message names any unreachable
+ * or unusable nodes. Without such nodes, the reason is `Available`.
  */
 export function nodeAvailabilityCondition<Spec>(
   options: NodeAvailabilityOptions<Spec>,

@@ -20,9 +20,7 @@ export interface OvnConnectionInfo {
   readonly southboundDBAddresses?: string | undefined;
 }
 
-/**
- * Maps the suffix of each Neutron OVN TLS option to the key that holds its file in the OVN client certificate Secret.
- */
+/** Maps each Neutron OVN TLS option, by its suffix, to a key in the client certificate's Secret. */
 const tlsOptionKeys = { private_key: 'tls.key', certificate: 'tls.crt', ca_cert: 'ca.crt' } as const;
 
 const tlsDirectory = '/etc/openstack/ovn';
@@ -43,8 +41,8 @@ export function ovnConnectionInfoFromStatus(
 }
 
 /**
- * Returns true once the OVNNetwork has published its database addresses. Its client certificate may not exist before
- * then, so the configuration omits the certificate.
+ * Returns true once the OVNNetwork has published its database addresses. Until then, the configuration omits the client
+ * certificate, which may not exist yet.
  */
 function hasAddresses({ southboundDBAddresses }: OvnConnectionInfo): boolean {
   return southboundDBAddresses !== undefined;
@@ -65,8 +63,9 @@ export function ovnConfigSection(
 }
 
 /**
- * Returns a liveness probe that restarts a Neutron process that cannot reconnect to a rebuilt OVN database cluster. The
- * probe also runs `httpProbe`. Returns no probe for standalone OVN databases, which do not have this problem.
+ * Returns a liveness probe for Neutron. The probe restarts a process that cannot reconnect after the OVN database
+ * cluster is rebuilt. It also runs `httpProbe`. Standalone OVN databases do not have this problem, so their clients get
+ * no such probe.
  */
 export function ovnClientLivenessProbe(
   network: OvnConnectionInfo,

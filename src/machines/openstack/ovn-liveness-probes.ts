@@ -1,8 +1,8 @@
 /**
- * Liveness probes that reconnect the clients of a rebuilt or restored OVN Raft cluster.
+ * Liveness probes that reconnect clients after an OVN Raft cluster is rebuilt or restored.
  *
- * An OVSDB client keeps the highest Raft log index that it has seen in memory, and rejects every server with a lower
- * index ("clustered database server has stale data"). See docs/adr/0030-ovn-client-recovery-and-upgrade-order.md.
+ * An OVSDB client remembers the highest Raft log index that it has received. It rejects every server with a lower index
+ * ("clustered database server has stale data"). See docs/adr/0030-ovn-client-recovery-and-upgrade-order.md.
  */
 import type { V1Probe } from '@kubernetes/client-node';
 import { asset, shellCommand } from '../engine/asset.ts';
@@ -31,14 +31,14 @@ export function ovnControllerLivenessCommand(openVSwitchDbAddress: string, tlsOp
 }
 
 /**
- * Returns a liveness probe that restarts a Python OVSDB client that is stuck disconnected, because that library has no
+ * Returns a liveness probe that restarts a Python OVSDB client when the client cannot reconnect. The library has no
  * command to reset its state. The probe fails if a database accepts new connections but the process is not connected to
  * it. The probe passes while the database itself is down.
  *
  * @param remotes The databases, each with its comma-separated server addresses, such as `ssl:10.96.0.7:6642`.
  * @param tlsOptions The command-line options for the client certificate.
- * @param httpProbe An HTTP liveness probe of the same container. The returned probe also sends its request, and keeps
- * its timing.
+ * @param httpProbe The container's HTTP liveness probe. The returned probe sends the same request and keeps the same
+ * timing.
  */
 export function staleOvsdbClientProbe(
   remotes: readonly { readonly database: 'nb' | 'sb'; readonly addresses: string }[],

@@ -10,8 +10,7 @@ import {
 } from './releases.ts';
 
 /**
- * Returns the reason why the desired release cannot be rolled out on the recorded database schema, or undefined if it
- * can.
+ * Checks that the desired release can be rolled out on the current database schema. Returns the reason if it cannot.
  */
 export function checkReleaseCompatibility<Spec extends ImageSpec>(
   scope: RenderContext<Spec>,
@@ -29,7 +28,7 @@ export function checkReleaseCompatibility<Spec extends ImageSpec>(
       `Release ${desired} (image ${image}) is not supported by this operator version. Supported releases: ${supported}`,
     );
   }
-  // After a restore, reject a release that is not a direct upgrade from the release before the restore. Older releases
+  // After a restore, allow a newer release only if the pre-restore release can upgrade directly to it. Older releases
   // are allowed, because the backup may come from one of them.
   const previous = releaseBeforeRestore(scope.checkpoint);
   if (previous !== undefined && desired > previous && !allowedUpgradeTargets(previous).includes(desired)) {

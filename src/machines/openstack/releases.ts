@@ -71,8 +71,8 @@ export const defaultRelease =
   ) ?? '';
 
 /**
- * Returns the releases to which `current` can be upgraded directly, oldest first: the next release and, from a SLURP
- * release, the next SLURP release.
+ * Returns the direct upgrade targets of `current`, oldest first. The next release is always a target. A SLURP
+ * (skip-level upgrade) release can also upgrade to the next SLURP release.
  */
 export function allowedUpgradeTargets(current: string): readonly string[] {
   const names = Object.keys(supportedReleases);
@@ -83,9 +83,9 @@ export function allowedUpgradeTargets(current: string): readonly string[] {
 }
 
 /**
- * Whether the previous release of a service can run on the upgraded database schema. `until-first-pod` means that it
- * can only until a Pod has run the newer release. `npm run test:nightly -- e2e-schema-compatibility` verifies each
- * service's value.
+ * Whether a service's previous release can run on the upgraded database schema. With `until-first-pod`, support ends as
+ * soon as a Pod runs the newer release. `npm run test:nightly -- e2e-schema-compatibility` verifies each service's
+ * value.
  */
 export type RollbackSupport = 'supported' | 'until-first-pod' | 'unsupported';
 
@@ -159,16 +159,16 @@ export function specRelease(live: StoredResource | undefined): string | undefine
 }
 
 /**
- * Returns the OpenStack release to which the database schema was last migrated. Returns undefined if no release is
- * saved or the database was replaced since.
+ * Returns the OpenStack release of the last schema migration. Returns undefined if no release is saved, or if the
+ * database was replaced afterward.
  */
 export function schemaRelease({ release }: Checkpoint): string | undefined {
   return release === '' ? undefined : release;
 }
 
 /**
- * The key under which the operator saves the release that the schema had before a database restore. The next successful
- * migration clears the value.
+ * Before a database restore, the schema belonged to some OpenStack release. The operator saves that release under this
+ * key until the next migration succeeds.
  */
 export const releaseBeforeRestoreKey = 'release-before-restore';
 

@@ -23,10 +23,10 @@ export function withRelaxedPythonGc(command: readonly string[]): readonly string
 }
 
 /**
- * Returns mounts for files of the `-config` Secret, for the trusted CA certificates and for a writable /tmp. Each file
- * is mounted separately, so that the image's files in the same directory stay visible.
+ * Returns mounts for the configuration files, the trusted CA certificates and a writable /tmp. Each file gets its own
+ * mount, so the image's other files in that directory stay visible.
  *
- * @param files Maps a mount path to a key of the Secret.
+ * @param files Maps a mount path to a key of the `-config` Secret.
  */
 export function configFileMounts<Spec>(
   scope: RenderContext<Spec>,
@@ -41,9 +41,8 @@ export function configFileMounts<Spec>(
 const tcpConnectedScript = asset(import.meta.url, 'scripts/tcp_connected.sh');
 
 /**
- * Returns startup and readiness probes that pass while the Pod has an established TCP connection to one of `ports`, or
- * to any port if none is given. There is no liveness probe, because restarting a client does not fix an unavailable
- * server.
+ * Returns startup and readiness probes that pass while the Pod has a TCP connection to one of `ports`. Without `ports`,
+ * any connection counts. There is no liveness probe, because restarting a client does not fix an unavailable server.
  *
  * The startup probe runs often, because the deployment waits for this Pod. It restarts a container that has not
  * connected within ten minutes. The readiness probe runs less often, to save CPU.

@@ -4,7 +4,7 @@ import type { RenderContext } from '../engine/render-context.ts';
 import type { RestrictedOptions } from './forbidden-options.ts';
 import type { RollbackSupport } from './releases.ts';
 
-/** The facts about an OpenStack service that the control plane, the CLI and the generated documentation depend on. */
+/** Describes an OpenStack service for the control plane, the CLI and the generated documentation. */
 export interface ServiceDescriptor {
   /** The kind in lowercase. It names the Keystone user, the database and the section of the control plane spec. */
   readonly name: string;
@@ -32,17 +32,16 @@ export interface ControlPlaneIntegration {
   readonly haReplicas?: 1 | 2 | 3;
   /** The kinds that must be upgraded before this service, in addition to its dependencies. */
   readonly upgradeAfter?: readonly string[];
-  /** The catalog types of the APIs that this service finds in the catalog and calls, apart from `identity`. */
+  /** The other APIs that this service calls, listed by catalog type. The list omits `identity`. */
   readonly calls?: readonly string[];
   /**
-   * The fields of the service's spec that the control plane sets, so users cannot set them in the control plane's spec.
-   * Each function returns the field's value, or undefined for its default. `…Ref` fields that name another component
-   * need no entry.
+   * The control plane sets these fields of the service's spec, so users cannot configure them. Each function returns
+   * the field's value, or undefined for the default. `…Ref` fields that name another component need no entry.
    */
   readonly managedFields?: Readonly<Record<string, (controlPlane: RenderContext<CloudSettings>) => unknown>>;
   /**
-   * Fields for this service's section of the control plane spec that the service's own spec lacks or defines
-   * differently.
+   * Extra fields for this service's section of the control plane spec. They add to or replace the service's own spec
+   * fields.
    */
   readonly sectionFields?: z.ZodRawShape;
 }

@@ -19,7 +19,7 @@ const clusterTimeouts = {
   network: { ovsdb_probe_interval: 10_000 },
 };
 
-/** Returns the timeout options for the configuration section that connects a service to the dependency. */
+/** Returns a service's client timeout options for one dependency, such as the database. */
 export function clusterClientTimeouts<Spec>(
   scope: RenderContext<Spec>,
   dependency: keyof typeof clusterTimeouts,
@@ -33,7 +33,9 @@ export function clusterClientTimeouts<Spec>(
  */
 const memcachedDeadRetrySeconds = 3;
 
-/** Options of `[keystone_authtoken]` and `[cache]` that bound the wait for Keystone and Memcached. */
+/**
+ * Returns `[keystone_authtoken]` and `[cache]` options that limit how long a service waits for Keystone and Memcached.
+ */
 export function tokenValidationTimeouts<Spec>(scope: RenderContext<Spec>): {
   authtoken: IniSections[string];
   cache: IniSections[string];
@@ -69,8 +71,8 @@ export function apiCallTimeoutOptions<Spec>(scope: RenderContext<Spec>, seconds:
 }
 
 /**
- * Returns the timeout for API calls, raised to at least 30 s without high availability. A retry would then reach the
- * same busy Pod, so waiting longer is better.
+ * Returns the timeout for API calls. Without high availability, the minimum is 30 s, because a retry would only reach
+ * the same busy Pod.
  */
 function apiTimeout<Spec>(scope: RenderContext<Spec>, seconds: number): number {
   return isHighlyAvailable(scope) ? seconds : Math.max(seconds, 30);
@@ -79,8 +81,8 @@ function apiTimeout<Spec>(scope: RenderContext<Spec>, seconds: number): number {
 /**
  * TCP keepalive sysctls for Pods that must tolerate the loss of a node.
  *
- * With them, the kernel closes all idle connections to a lost node after 8 s. Without them, a request times out on each
- * pooled connection in sequence, and a transaction from the lost node keeps its locks for two hours.
+ * They make the kernel close all idle connections to a lost node after 8 s. Without them, a request times out on each
+ * pooled connection in turn. A transaction from the lost node would also keep its locks for two hours.
  */
 export const tcpKeepaliveSysctls = Object.entries({ time: '3', intvl: '1', probes: '5' }).map(([name, value]) => ({
   name: `net.ipv4.tcp_keepalive_${name}`,

@@ -74,8 +74,7 @@ export function uwsgiContainerOptions<Spec>(
     healthPaths.livenessPath,
     servesPlainHttp ? 'HTTP' : 'HTTPS',
   );
-  // Run the application for the readiness probe in the service's Python interpreter, so that common modules are loaded
-  // only once.
+  // Run the readiness application in the service's Python interpreter, so that shared modules load only once.
   const readinessAppArguments = ['--single-interpreter', '--mount', `${readinessPath}=${directory}/ready.py`];
   return {
     command: [
@@ -118,10 +117,10 @@ const defaultWorkerOptions = { processes: 4, cheaper: 1, 'cheaper-overload': 60,
 const eventletArguments = ['--threads', '1', '--cheaper', '2'];
 
 /**
- * The uWSGI worker settings for an API that transfers disk images. It needs many threads, because each transfer
- * occupies one and the probes need one too. Idle processes are never stopped, because they may be running a background
- * import. The timeouts (4 s by default) and the chunk limit (1 MiB by default) are raised for clients that pause or
- * send large chunks.
+ * The uWSGI worker settings for an API that transfers disk images. Each transfer occupies a thread and the probes need
+ * one too, so the thread count is high. Idle processes keep running, because they may be importing an image in the
+ * background. Clients may pause or send large chunks, so the timeouts and the chunk limit exceed their defaults (4 s
+ * and 1 MiB).
  */
 const transferWorkerOptions = {
   processes: 2,

@@ -12,7 +12,7 @@ export interface UpgradeStage {
   readonly ids: readonly string[];
   /**
    * Returns true if a workload may get its new image without waiting for the other stages. Use it if another stage
-   * cannot become ready without this workload, because waiting would then prevent the replacement of a broken image.
+   * needs this workload to become ready. Waiting would then keep a broken image in place.
    */
   readonly skipsWait?: (observation: Observation) => boolean;
 }
@@ -47,8 +47,8 @@ export function orderWorkloadUpgrades<Spec>(
         const isRolledOut =
           liveObject(scope, other) === undefined ||
           (otherObservation.completed && otherObservation.health !== 'blocked');
-        // Do not wait for a workload that changes in the opposite direction (one upgrades while the other rolls back).
-        // This can happen after an interrupted upgrade.
+        // Do not wait for the other workload if one of the two upgrades while the other rolls back. This can happen
+        // after an interrupted upgrade.
         const isOpposite = (pendingChange(scope, other, otherObservation) ?? change) !== change;
         if (!isRolledOut && !isOpposite)
           return waitingFor(otherObservation, observation, `${resource.type.kind}/${resource.name(scope)}`);

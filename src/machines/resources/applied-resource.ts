@@ -42,8 +42,8 @@ export interface DesiredObject {
   readonly files?: FileTemplates;
   readonly secretDigests?: SecretValueDigests;
   /**
-   * The digest of `files` and of the Secret values that they reference. It reveals content changes, because `object`
-   * does not include that content.
+   * The digest of `files`, including the Secret values that they reference. `object` omits this content, so only the
+   * digest reveals a change.
    */
   readonly contentDigest?: string;
   /**
@@ -149,14 +149,14 @@ function observeOwnedObject<Spec, T extends KubeObject>(
   const { object } = desired;
   const involvedObject = { kind: options.type.kind, name: live.metadata.name };
   const { hiddenDrift, ...assessment } = assessLiveObject(scope, options, live, desired);
-  // Check for fields that other clients added only if the desired state is unchanged. After a change, extra fields may
-  // come from the operator's previous apply, and the next apply removes them.
+  // Detect fields from other clients only while the desired state is unchanged. After a change, extra fields may be
+  // left over from the operator's previous apply. The next apply removes them.
   const isDesiredUnchanged = isLastApplied(live, { object });
   const addedFields = isDesiredUnchanged ? detectForeignFields(live, object, options.withDefaults) : undefined;
   const removal = addedFields === undefined ? {} : removeForeignFields(scope, options.type, live, addedFields);
   if (removal.action !== undefined) return { involvedObject, ...assessment, ...removal };
-  // Compare the object as if the fields that other clients added were already removed. Other drift can then be reverted
-  // while that removal is in back-off.
+  // Ignore the fields that other clients added when comparing the object. The operator can then revert other drift
+  // while the removal of those fields is in back-off.
   const fieldDifference =
     addedFields === undefined ? cachedDifference(live, object) : findObjectDifference(addedFields.patched, object);
   const difference =
@@ -210,8 +210,8 @@ function assessLiveObject<Spec, T extends KubeObject>(
 }
 
 /**
- * Returns the desired object with an annotation that holds a digest of the object and its namespace. The digest reveals
- * that a field was removed from the desired state, which comparing the remaining fields would miss.
+ * Annotates the desired object with a digest of its content and namespace. The digest changes when a field is removed
+ * from the desired state. A field-by-field comparison would miss that removal.
  */
 function withAppliedDigest<Spec>(scope: RenderContext<Spec>, desired: DesiredObject): KubeObject {
   const digest = scope.sign(JSON.stringify([desired.object, desired.contentDigest ?? desired.extraAnnotations]));

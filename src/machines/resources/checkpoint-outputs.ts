@@ -3,8 +3,8 @@ import type { Observation } from '../engine/managed-resource.ts';
 type JobOutputs = Readonly<Record<string, string>>;
 
 /**
- * Returns the observation with additional key-value entries to save in the checkpoint, the operator's persisted record
- * for the custom resource.
+ * Adds key-value entries to an observation. The operator saves them in the checkpoint, its persisted record for the
+ * custom resource.
  */
 export function addJobOutputsToObservation(observation: Observation, jobOutputs: JobOutputs): Observation {
   return {

@@ -23,7 +23,7 @@ export interface QuorumClusterState {
   /** The final number of members that the spec requests. */
   readonly desired: number;
   /**
-   * Returns the cluster size that the operator last wrote to the Secret that the Pods read. Unlike `spec.replicas`,
+   * Returns the cluster size that the operator last published to the Pods through a Secret. Unlike `spec.replicas`,
    * this value survives the deletion of the StatefulSet.
    */
   readonly publishedCount: () => number | undefined;
@@ -39,14 +39,17 @@ export interface QuorumClusterState {
   readonly recorded: number | undefined;
   /** Returns the cluster size that the existing PVCs imply: the highest ordinal that has a PVC, plus one. */
   readonly claims: () => number;
-  /** Whether the PVC of this ordinal is recorded as holding the cluster's data, and is not being deleted. */
+  /**
+   * Returns true if this ordinal's PVC is recorded as a copy of the cluster's data. Returns false while the PVC is
+   * being deleted.
+   */
   readonly holdsData: (ordinal: number) => boolean;
 }
 
 /**
- * Returns the replica count to set on the StatefulSet in this reconcile. The cluster grows only when all existing Pods
- * are ready and up to date, because a standalone server may first have to be converted to a cluster. It shrinks by one
- * Pod at a time, starting with the highest ordinal.
+ * Returns the StatefulSet's replica count for this reconcile. The cluster grows only when all existing Pods are ready
+ * and up to date. A standalone server may first need conversion to a cluster. The cluster shrinks by one Pod at a time,
+ * highest ordinal first.
  */
 export function nextClusterReplicas(cluster: QuorumClusterState): number {
   const { live, pods, desired, publishedCount, scaleDownMode } = cluster;
@@ -78,8 +81,8 @@ export function liveReplicas({ live }: Pick<QuorumClusterState, 'live'>): number
 }
 
 /**
- * Returns the cluster size to write to the Secret that the Pods read. While a Pod is leaving the cluster, this is one
- * less than the StatefulSet's replicas.
+ * Returns the cluster size to publish to the Pods through a Secret. While a Pod is leaving the cluster, the size is the
+ * StatefulSet's replica count minus one.
  */
 export function nextMemberCount(cluster: QuorumClusterState): number {
   const { desired, publishedCount, scaleDownMode } = cluster;
@@ -102,13 +105,13 @@ export function formatMemberCount(count: number): string {
 }
 
 /**
- * Returns true if the Pod with this ordinal can be removed from the cluster safely. A Pod that cannot start has not
- * joined the cluster and may never do so. It can be removed immediately, and does not block the removal of other Pods.
+ * Returns true if the Pod with this ordinal can safely leave the cluster. A Pod that cannot start has never joined.
+ * Such a Pod can be removed immediately, and never blocks the removal of other Pods.
  */
 function canRemoveMember({ live, pods, holdsData }: QuorumClusterState, ordinal: number): boolean {
   const last = memberAt(pods, ordinal);
-  // Keep a Pod whose volume holds data unless another Pod with that data is ready. Only a ready Pod is known to have
-  // the latest writes.
+  // Keep a Pod that holds data until another Pod with the data is ready. Only a ready Pod is known to have the latest
+  // writes.
   if (holdsData(ordinal) && !pods.some((pod) => pod !== last && isServing(pod) && holdsData(ordinalOf(pod))))
     return false;
   if (last !== undefined && isPodUnableToStart(last)) return live !== undefined && isGenerationObserved(live);
@@ -158,8 +161,8 @@ export function nextMemberToReplace(live: StatefulSet, pods: readonly CachedPod[
 }
 
 /**
- * Returns true if the StatefulSet uses the `OnDelete` strategy, under which the operator replaces outdated Pods. A
- * server that was converted to a cluster gets this strategy only when its StatefulSet is recreated.
+ * Returns true if the StatefulSet uses the `OnDelete` strategy, which leaves Pod replacement to the operator. After a
+ * standalone server becomes a cluster, its StatefulSet must be recreated to get this strategy.
  */
 export function usesOnDeleteStrategy(live: StatefulSet): boolean {
   return live.spec?.updateStrategy?.type === 'OnDelete';

@@ -8,11 +8,11 @@ const drainSeconds = 60;
 const drainScript = asset(import.meta.url, 'scripts/drain_connections.sh');
 
 /**
- * Adds preStop hooks that keep a terminating Pod serving until no node routes new connections to it. A Pod without ports is
- * returned unchanged.
+ * Adds preStop hooks, so that a terminating Pod continues to serve until all nodes stop sending it new connections. A
+ * Pod without ports is returned unchanged.
  *
- * With `drainsConnections`, the hooks also wait until all connections are closed. API servers need this: on SIGTERM, uWSGI
- * finishes the active requests but resets the queued ones.
+ * With `drainsConnections`, the hooks also wait until all connections are closed. API servers need this: on SIGTERM,
+ * uWSGI finishes the active requests but resets the queued ones.
  */
 export function withConnectionDraining(pod: V1PodSpec, drainsConnections: boolean): V1PodSpec {
   if (pod.containers.every(({ ports }) => ports === undefined)) return pod;

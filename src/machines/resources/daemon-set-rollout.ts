@@ -76,8 +76,8 @@ const tooManyUnreachable = {
 };
 
 /**
- * Returns true if at least two nodes, and more than half of all nodes, are unreachable. The rollout must then stop,
- * because the change itself may be disconnecting the nodes, for example an Open vSwitch update.
+ * Returns true if most nodes, and at least two, are unreachable. The rollout must then stop, because it may be the
+ * cause. For example, an Open vSwitch update can disconnect nodes.
  */
 export function hasTooManyUnreachableNodes({ unreachableNodes: { length }, total }: DaemonSetPods): boolean {
   return length > 1 && length * 2 > total;

@@ -82,7 +82,10 @@ export function nodeNamesOf(pods: readonly CachedPod[]): string[] {
   return [...new Set(pods.map((pod) => pod.nodeName).filter((name) => typeof name === 'string'))].sort();
 }
 
-/** Returns true if the Pod's status, or its Node if the operator watches it, shows that the node is down. */
+/**
+ * Returns true if the Pod's node is down. It checks the Pod's status, and also the Node object if the operator watches
+ * that Node.
+ */
 export function isPodNodeDown<Spec>({ lookup }: RenderContext<Spec>, pod: CachedPod): boolean {
   if (isNodeUnreachable(pod)) return true;
   const name = pod.nodeName;
@@ -92,14 +95,14 @@ export function isPodNodeDown<Spec>({ lookup }: RenderContext<Spec>, pod: Cached
 }
 
 /**
- * The maximum number of Nodes to watch because of unready Pods. It limits the watches while many Pods are starting or
+ * The operator watches the Nodes of unready Pods, up to this many. The limit matters while many Pods are starting or
  * failing.
  */
 const MAX_WATCHED_NODES = 16;
 
 /**
- * Returns the nodes that may be down because their Pods are not ready. If a Pod was already unready when its node was
- * lost, the Pod status does not show the loss, so the operator must check the Node object.
+ * Returns the nodes that have unready Pods and may be down. The status of an already unready Pod does not show the loss
+ * of its node. The operator must therefore check the Node object.
  */
 function suspectNodes(pods: readonly CachedPod[]): string[] {
   return nodeNamesOf(pods.filter((pod) => !isPodReady(pod) && !isNodeUnreachable(pod))).slice(0, MAX_WATCHED_NODES);
@@ -136,7 +139,8 @@ const NETWORK_POLICY_HINT =
   'a NetworkPolicy may be blocking connections from these host-network Pods to the OpenStack control plane. Check that spec.networkPolicy.nodeCIDRs includes the node addresses. On Cilium, also set policyCIDRMatchMode=nodes';
 
 /**
- * Extends a DaemonSet's health report with causes and remedies that are specific to host-network Pods on a fixed node.
+ * Adds causes and remedies to a DaemonSet's health report. They cover problems of host-network Pods that are tied to
+ * one node.
  */
 function withNodeDiagnosis<Spec>(
   scope: RenderContext<Spec>,

@@ -5,14 +5,14 @@ import type { RenderContext } from '../engine/render-context.ts';
 const HOUR_MS = 3_600_000;
 
 /**
- * How long the count of drift repairs is kept after its back-off has ended. The period is longer than the sync
- * intervals of GitOps tools, so their repeated changes are recognized.
+ * How long a drift repair counter is kept after its back-off ends. GitOps tools sync more often than this, so the
+ * operator recognizes their repeated changes.
  */
 const RETENTION_MS = 2 * HOUR_MS;
 
 /**
- * The maximum number of drift repair counters per object, one for each set of changed fields. Any further sets share
- * one counter, so the back-off also applies to a tool that changes a different field each time.
+ * The maximum number of drift repair counters per object. Each set of changed fields gets its own counter, and sets
+ * beyond the limit share one. The back-off therefore works even if a tool changes a different field each time.
  */
 const MAX_COUNTERS = 8;
 const SHARED_KEY = 'other';

@@ -18,8 +18,8 @@ const foreignFieldsCache = new WeakMap<
 export type SpecDefaulter = (desired: unknown, live: unknown) => unknown;
 
 /**
- * Returns the fields that other clients added to the object although only the operator may set them. The result is
- * cached until the live or the desired object changes.
+ * Returns the fields that other clients added but only the operator may set. The result is cached until the live or the
+ * desired object changes.
  */
 export function detectForeignFields(
   live: KubeObject,
@@ -47,11 +47,11 @@ function objectFieldPolicy(desired: KubeObject, spec: FieldPolicy = {}): FieldPo
       spec,
       metadata: {
         fields: {
-          // Forbid added owner references on an object that must outlive its custom resource. The garbage collector
-          // would delete the object together with such an owner.
+          // If the object must outlive its custom resource, forbid other clients to add owner references. Deleting such
+          // an owner would make the garbage collector delete the object.
           ...(isRetained ? { ownerReferences: { isExclusive: true } } : {}),
-          // Forbid other clients to add the service-proxy label. kube-proxy ignores a Service with that label, so it
-          // would receive no traffic.
+          // Forbid other clients to add the service-proxy label. kube-proxy routes no traffic to a Service with that
+          // label.
           labels: { fields: { [KubernetesLabel.serviceProxy]: { isExclusive: true } } },
         },
       },
@@ -59,10 +59,7 @@ function objectFieldPolicy(desired: KubeObject, spec: FieldPolicy = {}): FieldPo
   };
 }
 
-/**
- * The custom resource reports `Stalled` after the operator has reverted drift in the same fields this many times in a
- * row.
- */
+/** The custom resource reports `Stalled` after this many consecutive drift repairs of the same fields. */
 const stalledAfterRepairs = 2;
 
 /**
@@ -106,8 +103,8 @@ export function revertDrift<Spec>(
 }
 
 /**
- * Corrects drift by removing the fields that other clients added or, if there are none, by reverting changed fields
- * with `repair`. Removal comes first, because its patch also restores any fields that the additions displaced.
+ * Corrects drift. If other clients added fields, it removes them. If not, it reverts changed fields with `repair`.
+ * Removal comes first, because the removal patch also restores any displaced fields.
  */
 export function correctDrift<Spec>(
   scope: RenderContext<Spec>,

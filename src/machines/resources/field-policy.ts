@@ -26,9 +26,8 @@ import type {
 import type { FieldPolicy } from '../../kube/foreign-fields.ts';
 
 // A field policy defines whether other clients may set a field that the operator omits. The operator reserves the
-// fields that determine what an object does: which processes run, as which user, with which data, and where traffic is
-// routed. Other clients may set scheduling, resources and metadata. The types require a policy for every field, so a
-// field that a new Kubernetes version adds causes a compile error.
+// fields that control an object's processes, user, data and traffic routing. Other clients may set scheduling,
+// resources and metadata. The types require a policy for every field, so a new Kubernetes field causes a compile error.
 
 /** Any client may set this field. */
 const unmanaged: FieldPolicy = {};
@@ -46,7 +45,10 @@ function managedWithDefault(value: unknown): FieldPolicy {
   return { defaultValue: value };
 }
 
-/** The policy for an object that may exist even if the operator omits it, because the API server fills it in. */
+/**
+ * Returns the policy for a nested object that the API server fills in. The object may exist even if the operator omits
+ * it.
+ */
 function alwaysPresent<T>(fields: Fields<T>): FieldPolicy {
   return { fields };
 }
@@ -236,8 +238,8 @@ const podSpec = alwaysPresent<V1PodSpec>({
 const template = alwaysPresent<V1PodTemplateSpec>({ metadata: unmanaged, spec: podSpec });
 
 /**
- * Returns the field policy for a workload's update strategy. It cannot require an exact match, because the API server
- * fills in the parameters that the operator omits.
+ * Returns the field policy for a workload's update strategy. The policy allows an inexact match, because the API server
+ * fills in omitted parameters.
  */
 const strategy = <T>(fields: Fields<T>): FieldPolicy => ({ discriminator: 'type', fields });
 

@@ -3,8 +3,8 @@ import { type ManagedResource, unneeded } from '../engine/managed-resource.ts';
 import { optionalResource } from './optional-resource.ts';
 
 /**
- * Declares one Kubernetes object for each name that the spec lists, such as one workload for each storage back end.
- * Removing a name from the spec deletes only that object, and keeps it if it holds data.
+ * Declares one Kubernetes object per name in the spec, such as one workload per storage back end. Removing a name
+ * deletes its object, unless the object holds data.
  */
 export function resourcePerName<Spec>(options: {
   readonly id: string;
@@ -39,8 +39,8 @@ export function resourcePerName<Spec>(options: {
 }
 
 /**
- * Returns a resource that manages the objects of `clustered` if the spec enables clustering, and the one object of
- * `single` if it does not.
+ * Returns a resource that switches between two layouts. It manages `clustered` if the spec enables clustering, and
+ * `single` if not.
  */
 export function singleOrClusteredResource<Spec>(
   single: ManagedResource<Spec>,

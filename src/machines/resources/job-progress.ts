@@ -8,8 +8,8 @@ import type { RenderContext, CachedPod, CachedJob } from '../engine/render-conte
 const slowJobThresholdMs = 10 * 60_000;
 
 /**
- * Returns the status of a running Job, with the reason `JobSlow` after 10 minutes. A migration that exceeds the normal
- * Job deadline keeps running and is reported as stalled, because only an administrator can decide to stop it.
+ * Returns the status of a running Job. After 10 minutes, the reason is `JobSlow`. A migration past the normal Job
+ * deadline is reported as stalled but keeps running. Only an administrator can decide to stop it.
  */
 export function describeRunningJob<Spec>(
   scope: RenderContext<Spec>,

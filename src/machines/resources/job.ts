@@ -59,8 +59,8 @@ interface JobOptions<Spec> {
    */
   readonly checkpointOnSuccess?: (scope: RenderContext<Spec>) => CheckpointPatch;
   /**
-   * The expected termination message of a successful run. A run with any other message counts as failed and is retried.
-   * `missingMessage` is the cause that is reported for such a run.
+   * The termination message that a successful run must write. Any other message fails the run, and the Job is retried.
+   * The status then reports `missingMessage` as the cause.
    */
   readonly output?: { readonly missingMessage: string; readonly pattern: RegExp };
   /** Another resource in the same reconcile step that must complete before this Job starts. */
@@ -125,8 +125,8 @@ export function getLiveJob<Spec>(scope: RenderContext<Spec>, id: string): Cached
 }
 
 /**
- * Reports whether the Job holds the lock that keeps related Jobs from running concurrently. It holds the lock while it
- * or one of its Pods can still run. If the Job has not started, the result includes an action that deletes it.
+ * Reports whether the Job holds its mutex, which makes related Jobs run one at a time. The Job holds the mutex as long
+ * as the Job or one of its Pods can run. For a Job that has not started, the result includes a delete action.
  */
 function getLockState<Spec>(
   scope: RenderContext<Spec>,
@@ -170,8 +170,8 @@ function hasJobPodSucceeded(live: CachedJob, pods: readonly CachedPod[]): boolea
 }
 
 /**
- * Marks a user's retry annotation as handled once a Job has been created with the annotation's value. Marking it
- * earlier could lose the retry.
+ * Marks a user's retry request as handled once a new Job carries the request's value. Marking the request earlier could
+ * lose the retry.
  */
 function acknowledgeRetryRequest<Spec>(
   scope: RenderContext<Spec>,
@@ -204,8 +204,8 @@ interface JobState<Spec> {
 type JobCheck = <Spec>(job: JobState<Spec>, live: CachedJob) => Observation | undefined;
 
 /**
- * The checks for an existing Job whose success has not been recorded. The first check that applies determines the
- * result. If none applies, the Job is reported as active.
+ * These checks apply to an existing Job until its success is recorded. The first matching check determines the result.
+ * If none matches, the Job is reported as active.
  */
 const liveJobChecks: readonly JobCheck[] = [
   checkTerminating,
@@ -217,9 +217,9 @@ const liveJobChecks: readonly JobCheck[] = [
 ];
 
 /**
- * Returns the state of a Job and the next action for it. An existing Job with outdated inputs is handled first, because
- * it may undo the last successful run. It is deleted if it has not started, and is allowed to finish if it has. The Job
- * with the desired inputs then runs, even if it succeeded before.
+ * Returns a Job's state and next action. A Job with outdated inputs may undo the last successful run, so it is handled
+ * first. The operator deletes that Job if it has not started, and lets it finish if it has. The Job then runs with the
+ * desired inputs, even if they succeeded before.
  */
 function observeJob<Spec>(
   scope: RenderContext<Spec>,
@@ -263,7 +263,7 @@ function observeJob<Spec>(
  */
 function observeRecordedRun<Spec>(job: JobState<Spec>, recorded: JobInputs, live: CachedJob | undefined): Observation {
   const { options, involvedObject, desired } = job;
-  // Save the inputs again, so that their digests are updated after a change of the operator's digest key.
+  // Save the inputs again. This refreshes their digests if the operator's digest key has changed.
   if (live === undefined || !supersedesRecordedRun(job, live))
     return observeSuccess(job, live, { jobs: { [options.id]: desired } });
   const message = `The operator will rerun Job/${involvedObject.name} with the current settings, because the Job was last started with different settings`;
@@ -380,7 +380,10 @@ function hasValidOutput<Spec>({ options, pods }: JobState<Spec>): boolean {
   return options.output?.pattern.test(terminationMessage(pods)?.trim() ?? '') ?? true;
 }
 
-/** Returns true if the live Job has the desired inputs and did not run against data that has since been replaced. */
+/**
+ * Returns true if the live Job has the desired inputs. Returns false if the database was replaced or restored after the
+ * Job ran.
+ */
 function hasDesiredInputs<Spec>({ desired, recorded }: JobState<Spec>, { metadata }: KubeObject): boolean {
   const liveInputs = parseJobInputs(metadata.annotations?.[Annotation.key]);
   const isForReplacedData = recorded !== undefined && isInvalidatedForNewData(recorded, metadata.uid ?? '');
@@ -388,8 +391,8 @@ function hasDesiredInputs<Spec>({ desired, recorded }: JobState<Spec>, { metadat
 }
 
 /**
- * Returns true if an existing Job with different inputs invalidates the last successful run. A Job is ignored if it has
- * another owner, or if it finished against a database that has since been replaced.
+ * Returns true if an existing Job with different inputs invalidates the last successful run. Jobs with another owner do
+ * not count. Neither do finished Jobs for a different database.
  */
 function supersedesRecordedRun<Spec>(job: JobState<Spec>, live: CachedJob): boolean {
   const { scope, resource, desired, pods } = job;

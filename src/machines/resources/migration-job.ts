@@ -25,8 +25,8 @@ export const migrationPodSettings = {
     'cluster-autoscaler.kubernetes.io/safe-to-evict': 'false',
     'karpenter.sh/do-not-disrupt': 'true',
   },
-  // Give the migration 24 hours to finish if its Pod is deleted or preempted, which a PodDisruptionBudget cannot
-  // prevent. The migration ignores SIGTERM.
+  // Give the migration 24 hours to finish if its Pod is deleted or preempted. A PodDisruptionBudget prevents neither
+  // event. The migration ignores SIGTERM.
   container: { gracePeriodSeconds: 24 * 3600 },
 } as const;
 

@@ -14,8 +14,8 @@ export const podAdmissionDenied = { reason: 'FailedCreate', stalled: true } as c
 const podCreationRetryMs = 60_000;
 
 /**
- * Makes Kubernetes retry a rejected Pod creation once a minute. The workload controllers back off for up to about 15
- * minutes, but retry immediately after any write to the object, so this function patches an annotation.
+ * Makes Kubernetes retry a rejected Pod creation once a minute, by patching an annotation on the workload. Any write
+ * triggers an immediate retry. Without one, the workload controllers back off for up to about 15 minutes.
  */
 export function retryPodCreation(
   type: ResourceType,
@@ -39,9 +39,8 @@ export function retryPodCreation(
 }
 
 /**
- * Diagnoses a workload or Job that has fewer Pods than desired although its existing Pods show no problem. The result
- * makes the operator search the Kubernetes Events for a rejected Pod creation, and includes the rejection message once
- * it is found.
+ * Diagnoses a workload or Job whose Pods are healthy but too few. The result makes the operator search the Kubernetes
+ * Events for a rejected Pod creation. Once a rejection is found, the result includes its message.
  */
 export function diagnoseMissingPods<Spec>(
   { lookup, namespace, now }: RenderContext<Spec>,

@@ -9,8 +9,8 @@ import { z } from 'zod';
 import { patternStringField } from './field-validation.ts';
 
 /**
- * Declares a NetworkPolicy that admits only the expected clients to the Pods of a custom resource, if
- * `spec.networkPolicy` is set. NetworkPolicies are additive, so users can admit their own Pods with another policy.
+ * Declares a NetworkPolicy if `spec.networkPolicy` is set. Only the expected clients can then reach the custom
+ * resource's Pods. NetworkPolicies are additive, so users can admit their own Pods with another policy.
  */
 export function ingressNetworkPolicy<Spec extends NetworkPolicySpec>(): ManagedResource<Spec> {
   const resource = serverSideAppliedResource<Spec>({

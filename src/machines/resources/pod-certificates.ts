@@ -49,9 +49,9 @@ export function certificatesOfPod({ metadata }: Pick<Wire<V1PodTemplateSpec>, 'm
 }
 
 /**
- * Returns an outdated StatefulSet Pod that cannot establish mutual TLS with updated Pods, because its certificate has
- * expired or one side does not trust the other's CA. Such a Pod would block a one-at-a-time rollout forever, because
- * the first updated Pod could not join the cluster.
+ * Returns an outdated StatefulSet Pod that cannot establish mutual TLS with updated Pods. Either its certificate has
+ * expired, or one side distrusts the other's CA. Such a Pod would block a one-at-a-time rollout forever, because the
+ * first updated Pod could not join the cluster.
  */
 export function findPodWithUnusableCertificate(
   statefulSet: StatefulSet,
@@ -72,8 +72,8 @@ export function findPodWithUnusableCertificate(
     const { labels, deletionTimestamp } = pod.metadata;
     if (deletionTimestamp !== undefined || labels?.[KubernetesLabel.revision] === updateRevision) return false;
     const current = certificatesOfPod(pod);
-    // Check that the old Pod trusts the new certificates only if both have the same number. A standalone server that
-    // becomes a cluster gains a certificate, which its old Pod is not expected to trust.
+    // Compare the number of certificates first. A standalone server gains a certificate when it becomes a cluster. In
+    // that case, the old Pod need not trust the new certificates.
     const isSameRole = current.leaves.length === desired.leaves.length;
     return !accepts(desired, current) || (isSameRole && !accepts(current, desired));
   });

@@ -165,8 +165,8 @@ export const minimalResourceRequests: ResourceRequests = { cpu: '20m', memory: '
 const defaultRequests: ResourceRequests = { cpu: '50m', memory: '192Mi' };
 
 /**
- * Returns the resources from the spec, with default requests for whatever the spec omits. A container without requests
- * is evicted first, and a namespace with a quota rejects it. No limits are set by default.
+ * Returns the container's requests and limits from the spec, and fills in default requests. A container without
+ * requests is evicted first, and a namespace quota rejects it. There are no default limits.
  */
 export function containerResourcesFor({ scheduling, requests }: Pick<ContainerOptions, 'scheduling' | 'requests'>): {
   resources: V1ResourceRequirements;

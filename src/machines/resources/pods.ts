@@ -17,8 +17,8 @@ export interface PodFailure {
 }
 
 /**
- * Returns the status of the main container of a Job's Pod: the container whose name equals the Pod's component label.
- * Injected sidecars are ignored, because they may start earlier or never exit.
+ * Returns the status of the main container in a Job's Pod. The Pod's component label names that container. Injected
+ * sidecars are ignored, because they may start earlier or never exit.
  */
 function mainContainerStatus(pod: CachedPod): Wire<V1ContainerStatus> | undefined {
   const { containerStatuses = [] } = pod.status ?? {};
@@ -99,8 +99,8 @@ export function findStuckTerminatingPod(pods: readonly CachedPod[], now: number)
 /** Returns true if the Pod's node is unreachable. Its container statuses are stale and it may still be running. */
 export function isNodeUnreachable(pod: CachedPod): boolean {
   const ready = pod.status?.conditions?.find(({ type }) => type === 'Ready');
-  // Detect that the node controller, not the kubelet, marked the Pod as unready. The kubelet always sets a reason on
-  // the condition.
+  // Check whether the node controller marked the Pod as unready. Unlike the kubelet, the node controller sets no reason
+  // on the condition.
   return ready?.status === 'False' && ready.reason === undefined && areContainersReady(pod);
 }
 
@@ -126,9 +126,9 @@ export function findUnreadyPod(
 }
 
 /**
- * Returns when the Pod's readiness last changed and when a container last exited, in milliseconds since the epoch.
- * `ready` is the readiness that the caller expects from the workload's replica counts. If the Pod disagrees, those
- * counts are stale and the result is empty.
+ * Returns the times of the Pod's last readiness change and last container exit, in milliseconds since the epoch.
+ * `ready` is the readiness according to the workload's replica counts. If the Pod's readiness differs, those counts are
+ * stale and the result is empty.
  */
 export function podReadinessTimes(
   pod: CachedPod,
@@ -150,8 +150,8 @@ export function podReadinessTimes(
 const stalledAfterMs = 5 * 60_000;
 
 /**
- * Returns the severity of a Pod failure. It starts as a warning and becomes stalled after five minutes, or for a crash
- * loop after five restarts.
+ * Returns the severity of a Pod failure. A failure starts as a warning and becomes stalled after five minutes. A crash
+ * loop becomes stalled after five restarts.
  */
 export function escalatePodFailure(
   { reason, since, isPersistent }: PodFailure,
@@ -213,8 +213,8 @@ function diagnoseContainer(
       message: `${podRef}: ${crashLoopBackOff}${describeWaiting(container, waiting.message)}`,
       quotedMessages: [waiting.message],
     };
-  // Report a crash loop with the same message whether the container is waiting or briefly running, so that each restart
-  // does not cause a status update.
+  // Use one crash loop message whether the container is waiting or briefly running. A changing message would update the
+  // status on every restart.
   if (waiting.reason === crashLoopBackOff || isUnreadySinceCrash(container, since))
     return describeCrashLoop(podRef, container);
   if (waiting.reason !== undefined && !['ContainerCreating', 'PodInitializing'].includes(waiting.reason)) {
@@ -269,8 +269,8 @@ function isRestartedAfterFailure({ state, lastState }: Wire<V1ContainerStatus>):
 const stabilizationMs = 10_000;
 
 /**
- * Returns true if the container restarted after a crash and has not become stably ready since. A crash from which the
- * container recovered is ignored, because it does not explain the current failure.
+ * Returns true if the container restarted after a crash and has yet to become stably ready. A crash is ignored once the
+ * container has recovered, because it cannot explain a later failure.
  */
 function isUnreadySinceCrash(container: Wire<V1ContainerStatus>, unreadySince = NaN): boolean {
   const startedAt = Date.parse(container.state?.running?.startedAt ?? '');
@@ -278,9 +278,8 @@ function isUnreadySinceCrash(container: Wire<V1ContainerStatus>, unreadySince = 
 }
 
 /**
- * Returns a Pod that crashed recently and has not been ready long enough to count as recovered. `until` is the time at
- * which it will count as recovered. A Pod that has crashed again is returned too, because the workload status may still
- * count it as ready.
+ * Returns a Pod that is still recovering from a recent crash. The Pod counts as recovered if it stays ready until the
+ * time `until`. A Pod that has crashed again also qualifies, because the workload status may still count it as ready.
  */
 export function findRecentlyCrashedPod(
   pods: readonly CachedPod[],
@@ -320,8 +319,8 @@ function describeExit(terminated: Partial<Wire<V1ContainerStateTerminated>>): st
 }
 
 /**
- * Returns a failing Pod of an outdated revision. The operator must delete it, because a StatefulSet waits indefinitely
- * for it to become ready before replacing it.
+ * Returns a failing Pod of an outdated revision. The operator must delete this Pod, because a StatefulSet would wait
+ * forever for it to become ready.
  */
 export function findFailingOutdatedPod(
   pods: readonly CachedPod[],
@@ -415,8 +414,8 @@ export function podFingerprint(pod: CachedPod): string {
 }
 
 /**
- * Returns values that describe how a Pod terminated or failed, for detecting changes. The list is empty for a Pod that
- * is starting or running normally, so the creation of such a Pod is not a change.
+ * Returns values that change when a Pod terminates or fails. The list is empty while the Pod starts or runs normally,
+ * so creating a healthy Pod changes nothing.
  */
 export function podOutcomeFingerprint(pod: CachedPod): readonly unknown[] {
   const isBeingDeleted = pod.metadata.deletionTimestamp !== undefined;

@@ -20,16 +20,16 @@ type ReplicatedVolumeOptions<Spec> = Parameters<typeof perReplicaVolumes<Spec>>[
 export function clusterMemberVolumes<Spec>(options: ReplicatedVolumeOptions<Spec>): ManagedResource<Spec> {
   return perReplicaVolumes(options, (scope) => {
     const cluster = getQuorumClusterState(scope, options.statefulSet);
-    // While the cluster is being stopped, it requires no PVCs. Keep observing them until the StatefulSet is scaled to
-    // 0, because stopping the Pods lets a pending PVC deletion complete.
+    // Keep observing the PVCs of a stopping cluster until the StatefulSet is scaled to 0. The cluster no longer
+    // requires them, but stopping its Pods lets a pending PVC deletion complete.
     return requiredClaimCount(cluster) || liveReplicas(cluster);
   });
 }
 
 /**
  * Declares the PVCs of a cluster in which every Pod has a full copy of the data. A Pod that loses its volume copies the
- * data from the others, without user confirmation. The cluster's data is identified by the UID of its original first
- * PVC (the data ID). That ID stays valid while at least one copy exists.
+ * data from the others, without user confirmation. The UID of the original first PVC identifies the data. This data ID
+ * stays valid while at least one copy exists.
  */
 export function replicatedVolumes<Spec>(options: ReplicatedVolumeOptions<Spec>): ManagedResource<Spec> {
   const volumes = clusterMemberVolumes(options);
@@ -69,16 +69,16 @@ function observeLostWhileStopped<Spec>(scope: RenderContext<Spec>, volumes: Mana
 }
 
 /**
- * Returns an error if a standalone server would start on volumes that a cluster has written, and undefined otherwise.
- * `fieldAndValue` is the spec field and value that enable clustering.
+ * Returns an error if a standalone server would start on a cluster's volumes. `fieldAndValue` names the spec setting
+ * that enables clustering.
  */
 export function rejectStandaloneOnClusterData<Spec>(
   scope: RenderContext<Spec>,
   options: Pick<ReplicatedVolumeOptions<Spec>, 'id' | 'statefulSetName'>,
   fieldAndValue: string,
 ): UndeterminedState | undefined {
-  // Detect a former cluster from the operator's saved volume records or, if those are lost, from the existence of more
-  // than one PVC.
+  // Check whether the volumes belonged to a cluster. The operator's saved volume records show this. If the records are
+  // lost, a second PVC shows it too.
   const hasOtherClaims = listStatefulSetClaims(scope, options.statefulSetName(scope)).length > 1;
   if (scope.checkpoint.volumes[`${options.id}-0`] === undefined && !hasOtherClaims) return undefined;
   const message = `${scope.kind}/${scope.name} cannot run as a standalone server, because its data was written while clustering was enabled. To enable clustering again, set spec.${fieldAndValue}`;
@@ -87,8 +87,8 @@ export function rejectStandaloneOnClusterData<Spec>(
 }
 
 /**
- * Returns the ID of the data on the cluster's volumes, which is the UID of the original first PVC. Returns undefined if
- * no PVC exists and no ID is saved.
+ * Returns the cluster's data ID, which is the UID of the original first PVC. Returns undefined if there is neither a
+ * PVC nor a saved ID.
  */
 export function getReplicatedDataID<Spec>(
   scope: RenderContext<Spec>,
@@ -137,8 +137,8 @@ function observeMemberVolume<Spec>(
       ? { ...rest, checkpointPatch: { volumes: { [volume.id]: uid, [options.id]: dataID } } }
       : verifyVolumeDataID(scope, rest, { claimLabel, uid: dataID, involvedObject: observation.involvedObject });
   const recordedUid = scope.checkpoint.volumes[volume.id];
-  // If the operator has no saved record of this cluster's data, record the volume without waiting for its Pod to be
-  // ready. The volume may already hold data.
+  // Record the volume immediately if the operator has no record of this cluster's data. The volume may already hold
+  // data, even though its Pod is not ready.
   const isAdopted = recorded === undefined && (isFirst || cluster.recorded === undefined);
   if (recordedUid === uid || result.health === 'failed' || isAdopted) return result;
   return recordCopyWhenReady(scope, options, volume, result, uid);
@@ -194,7 +194,7 @@ function isMemberReady<Spec>(
   return listComponentPods(scope, options.component).some((pod) => pod.metadata.name === name && isPodReady(pod));
 }
 
-/** Returns true if at least one volume that is recorded as holding the data still exists. */
+/** Returns true if at least one recorded data volume still exists. */
 function hasRecordedVolume<Spec>(scope: RenderContext<Spec>, options: ReplicatedVolumeOptions<Spec>): boolean {
   const { volumes } = scope.checkpoint;
   const known = Object.entries(volumes).filter(([id]) => id.startsWith(`${options.id}-`));
@@ -205,7 +205,7 @@ function hasRecordedVolume<Spec>(scope: RenderContext<Spec>, options: Replicated
   );
 }
 
-/** Returns true if a PVC that holds the data is not being deleted. */
+/** Returns true if at least one copy of the data remains. A PVC that is being deleted does not count. */
 function hasSurvivingCopy<Spec>(scope: RenderContext<Spec>, options: ReplicatedVolumeOptions<Spec>): boolean {
   const { claims, holdsData } = getQuorumClusterState(scope, options.statefulSet);
   return Array.from({ length: claims() }, (_, ordinal) => holdsData(ordinal)).includes(true);

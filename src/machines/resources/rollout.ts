@@ -104,8 +104,8 @@ export function statefulSetRolloutStatus(live: StatefulSet, hasOutdatedPods?: bo
   const isChanged = status.updateRevision !== status.currentRevision;
   const mayHaveOutdatedPods = isChanged && updatedReplicas < Math.min(replicas, desired);
   return {
-    // Decide completion from the replica counts, not from `currentRevision` and `updateRevision`. After a template
-    // change is reverted, the revisions are equal again while Pods with that change still run.
+    // Use the replica counts to decide whether the rollout is complete. `currentRevision` and `updateRevision` are
+    // unreliable: reverting a template change makes them equal while changed Pods still run.
     complete: isObserved && updatedReplicas === desired && replicas === desired && readyReplicas === desired,
     rolling: !isObserved || isChanged || replicas > desired,
     message: isObserved

@@ -36,8 +36,8 @@ export interface SecretRenewal {
 }
 
 /**
- * Returns a render context without the user's pending rotation request, for a Secret that cannot be rotated yet. The
- * request is handled in a later reconcile.
+ * Hides the user's pending rotation request from the render context. Use it for a Secret that cannot be rotated yet. A
+ * later reconcile handles the request.
  */
 export function withoutRotationRequest<Spec>(scope: RenderContext<Spec>): RenderContext<Spec> {
   return {
@@ -52,13 +52,13 @@ interface GeneratedSecretOptions<Spec> {
   /** Returns true if this spec does not need the Secret, for example because the user provides one. */
   readonly isUnused?: (spec: Spec) => boolean;
   /**
-   * Set this for an irreplaceable key. Returns a description of the existing data that depends on the key, or undefined
-   * if there is none. A missing Secret is regenerated only if there is none.
+   * Set this for an irreplaceable key. The function describes any existing data that depends on the key. The operator
+   * regenerates a missing Secret only if the function returns undefined.
    */
   readonly findDependentData?: (scope: RenderContext<Spec>) => string | undefined;
   /**
-   * True if the Secret holds an encryption key. A value that another client writes is not used until the user confirms
-   * it with an annotation.
+   * True if the Secret holds an encryption key. If another client changes the key, the operator uses it only after the
+   * user confirms it with an annotation.
    */
   readonly encryptsData?: true;
   /** Returns whether to regenerate the Secret's values now, for example because they are outdated or damaged. */
@@ -76,15 +76,15 @@ interface GeneratedSecretOptions<Spec> {
      */
     readonly noEffectReason?: (spec: Spec) => string | undefined;
     /**
-     * Set if a rotation invalidates the old value immediately. The rotation then waits until the Pods that use the
-     * value can be restarted: those of this resource (`self`), or also those of its `dependents`.
+     * Set if a rotation invalidates the old value immediately. The rotation then waits until the affected Pods can
+     * restart. `self` means this resource's Pods, and `dependents` adds the Pods of dependent resources.
      */
     readonly restarts?: ManagedResource<Spec>['rotationRestarts'];
     /** The keys to regenerate. Defaults to all keys. */
     readonly keys?: readonly string[];
     /**
-     * Keys that are rotated individually. A user requests the rotation of one by putting its name in the
-     * `openstack.k8s.io/rotate` annotation.
+     * Keys that are rotated individually. To rotate one, a user puts the key's name in the `openstack.k8s.io/rotate`
+     * annotation.
      */
     readonly separateKeys?: readonly string[];
   };
@@ -137,8 +137,7 @@ function observeGeneratedSecret<Spec>(
   if (conflict !== undefined) return conflict;
   const { reason, keys: renewed = keys, requeueAt = Infinity } = options.renewal?.(scope) ?? {};
   const digestChanges = observeDigestChanges(scope, options.id, keys, name, live);
-  // Report missing or invalid values only if the Secret is not about to be regenerated, because regeneration repairs
-  // them.
+  // Report missing or invalid values, unless a pending regeneration of the Secret will repair them.
   const damage =
     (reason === undefined ? findDamagedValue(keys, live) : undefined) ??
     (options.encryptsData && digestChanges.events ? findReplacedKey(scope, live) : undefined);
@@ -164,7 +163,7 @@ function observeGeneratedSecret<Spec>(
   };
 }
 
-/** Plans the generation of a missing Secret, or reports the loss if existing data depends on its previous value. */
+/** Plans the generation of a missing Secret. If existing data depends on the lost value, reports the loss instead. */
 function observeMissingSecret<Spec>(
   scope: RenderContext<Spec>,
   options: GeneratedSecretOptions<Spec>,
@@ -269,8 +268,8 @@ function isGeneratedKey(keys: SecretGenerators, key: string): boolean {
 }
 
 /**
- * The key under which the operator saves, next to the digests of a Secret's values, the rotation that produced them. It
- * cannot collide with a Secret key, because those cannot contain `@`.
+ * The operator saves the time of a Secret's last rotation under this key, next to the Secret's digests. Secret keys
+ * cannot contain `@`, so the name cannot collide.
  */
 const rotationMarkerKey = '@rotated';
 
@@ -441,8 +440,8 @@ export function userSecret<Spec>(options: {
 }
 
 /**
- * Returns the keyed digest of one value in a Secret. Returns undefined if the value is missing, or if the Secret should
- * be operator-managed but has no valid ownership signature.
+ * Returns the keyed digest of one value in a Secret, or undefined if the value is missing. An operator-managed Secret
+ * must also have a valid ownership signature.
  */
 export function secretDigest<Spec>(
   scope: RenderContext<Spec>,

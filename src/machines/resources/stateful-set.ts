@@ -130,8 +130,8 @@ function withQuorumCheck(
 export type QuorumClusterOptions<Spec> = Pick<StatefulSetOptions<Spec>, 'id' | 'suffix' | 'replicas' | 'scaleDownMode'>;
 
 /**
- * Returns the cluster size to write to the Secret that the Pods read. During scaling, this value moves gradually toward
- * the replicas in the spec.
+ * Returns the cluster size to publish to the Pods through a Secret. During scaling, the size moves gradually toward the
+ * spec's replica count.
  */
 export function memberCountToPublish<Spec>(scope: RenderContext<Spec>, options: QuorumClusterOptions<Spec>): number {
   return nextMemberCount(getQuorumClusterState(scope, options));
@@ -175,8 +175,8 @@ function getLiveStatefulSet<Spec>(
 }
 
 /**
- * Postpones creating or updating a StatefulSet until all its PVCs exist and belong to this custom resource. A
- * StatefulSet mounts any PVC with a matching name, regardless of its owner.
+ * Waits to create or update a StatefulSet until this custom resource owns all the required PVCs. A StatefulSet mounts
+ * any PVC with a matching name, regardless of the PVC's owner.
  */
 function waitForClaims<Spec>(
   scope: RenderContext<Spec>,

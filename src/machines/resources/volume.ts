@@ -38,19 +38,19 @@ export interface VolumeOptions<Spec> {
   readonly component: string;
   readonly storage: (spec: Spec) => StorageSpec;
   /**
-   * True if this PVC holds the custom resource's primary data, which is identified by the PVC's UID. If the PVC is
-   * replaced, reconciliation is blocked until the user confirms the new PVC with the `accept-data` annotation.
+   * True if this PVC holds the custom resource's primary data. The PVC's UID then identifies that data. Replacing the
+   * PVC blocks reconciliation until the user confirms the new PVC with the `accept-data` annotation.
    */
   readonly definesDataID?: boolean;
   /**
-   * A description of the irreplaceable files on the volume, for status messages. If it is set, a replaced PVC is
-   * reported until the user confirms the replacement, but reconciliation continues.
+   * Describes the volume's irreplaceable files in status messages. If this is set, the operator reports a replaced PVC
+   * until the user confirms the replacement. Reconciliation continues meanwhile.
    */
   readonly contentDescription?: string;
 }
 
 /**
- * Declares the PVC of a StatefulSet with one replica. The operator creates the PVC before the StatefulSet, which would
+ * Declares the PVC of a StatefulSet with one replica. The operator creates the PVC first, because the StatefulSet would
  * adopt any PVC with that name. If the PVC is deleted later, the StatefulSet controller recreates it together with the
  * Pod.
  */
@@ -77,8 +77,8 @@ export function singleReplicaVolume<Spec>(
 }
 
 /**
- * Returns the name of the first PVC in the ordinal range that is missing or unowned, or undefined if there is none. The
- * StatefulSet must not create those Pods until all PVCs are owned.
+ * Returns the name of the first missing or unowned PVC in the range `ordinals`, if any. The StatefulSet may create the
+ * range's Pods only once the custom resource owns all their PVCs.
  */
 export function findMissingClaim<Spec>(
   scope: RenderContext<Spec>,
@@ -321,9 +321,9 @@ interface BoundVolume {
 }
 
 /**
- * Detects a replaced PVC by comparing its UID with the saved one, for volumes that do not hold the resource's primary
- * data. If the volume has irreplaceable files (`contentDescription`), the user must confirm the replacement. For other
- * volumes, the operator only emits a warning Event.
+ * Detects a replaced PVC by comparing its UID with the saved UID. This check is for volumes without the resource's
+ * primary data. If the volume has irreplaceable files (`contentDescription`), the user must confirm the replacement.
+ * For other volumes, the operator only emits a warning Event.
  */
 function verifyVolumeUid<Spec>(
   scope: RenderContext<Spec>,
@@ -360,8 +360,8 @@ export function verifyVolumeDataID<Spec>(
   const recorded = scope.checkpoint.dataID;
   const patch = { ...observation.checkpointPatch, dataID: uid };
   const accepted = scope.pendingRequest('acceptData');
-  // Process the `accept-data` annotation even if the volume's UID has not changed. Dependent services may have saved
-  // the UID of an older volume and be waiting for this confirmation.
+  // Process the `accept-data` annotation even if the volume's UID is unchanged. A dependent service may have saved an
+  // older volume's UID. That service waits for this confirmation.
   if (isDataAccepted(accepted, uid)) {
     const restoredOrEmpty = accepted?.split(/[=:]/)[1];
     const message = `The operator now uses ${claimLabel} (UID ${uid}), because the annotation openstack.k8s.io/accept-data confirms that this volume is ${restoredOrEmpty}`;
@@ -421,9 +421,9 @@ function isStorageClassMissing<Spec>({ lookup }: RenderContext<Spec>, storageCla
 }
 
 /**
- * Returns the PVC without the owner reference to its own StatefulSet, so that the PVC still counts as owned by the
- * custom resource. Kubernetes adds that reference if another client sets the PVC retention policy to `Delete`, a change
- * that the operator reverts.
+ * Returns the PVC without its owner reference to the StatefulSet, so that the custom resource still counts as the
+ * owner. Kubernetes adds that reference if another client sets the PVC retention policy to `Delete`. The operator
+ * reverts that policy change.
  */
 function withoutStatefulSetOwner<Spec>(
   scope: RenderContext<Spec>,

@@ -54,8 +54,8 @@ export interface ReplicatedWorkloadOptions<Spec> extends WorkloadOptions<Spec> {
 }
 
 /**
- * Declares a Deployment. Reconciliation proceeds past it once it has been fully rolled out with the desired image. A
- * later Pod restart does not block reconciliation again.
+ * Declares a Deployment. It blocks reconciliation until the desired image is fully rolled out. A later Pod restart does
+ * not block reconciliation again.
  */
 export function deploymentResource<Spec>(
   options: ReplicatedWorkloadOptions<Spec> & {
@@ -81,8 +81,8 @@ export function deploymentResource<Spec>(
 }
 
 /**
- * Returns a strategy that never removes a Pod before its replacement is ready. Up to three replicas need no setting,
- * because the default `maxUnavailable` of 25% rounds down to zero.
+ * Returns a rollout strategy that keeps each Pod until its replacement is ready. With up to three replicas, the default
+ * suffices, because a `maxUnavailable` of 25% rounds down to zero.
  */
 function strategyOf(type: 'Recreate' | undefined, replicas: number): object {
   if (type !== undefined) return { strategy: { type } };
@@ -187,8 +187,8 @@ function configDigestMetadata(config: string | undefined): { readonly annotation
 }
 
 /**
- * The digests of a workload's configuration. `podDigest` is the one in the Pod template. `equivalentDigest` is set
- * after the operator's digest key has changed, and is the digest of the same configuration under the new key.
+ * The digests of a workload's configuration. `podDigest` is the digest in the Pod template. If the operator's digest
+ * key has changed, `equivalentDigest` is the same configuration's digest under the new key.
  */
 interface ConfigDigests {
   readonly podDigest?: string | undefined;
@@ -254,8 +254,8 @@ function assessWorkloadHealth<Spec, T extends Workload>(
       checkpointPatch: { completed: { [options.id]: image } },
     };
   }
-  // Discard the record of a completed rollout once the workload has been given another image. If that change is
-  // reverted, the rollout must complete again.
+  // Forget a completed rollout once the workload gets another image. If the image change is reverted, the rollout must
+  // complete again.
   const isCompletionStale =
     completedImage !== undefined && !isSameImage(completedImage, workloadImage(live)) && !isDesiredUnchanged;
   const isCompleted = completedImage === image && !isCompletionStale;

@@ -19,9 +19,9 @@ import {
 import type { TlsSpec } from './tls-spec.ts';
 
 /**
- * Declares the resources for an API's TLS certificate. A new certificate is signed by a CA from a Secret, or is issued
- * by cert-manager. The operator puts it in the Secret `<name>-internal-tls` only once it is valid and all clients trust
- * its CA. Pods mount only that Secret.
+ * Declares the resources for an API's TLS certificate. cert-manager or a CA from a Secret issues each new certificate.
+ * The operator waits until the certificate is valid and all clients trust its CA. It then writes the certificate to the
+ * Secret `<name>-internal-tls`. Pods mount only that Secret.
  *
  * @param serviceSuffixes The name suffixes of the Services that route to the API.
  */
@@ -48,8 +48,8 @@ export function apiCertificateResources(...serviceSuffixes: readonly string[]): 
     const liveSecret = scope.lookup.get(secret.type, { namespace: scope.namespace, name: secret.name(scope) });
     if (problem !== undefined && liveSecret === undefined) return { ...problem, health: 'blocked', completed: false };
     const observation = secret.observe(isUsable(scope, candidate) ? scope : withoutRotationRequest(scope));
-    // If the certificate Secret is damaged and its CA or issuer has a problem, report that problem. The operator
-    // reissues the certificate as soon as it is fixed.
+    // If the certificate Secret is damaged, report any problem with the CA or issuer. The operator reissues the
+    // certificate as soon as that problem is fixed.
     if (problem !== undefined && observation.dataRisk !== undefined) {
       const message = `Secret/${observation.involvedObject.name} has a missing or invalid certificate or private key, and the operator cannot reissue the certificate: ${problem.message}`;
       return { ...observation, message, involvedObject: problem.involvedObject };
@@ -104,7 +104,7 @@ function planRenewal(scope: RenderContext<TlsSpec>, candidate: CandidateCertific
 }
 
 /**
- * Lets reconciliation continue if the API already has a certificate, so that a problem with its replacement blocks
+ * Lets reconciliation continue if the API already has a certificate. A problem with the next certificate then blocks
  * nothing else.
  */
 function withoutBlockingIfServing(scope: RenderContext<TlsSpec>, observation: Observation): Observation {
@@ -114,8 +114,8 @@ function withoutBlockingIfServing(scope: RenderContext<TlsSpec>, observation: Ob
 }
 
 /**
- * Declares a watch on a Secret that the operator reads but does not manage. Problems with its contents are reported as
- * problems of the API's certificate Secret.
+ * Declares a watch on a Secret that the operator only reads. If the contents are invalid, the status reports the
+ * problem on the API's certificate Secret.
  */
 function watchedSecret(
   id: string,
@@ -141,7 +141,7 @@ function watchedSecret(
   };
 }
 
-/** Returns the expiry information to report for the Secret that holds the API's certificate. */
+/** Returns the expiry information of the API's certificate, for the status. */
 function observeExpiry(scope: RenderContext<TlsSpec>): Partial<Observation> {
   const expiry = getServedCertificate(scope)?.expiry;
   if (expiry === undefined) return {};

@@ -30,8 +30,8 @@ export function isPlainHttpServed({ tls: tlsSpec }: TlsSpec): boolean {
 export const apiCertificateDirectory = '/etc/openstack/tls';
 
 /**
- * Returns the `cafile` option for each configuration section through which a service calls an API. It is empty if TLS
- * is disabled.
+ * Returns the `cafile` option, which a service needs in every API client section of its configuration. The result is
+ * empty if TLS is disabled.
  */
 export function apiCAFileOption<Spec>(scope: RenderContext<Spec>): { cafile?: string } {
   return hasApiTls(scope) ? { cafile: caFilePath('apis') } : {};

@@ -7,9 +7,9 @@ import { caLifetime, certificateRenewalTime, certificateValidityPeriod } from '.
 import { defaultCertificateSubject, getCachedSecret } from './candidate-certificate.ts';
 
 /**
- * Declares a Secret with a self-signed CA (`tls.crt`, `tls.key`). No Pod mounts it. The CA is replaced before it
- * expires, when it is damaged, and on request. During the replacement, the Secrets of its leaf certificates also trust
- * the previous CA.
+ * Declares a Secret with a self-signed CA (`tls.crt`, `tls.key`). No Pod mounts this Secret. The operator replaces the
+ * CA before expiry, after damage, or on request. During the replacement, the leaf certificates' trust bundles also
+ * contain the previous CA.
  */
 export function selfSignedCASecret<Spec>(
   id: string,
@@ -38,8 +38,8 @@ export function selfSignedCASecret<Spec>(
 }
 
 /**
- * Returns the subject of a new CA. The name includes the current time, so that TLS libraries that find an issuer by
- * name can distinguish the old CA from the new one.
+ * Returns the subject of a new CA. Some TLS libraries find an issuer by name. The name therefore includes the current
+ * time, which distinguishes the new CA from the old one.
  */
 function caSubject<Spec>(scope: RenderContext<Spec>, id: string): CertificateSubject {
   return defaultCertificateSubject(scope, `${managedResourceName(scope, id)}@${Math.floor(scope.now / 1000)}`);

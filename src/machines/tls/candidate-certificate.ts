@@ -14,8 +14,7 @@ import {
 import type { TlsSpec } from './tls-spec.ts';
 
 /**
- * A certificate that could replace the one that an API serves. It comes from the CA or the cert-manager issuer in the
- * spec.
+ * A possible replacement for an API's current certificate. It comes from the CA or the cert-manager issuer in the spec.
  */
 export interface CandidateCertificate {
   /** Generates the contents of the certificate Secret that the API's Pods mount. */
@@ -23,8 +22,8 @@ export interface CandidateCertificate {
   /** The PEM-encoded CA certificates that clients must trust. */
   readonly caBundle: string;
   /**
-   * Returns when to replace the certificate that the API serves, provided that its CA is unchanged. The time is in
-   * milliseconds since the epoch, and 0 means immediately.
+   * Returns when to replace the API's current certificate if the CA stays the same. The time is in milliseconds since
+   * the epoch, and 0 means immediately.
    */
   readonly replaceAt: (served: ParsedCertificate) => number;
   /** The reason why the API cannot use this certificate, or undefined if it can. */
@@ -83,8 +82,8 @@ function candidateFromCASecret(scope: RenderContext<TlsSpec>, dnsNames: readonly
 }
 
 /**
- * The key in the API's certificate Secret that stores the parameters with which the certificate was requested. They are
- * compared with the spec to detect changes.
+ * The API's certificate Secret stores the parameters of the certificate request under this key. The operator compares
+ * them with the spec to detect changes.
  */
 const parametersKey = 'parameters.json';
 
@@ -104,8 +103,8 @@ export function defaultCertificateSubject(
 const maxCommonNameLength = 64;
 
 /**
- * Returns the common name of an API certificate. It defaults to the first DNS name, or to that name's first label if
- * the name is too long.
+ * Returns the common name of an API certificate. The default is the first DNS name. If that name is too long, only its
+ * first label is used.
  */
 export function apiCertificateCommonName({ cr }: RenderContext<TlsSpec>, [dnsName = '']: readonly string[]): string {
   return (
@@ -246,8 +245,8 @@ export interface CertificateExpiry {
   /** `expiresAt` in RFC 3339 format. */
   readonly timestamp: string;
   /**
-   * The time after which the certificate's renewal is reported as overdue. It is later than the normal renewal time,
-   * which in cert-manager is at two thirds of the lifetime.
+   * After this time, the operator reports the certificate's renewal as overdue. Normal renewal happens earlier:
+   * cert-manager renews at two thirds of the lifetime.
    */
   readonly overdueAt: number;
 }

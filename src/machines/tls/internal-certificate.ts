@@ -23,8 +23,8 @@ import { defaultCertificateSubject, getCachedSecret } from './candidate-certific
 
 interface InternalCertificateOptions<Spec> {
   /**
-   * The name suffix of the certificate's Secret, which is also the name to use in a rotation request. The CA's Secret
-   * has the suffix `<id>-ca`.
+   * The name suffix of the certificate's Secret. Rotation requests use the same name. The CA's Secret has the suffix
+   * `<id>-ca`.
    */
   readonly id: 'tls' | 'transport';
   readonly usage: Exclude<CertificateRequest['usage'], 'ca'>;
@@ -181,12 +181,12 @@ function leafKeys<Spec>(
   };
 }
 
-/** A kubelet that has not removed a Pod this long after its grace period is assumed to be down. */
+/** If a Pod still exists this long after its grace period, the operator assumes that its kubelet is down. */
 const terminationMarginMs = 60_000;
 
 /**
- * Returns a Pod in the namespace whose certificates satisfy `matches`, whichever custom resource it belongs to. Pods
- * that have exited, are stuck terminating or are on an unreachable node are skipped, so that they cannot block a CA
+ * Returns any Pod in the namespace whose certificates satisfy `matches`. The Pod may belong to another custom resource.
+ * The search skips exited Pods, Pods stuck terminating and Pods on unreachable nodes, so that they cannot block a CA
  * rollover.
  */
 function findPod<Spec>(

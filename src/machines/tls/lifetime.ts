@@ -15,12 +15,12 @@ export interface CertificateLifetime {
 export const leafCertificateLifetime: CertificateLifetime = { duration: 90 * dayMs, renewBefore: 30 * dayMs };
 
 /**
- * The lifetime of an operator-managed CA. It is renewed early enough that no leaf certificate has to be shortened to
- * the CA's expiry.
+ * The lifetime of an operator-managed CA. The CA is renewed early, so that every leaf certificate can get its full
+ * lifetime.
  */
 export const caLifetime: CertificateLifetime = { duration: 3650 * dayMs, renewBefore: 1200 * dayMs };
 
-/** How far a new certificate is backdated, so that it is valid on nodes whose clocks are behind the operator's. */
+/** How far a new certificate is backdated. Backdating makes it valid even on a node whose clock runs behind. */
 const clockSkewMs = 5 * 60_000;
 
 /** The validity period of a certificate that is issued now. It never extends beyond any certificate in `issuers`. */
@@ -33,8 +33,8 @@ export function certificateValidityPeriod(
 }
 
 /**
- * Returns the time at which to renew a certificate. Returns Infinity if an issuer expires no later than the
- * certificate, because a new certificate would not last longer.
+ * Returns when to renew a certificate. Returns Infinity if an issuer expires first or at the same time, because renewal
+ * could not extend the validity.
  */
 export function certificateRenewalTime(
   now: number,
@@ -42,7 +42,8 @@ export function certificateRenewalTime(
   { renewBefore }: CertificateLifetime,
   issuers: readonly ParsedCertificate[] = [],
 ): number {
-  // A certificate that is not valid yet was issued while the operator's clock was ahead. Renew it now.
+  // Renew the certificate now if its validity starts in the future. The operator's clock was ahead when the certificate
+  // was issued.
   if (now < notBefore) return now;
   return notAfter < earliestExpiryTime(issuers) ? notAfter - renewBefore : Infinity;
 }

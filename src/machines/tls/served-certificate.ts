@@ -27,7 +27,7 @@ interface ServedCertificate {
 }
 
 /**
- * Returns the certificate that the Pods of an API mount, or undefined if TLS is disabled or the Secret is missing,
+ * Returns the certificate that an API's Pods mount. Returns undefined if TLS is disabled, or if the Secret is missing,
  * unowned or damaged.
  */
 export function getServedCertificate(scope: RenderContext<TlsSpec>): ServedCertificate | undefined {
@@ -49,8 +49,8 @@ export function getServedCertificate(scope: RenderContext<TlsSpec>): ServedCerti
 export function apiTrustBundleTemplate(scope: RenderContext<TlsSpec>): SecretTemplate {
   const { caBundle, nextCABundle } = scope.cr.spec.tls ?? {};
   const ownCABundle = getServedCertificate(scope)?.caBundle;
-  // If the API's certificate is not available yet, return a reference to its Secret. The reference delays the rendering
-  // of the configuration until that Secret is valid.
+  // If the API has no certificate yet, return a reference to the certificate's Secret. Configuration rendering then
+  // waits until that Secret is valid.
   if (ownCABundle === undefined) return [{ secret: apiCertificateSecretName(scope), key: 'ca.crt', encoding: 'pem' }];
   return [mergePemBundles(ownCABundle, caBundle, nextCABundle)];
 }

@@ -46,9 +46,8 @@ function getTrustTargets<Spec>(scope: RenderContext<Spec>): readonly TrustTarget
 }
 
 /**
- * Returns true if the CA certificate of a MariaDB or RabbitMQ dependency is available for the client configuration. It
- * is unavailable only until the server's CA is first generated. Clients require TLS even then, so they never connect
- * unencrypted.
+ * Returns true if the CA certificate of a MariaDB or RabbitMQ dependency is available. The CA is missing only until the
+ * operator first generates it. Clients require TLS even then, so they never connect unencrypted.
  */
 function hasServerCA<Spec>(scope: RenderContext<Spec>, dependency: ServerDependency): boolean {
   if (!scope.hasDependency(dependency)) return false;
@@ -64,7 +63,10 @@ function serverCARef<Spec>(scope: RenderContext<Spec>, dependency: ServerDepende
   return { secret: managedResourceName({ name }, id), key: 'ca.crt', owner: `${kind}/${name}`, encoding: 'pem' };
 }
 
-/** Returns the key in the `-config` Secret that holds the CA bundle for the database, the message queue or the APIs. */
+/**
+ * Returns the file name of a CA bundle in the `-config` Secret. `target` selects the database, the message queue or the
+ * APIs.
+ */
 export const caFileName = (target: TrustTarget): string => `${target}.crt`;
 
 /** Returns true if a configuration file is a CA bundle. Every workload of a service reads these files. */

@@ -4,7 +4,8 @@ import { managedResourceName } from '../engine/render-context.ts';
 import { certificateWithDedicatedCA } from './internal-certificate.ts';
 
 /**
- * Declares the CA and the shared certificate with which the members of a cluster authenticate each other (mutual TLS).
+ * Declares a CA and one shared certificate for a cluster. The cluster's Pods use them to authenticate each other
+ * (mutual TLS).
  */
 export function clusterMutualTlsSecrets<Spec>(isClustered: (spec: Spec) => boolean): readonly ManagedResource<Spec>[] {
   return certificateWithDedicatedCA<Spec>({

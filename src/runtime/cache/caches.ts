@@ -19,23 +19,26 @@ import type { VersionRegression } from './etcd-restore.ts';
 import { Store, type StoreChange } from './store.ts';
 
 /**
- * The maximum number of objects without a valid ownership signature to cache per type and namespace. They are cached
- * because they may be the operator's own objects, signed with a lost key. Objects beyond this limit are read
- * individually by name.
+ * Limits how many unsigned objects are cached per type and namespace. An unsigned object lacks a valid ownership
+ * signature, but may be the operator's own if the signing key was lost. Objects beyond the limit are read individually
+ * by name.
  */
 const maxUnsignedObjects = 500;
 
 /**
- * The operator's in-memory view of the cluster. Custom resources are cached in full and managed resources are selected
- * by label. An external object, such as a user's Secret, is watched by name and only while a custom resource refers to
- * it, so memory use does not grow with unrelated objects.
+ * The operator's in-memory view of the cluster. It caches all custom resources, and selects managed resources by label.
+ * An external object, such as a user's Secret, is watched by name while a custom resource refers to it. Unrelated
+ * objects therefore use no memory.
  */
 export class Caches {
   readonly #options: CachesOptions;
   readonly #stores = new Map<string, Store>();
   readonly #reflectors: Reflector[] = [];
   readonly #external: ExternalObjectCache;
-  /** Maps the key of a custom resource to its name conflicts: objects that it does not own but whose names it needs. */
+  /**
+   * Maps each custom resource's key to its name conflicts. A conflict is an unowned object with a name that the
+   * resource needs.
+   */
   readonly #nameConflicts = new Map<string, readonly ExternalRef[]>();
   readonly #running: Promise<void>[] = [];
 
@@ -101,8 +104,8 @@ export class Caches {
   }
 
   /**
-   * Returns true if an individually watched object, such as a user's Secret, has not been read successfully yet.
-   * Whether it exists is then unknown.
+   * Returns true until the first successful read of an individually watched object, such as a user's Secret. Until
+   * then, the object may or may not exist.
    */
   isUnsynced(type: ResourceType, ref: ObjectRef): boolean {
     return this.#external.isUnsynced(type, ref);
@@ -136,13 +139,16 @@ export class Caches {
     return (this.#store(type)?.list() ?? []) as Cached<T>[];
   }
 
-  /** Stores the response to a write or a live read, so that later cache reads do not return an older version. */
+  /**
+   * Caches the API server's response to a write or a direct read. The cache then never returns an older version of the
+   * object.
+   */
   upsert(type: ResourceType, object: KubeObject): void {
     const isManaged =
       object.metadata.labels?.[Label.managedBy] === MANAGED_BY ||
       this.#options.kinds.some((kind) => kind.type === type);
-    // Store an object without the operator's labels in the cache of its individual watch. This includes an object that
-    // a user has just marked for adoption.
+    // An object without the operator's labels goes into the store of its individual watch. One example is an object
+    // that a user has just marked for adoption.
     const store = isManaged ? this.#store(type) : this.#external.storeOf(type, object.metadata);
     if (store === undefined) return;
     if (store.wasMissedByWatch(object))
@@ -151,8 +157,8 @@ export class Caches {
   }
 
   /**
-   * Records a name conflict: the custom resource `key` needs the name of this object but does not own it. The object is
-   * watched until it is deleted.
+   * Records a name conflict: an unowned object has a name that the custom resource `key` needs. The operator watches
+   * the object until it is deleted.
    */
   trackNameConflict(key: string, { metadata: { namespace, name }, ...object }: KubeObject): void {
     const type = this.#reflectors.find((candidate) => candidate.type.kind === object.kind)?.type;
@@ -161,7 +167,10 @@ export class Caches {
     this.#nameConflicts.set(key, [...this.#remainingConflicts(key), { type, ref }]);
   }
 
-  /** Returns the name conflicts of the custom resource `key` whose objects may still exist, and forgets the rest. */
+  /**
+   * Returns the remaining name conflicts of the custom resource `key`. A conflict is dropped once it is known to be
+   * resolved.
+   */
   #remainingConflicts(key: string): readonly ExternalRef[] {
     const remaining = (this.#nameConflicts.get(key) ?? []).filter(
       ({ type, ref }) => !this.#external.isKnownMissing(type, ref) && this.#store(type)?.get(ref) === undefined,
@@ -172,8 +181,8 @@ export class Caches {
   }
 
   /**
-   * Sets the objects that are watched by name for the custom resource `key`: `refs`, plus any unowned objects whose
-   * names it needs. Returns true if a new watch was started.
+   * Sets the objects to watch by name for the custom resource `key`. These are `refs` and any unowned objects with
+   * conflicting names. Returns true if a new watch was started.
    */
   setWatches(
     key: string,
@@ -184,7 +193,9 @@ export class Caches {
     return this.#external.setWatches(key, [...refs, ...this.#remainingConflicts(key)], onChange, signal);
   }
 
-  /** Stops all external watches that only the deleted custom resource `key` needed. */
+  /**
+   * Releases the external watches of the deleted custom resource `key`. A watch stops unless another resource needs it.
+   */
   removeWatches(key: string): void {
     this.#nameConflicts.delete(key);
     this.#external.removeWatches(key);

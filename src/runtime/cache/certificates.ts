@@ -10,8 +10,7 @@ const maxPemBytes = 8192;
  */
 export function parseTlsSecretData(data: Readonly<Record<string, string>>): SecretCertificates {
   const [tlsCertificates, caCertificates] = [parseCertificates(data['tls.crt']), parseCertificates(data['ca.crt'])];
-  // Sort the possible issuers so that the one that expires last is preferred. A CA that was renewed with the same key
-  // appears twice.
+  // Sort the possible issuers by expiry, latest first. A CA appears twice if it was renewed with the same key.
   const signers = [...tlsCertificates, ...caCertificates].sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo));
   const chain = tlsCertificates.slice(0, 1);
   for (const last of chain) {
@@ -33,12 +32,15 @@ export function parseTlsSecretData(data: Readonly<Record<string, string>>): Secr
 const certificatePrefix = 'LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0t';
 
 /**
- * The maximum number of certificate files that are tracked per Secret, which limits the size of its cache entry. The
- * largest configuration Secret has six.
+ * The maximum number of tracked certificate files per Secret. It limits the size of the Secret's cache entry. The
+ * largest configuration Secret has six such files.
  */
 const maxCertificateFiles = 12;
 
-/** Returns the certificate IDs for each of `keys` that holds certificates, or undefined if none does. */
+/**
+ * Returns the certificate IDs in a Secret's `data`, by key. Only `keys` are checked. Returns undefined if none of them
+ * holds a certificate.
+ */
 export function certificateIDsByKey(
   data: Readonly<Record<string, string>>,
   keys: readonly string[],

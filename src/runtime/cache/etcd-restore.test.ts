@@ -78,8 +78,8 @@ describe('EtcdRestoreDetector', () => {
   let recoveries: number;
   let detections: number;
   /**
-   * What the fake API server returns for the test object: its resourceVersion in the watch cache (`cached`) and in etcd
-   * (`live`), or an error for every read.
+   * The fake API server's response for the test object. `cached` is the resourceVersion in the watch cache, and `live`
+   * is the one in etcd. An `ApiError` makes every read fail.
    */
   let server: { cached: string; live: string | undefined } | ApiError;
   let abort: AbortController;

@@ -34,8 +34,8 @@ export class EtcdRestoreDetector {
   #reason: string | undefined;
   #isServerCacheStale = false;
   /**
-   * The monotonic time at which the last recovery from an etcd restore finished. `#repeatCount` counts consecutive
-   * recoveries that each began within a minute of the previous one.
+   * When the last recovery from an etcd restore finished, in monotonic time. `#repeatCount` counts consecutive
+   * recoveries that were less than a minute apart.
    */
   #recoveredAt = Number.NEGATIVE_INFINITY;
   #repeatCount = 0;
@@ -47,7 +47,7 @@ export class EtcdRestoreDetector {
     options.signal.addEventListener('abort', () => this.stop(), { once: true });
   }
 
-  /** A message for the administrator. It is defined from the detection of a restore until the relist is complete. */
+  /** Describes a detected etcd restore for the administrator. Undefined again once the relist is complete. */
   get problem(): string | undefined {
     if (this.#reason === undefined) return undefined;
     const detail = this.#isServerCacheStale
@@ -92,8 +92,8 @@ export class EtcdRestoreDetector {
       let verdict = await this.#checkServerCache(regression);
       if (verdict === 'consistent') {
         await relist();
-        // Check the API server's watch cache again after the relist. The list may have come from a different API server
-        // that still caches the state from before the restore.
+        // Check the API server's watch cache again after the relist. Another API server may have served that list from
+        // a stale, pre-restore cache.
         verdict = await this.#checkServerCache(regression);
       }
       if (signal.aborted) return;
@@ -120,8 +120,8 @@ export class EtcdRestoreDetector {
    * healthy cache can be behind etcd but never ahead.
    */
   async #checkServerCache(regression: VersionRegression | undefined): Promise<'consistent' | 'staleCache' | 'unknown'> {
-    // Without a specific object to compare, the restore was detected by a list. In that case lists already return the
-    // restored state.
+    // If `regression` is undefined, a list revealed the etcd restore. Lists therefore already return the restored
+    // state.
     if (regression === undefined) return 'consistent';
     const { client, signal } = this.#options;
     const { type, ref } = regression;
@@ -137,8 +137,7 @@ export class EtcdRestoreDetector {
       const cached = await versionOf(true);
       const live = await versionOf(false);
       if (cached === undefined) return 'consistent';
-      // An object that is in the watch cache but not in etcd proves nothing, because it may have been deleted between
-      // the two reads.
+      // The check is inconclusive if the object is missing from etcd. It may have been deleted between the two reads.
       if (live === undefined) return 'unknown';
       return isNewerResourceVersion(cached, live) ? 'staleCache' : 'consistent';
     } catch {
@@ -168,8 +167,8 @@ const INITIAL_BACKOFF_MS = 1_000;
 const MAX_BACKOFF_MS = 15_000;
 
 /**
- * Wraps a client so that each returned object is compared with the version that was cached when the request started.
- * The API server responds from its current state, so an older resourceVersion proves that etcd was restored.
+ * Wraps a client to detect an etcd restore. The wrapper compares each response with the object that was cached before
+ * the request. An older resourceVersion in the response proves a restore.
  */
 export function withVersionRegressionCheck(
   client: KubeClient,

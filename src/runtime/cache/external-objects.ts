@@ -15,9 +15,9 @@ const minPollIntervalMs = 10_000;
 const pollSpacingMs = 100;
 
 /**
- * Caches objects that the operator does not manage, such as a user's Secret. Each object is tracked by name, once for
- * all custom resources that refer to it, and only while at least one does. The number of connections is bounded even if
- * specs refer to thousands of objects.
+ * Caches objects that the operator does not manage, such as a user's Secret. An object is tracked by name while any
+ * custom resource refers to it. Custom resources share one entry per object. The number of connections is bounded, even
+ * for thousands of objects.
  */
 export class ExternalObjectCache {
   readonly #options: ExternalObjectCacheOptions;
@@ -59,9 +59,8 @@ export class ExternalObjectCache {
   }
 
   /**
-   * Replaces the set of objects that are tracked for the custom resource `key`. Resolves when every newly tracked
-   * object has been read, or after two seconds. If an object has not been read by then, `isUnsynced` returns true for
-   * it, and `onChange` is called after its first successful read.
+   * Sets the objects to track for the custom resource `key`. Waits up to two seconds for the first read of each new
+   * object. A slower object stays unsynced until a read succeeds, which triggers `onChange`.
    *
    * @returns True if tracking started for at least one object.
    */
@@ -116,9 +115,8 @@ export class ExternalObjectCache {
   }
 
   /**
-   * Starts to watch or poll an object. The object counts against the watch limit of `requesterNamespace`, the namespace
-   * of the first custom resource that needs it. The object's own namespace is not used, because a cluster-scoped object
-   * such as a StorageClass has none.
+   * Starts to watch or poll an object. A watch counts against the limit of `requesterNamespace`, where the first
+   * requesting custom resource lives. The object itself may have no namespace (a StorageClass, for example).
    */
   #track(
     type: ResourceType,

@@ -1,6 +1,6 @@
 /**
- * Chooses the `limit` of list requests so that a page is about 8 MiB, based on the previous page. The API server holds
- * a whole page in memory, and object sizes are unknown in advance because other clients can write the objects.
+ * Chooses the `limit` of list requests so that each page is about 8 MiB, because the API server holds a whole page in
+ * memory. Object sizes are unknown in advance, so they are estimated from the previous page.
  */
 export class AdaptivePageSize {
   #limit = INITIAL_LIMIT;

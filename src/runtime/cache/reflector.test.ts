@@ -42,8 +42,8 @@ const page = (version: number, items: KubeObject[] = [], next = ''): KubeList =>
 const added = (name: string, version: number): WatchEvent => ({ type: 'ADDED', object: pod(name, version) });
 
 /**
- * The script of one fake watch. Each entry is a delay in milliseconds, an event to deliver, an error to throw, or
- * `open` to keep the watch open. The server closes the watch after the last entry.
+ * The steps of one fake watch. A number waits that many milliseconds, an event is delivered, and an error is thrown.
+ * `open` keeps the watch open. Without it, the watch closes after the last step.
  */
 type WatchScript = (number | WatchEvent | Error | 'open')[];
 

@@ -7,14 +7,13 @@ import { isNewerResourceVersion, type Store } from './store.ts';
 
 /**
  * Keeps a store in sync with the API server for one type and selector, like the Reflector of client-go. It retries
- * until its signal aborts and passes failures to `onError`, except for a type that is already known to be missing.
+ * until its signal aborts. Failures go to `onError`, but a missing type is reported only once.
  *
- * The reflector lists page by page and then watches. If the server closes the watch, the reflector lists one object to
- * check the server's resourceVersion and resumes the watch. It relists if that version has regressed, or if the watch
- * fails, expires or stays idle.
+ * The reflector lists page by page and then watches. It relists if the watch fails, expires or stays idle.
  *
- * The check is needed because a watch from a resourceVersion that the server has not reached delivers neither events
- * nor an error. That happens after an etcd restore, and a restore procedure closes all watches.
+ * If the server closes the watch, the reflector checks the server's resourceVersion with a one-item list. It relists if
+ * that version has regressed, and otherwise resumes the watch. This check detects an etcd restore, which closes all
+ * watches. A watch resumed from a rolled-back version would deliver neither events nor an error.
  */
 export class Reflector<T extends KubeObject = KubeObject> {
   readonly type: ResourceType<T>;
@@ -79,7 +78,7 @@ export class Reflector<T extends KubeObject = KubeObject> {
 
   /**
    * Discards the store's known resourceVersions and starts a new list immediately. Resolves when that list is complete.
-   * A reflector that has never completed a list has no earlier list to replace, so the call then resolves immediately.
+   * If the reflector has never synced, the call does not wait.
    */
   async invalidateAndRelist(): Promise<void> {
     this.#options.store.invalidate();
@@ -116,8 +115,8 @@ export class Reflector<T extends KubeObject = KubeObject> {
         }
         const elapsedMs = clock.monotonic() - startedAt;
         if (elapsedMs >= BACKOFF_RESET_MS) delay = INITIAL_BACKOFF_MS;
-        // The backoff is measured from the start of the attempt. A server that fails immediately is retried less and
-        // less often, while a watch that a proxy cuts every minute resumes without a gap.
+        // Measure the backoff from the start of the attempt. Immediate failures then cause growing delays. A
+        // long-running watch resumes at once, for example after a proxy cuts it.
         const gap = delay * (0.5 + 0.5 * random.fraction()) - elapsedMs;
         const retryAfterMs = isApiError(failure) ? (failure.retryAfterMs ?? 0) : 0;
         await sleep(clock, Math.max(gap, retryAfterMs), attempt.signal);
@@ -156,8 +155,8 @@ export class Reflector<T extends KubeObject = KubeObject> {
       if (!isApiError(error, 'TooManyRequests')) this.#version = undefined;
       if (isApiError(error, 'Timeout')) this.#pages.recordTimeout();
       if (isApiError(error, 'NotFound')) {
-        // NotFound means that the API server does not serve this type. Record the response as activity so that the
-        // liveness check passes, because restarting the operator would not restore the type.
+        // NotFound means that the API server does not serve this type. Count the response as activity, so that the
+        // liveness check passes. Restarting the operator would not restore the type.
         this.#isServed = false;
         this.#recordActivity();
         if (this.type.isOptional === true) return this.#markEmpty();
@@ -276,8 +275,8 @@ export class Reflector<T extends KubeObject = KubeObject> {
   }
 
   /**
-   * Returns a signal that aborts when `signal` aborts or the watch has been idle for too long, which indicates a
-   * half-open connection.
+   * Returns a signal that aborts when the watch is idle for too long, a sign of a half-open connection. It also aborts
+   * when `signal` does.
    */
   #startWatchdog(signal: AbortSignal): {
     signal: AbortSignal;
@@ -338,8 +337,8 @@ export interface ReflectorOptions<T extends KubeObject> {
   /** Called for every failure. The reflector retries automatically. */
   readonly onError: (error: unknown) => void;
   /**
-   * Called when a list response has an older resourceVersion than an earlier response, which indicates an etcd restore.
-   * The store is updated from that list before the call.
+   * Called when a list reveals an etcd restore: its resourceVersion is older than that of an earlier response. The
+   * store already contains the listed objects at that point.
    */
   readonly onVersionRegression?: (reason: string) => void;
 }

@@ -4,8 +4,8 @@ import type { KubeObject } from '../../kube/object.ts';
 export class StoreIndex<T extends KubeObject> {
   readonly #valuesOf: (object: T) => readonly string[];
   /**
-   * The objects for each index value. A value with only one object stores it directly instead of in a Set. That is the
-   * common case, and the Sets would add about 10% to the cache size.
+   * The objects for each index value. Most values have one object, which is stored without a Set. Sets for all values
+   * would add about 10% to the cache size.
    */
   readonly #entries = new Map<string, T | Set<T>>();
 

@@ -5,12 +5,12 @@ import { shareStructure } from './structural-sharing.ts';
 /**
  * The cached objects of one type and selector. One reflector writes to the store.
  *
- * The store provides read-your-writes consistency. `upsert` makes a write response visible immediately, and watch
- * events or lists from before that write neither overwrite nor remove it. This relies on the API server giving the
- * changes of a type ascending resourceVersions, and on watches preserving that order.
+ * The store provides read-your-writes consistency. `upsert` makes a write response visible immediately. Older watch
+ * events and lists cannot overwrite or remove it. This requires that resourceVersions ascend within a type and that
+ * watches preserve their order.
  *
- * After an etcd restore the versions regress. A list detects that, or the caller invokes `invalidate`. The store then
- * drops the rolled-back state and does not mistake a reused resourceVersion for the object that had it before.
+ * After an etcd restore, resourceVersions regress and may be reused. A list detects that, or the caller invokes
+ * `invalidate`. The store then drops the rolled-back state and stops trusting the versions that it knew.
  *
  * Returned objects are shared and may be stale. Never modify them.
  */
@@ -21,7 +21,9 @@ export class Store<T extends KubeObject = KubeObject> {
   readonly #objects = new Map<string, T>();
   readonly #indexes: ReadonlyMap<string, StoreIndex<T>>;
   readonly #handlers = new Set<ChangeHandler<T>>();
-  /** The resourceVersions of the operator's own writes that the watch has not reached yet, by object key. */
+  /**
+   * The operator's own writes that the watch has not delivered yet. Maps an object key to the written resourceVersion.
+   */
   readonly #pendingWrites = new Map<string, string>();
   /** The resourceVersion up to which the watch has delivered all events. */
   #watchVersion = '0';
@@ -63,9 +65,9 @@ export class Store<T extends KubeObject = KubeObject> {
   }
 
   /**
-   * Returns the form in which an object is cached, or undefined if the object must not be cached. To save memory, the
-   * result reuses equal subtrees of the object's previous version and of the last transformed object. Doing that here,
-   * before insertion, also keeps a list page small while it is being read.
+   * Returns the form in which an object is cached, or undefined to skip the object. To save memory, the result shares
+   * equal subtrees with its previous version and with the last transformed object. Sharing before insertion also keeps
+   * list pages small.
    */
   transform(object: T): T | undefined {
     const transformed = this.#transform(object);
@@ -104,8 +106,8 @@ export class Store<T extends KubeObject = KubeObject> {
   }
 
   /**
-   * Returns true if the watch has advanced past this object's resourceVersion, but the store holds an older version of
-   * the object. That is possible only after an etcd restore.
+   * Returns true if the watch missed this version of the object: the watch is past it, but the store holds an older
+   * one. Only an etcd restore can cause that.
    */
   wasMissedByWatch(object: T): boolean {
     const known = this.#objects.get(keyOf(object.metadata));
@@ -153,8 +155,8 @@ export class Store<T extends KubeObject = KubeObject> {
   advanceWatchVersion(version: string): void {
     if (isNewerResourceVersion(version, this.#watchVersion)) this.#watchVersion = version;
     for (const [key, writtenVersion] of this.#pendingWrites) {
-      // Remove an object that the operator wrote if the watch advanced past the write without an event for it. Such an
-      // object no longer matches the selector.
+      // Remove the object if the watch skipped the operator's write to it. The missing event means that the object no
+      // longer matches the selector.
       if (isNewerResourceVersion(version, writtenVersion)) {
         this.#pendingWrites.delete(key);
         this.#remove(key, 'watch');
@@ -288,8 +290,8 @@ export interface StoreListing<T extends KubeObject> {
   /** Adds an object that has already passed through `Store.transform`. `version` is the resourceVersion of the list. */
   add(object: T, version: string): void;
   /**
-   * Completes the list, whose resourceVersion is `version`. If the store knew a newer resourceVersion before the list
-   * started (a sign of an etcd restore), returns that newer version.
+   * Completes the list at resourceVersion `version`. Normally returns undefined. After an etcd restore, returns the
+   * newer resourceVersion that the store knew before the list started.
    */
   end(version: string): string | undefined;
 }

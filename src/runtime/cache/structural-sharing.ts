@@ -9,9 +9,9 @@ type Fields = Record<string, unknown>;
 const maxDepth = 32;
 
 /**
- * Returns a value that serializes to exactly the same JSON as `value`, but reuses the subtrees of `first` or `second`
- * that are equal at the same path. This saves memory, because most of an object equals its previous version or a
- * sibling object. The arguments are not modified.
+ * Returns a value with exactly the same JSON as `value`. Where `first` or `second` has an equal subtree at the same
+ * path, the result reuses it. This saves memory, because versions and siblings of an object are mostly equal. The
+ * arguments are not modified.
  */
 export function shareStructure<T>(value: T, first: unknown, second?: unknown, depth = maxDepth): T {
   // Return `first` rather than the equal `value`. Two equal strings can be separate copies in memory, and only one copy

@@ -69,7 +69,7 @@ function sampleObject(type: ResourceType): KubeObject {
   });
 }
 
-/** The paths that the test does not make oversized, because the API server sets them or limits their length. */
+/** The test leaves these paths at their normal size, because the API server sets or limits their values. */
 const serverBoundedPaths = new Set(['apiVersion', 'kind', 'metadata.name', 'metadata.namespace']);
 
 /** Returns a copy in which every string at a selected path is 100,000 characters longer. */

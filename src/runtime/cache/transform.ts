@@ -51,13 +51,13 @@ export function cacheTransform(digest: KeyedDigestFn): (type: ResourceType) => (
 }
 
 /**
- * Returns a predicate that tests whether an object with the operator's label may belong to the operator. It accepts:
- * - an object that one of the operator's custom resources controls
+ * Returns a predicate that tests whether a labeled object may belong to the operator. The predicate accepts:
+ * - an object whose controller is one of the operator's custom resources
  * - an object with a valid ownership signature
  * - any Secret or PVC, because a status may track its data
  * - any Pod, because a Pod is identified through its controller
  *
- * Other objects count as unowned, and are read by name if they cause a name conflict.
+ * Other objects count as unowned. The operator reads them by name if they cause a name conflict.
  */
 export function possiblyOwnedFilter(digest: KeyedDigestFn): (object: KubeObject) => boolean {
   return (object) => {
@@ -82,8 +82,8 @@ export function ownershipSignatureVerifier(digest: KeyedDigestFn): (object: Kube
 }
 
 /**
- * The maximum cached size of an object that the operator manages, and of a custom resource's status. The largest such
- * value that the operator writes is a third of this limit.
+ * The size limit for one cached managed object or custom resource status. The operator's own objects and statuses use
+ * at most a third of it.
  */
 const maxObjectBytes = 65_536;
 /**
@@ -109,7 +109,8 @@ const maxSecretKeysLength = 4_096;
 
 /**
  * Returns the cached form of a custom resource. An oversized status is dropped, and the next reconcile rewrites it. An
- * oversized spec is reduced to its small fields, which dependent resources read, and its original size is recorded.
+ * oversized spec keeps only its small fields, because dependent resources read those. The spec's original size is
+ * recorded.
  */
 function trimCustomResource(resource: KubeObject): KubeObject {
   const { spec, status, ...rest } = trimMetadata(resource);
@@ -147,7 +148,10 @@ function limitObjectSize(object: KubeObject): KubeObject {
   return { apiVersion, kind, metadata, unreadBytes } satisfies OversizedObject;
 }
 
-/** Returns when a client other than the operator last wrote the data of a Secret, according to its managed fields. */
+/**
+ * Returns the time of the last external write to a Secret's data, according to `managedFields`. External means any
+ * client except the operator.
+ */
 export function lastExternalDataWriteTime({ metadata: { managedFields = [] } }: KubeObject): string | undefined {
   return managedFields
     .filter(({ manager, fieldsV1 = {} }) => manager !== FIELD_MANAGER && 'f:data' in fieldsV1)
@@ -181,9 +185,9 @@ function trimSecret(secret: KubeObject & Pick<Secret, 'data'>, digest: KeyedDige
   const hasCertificates = isManaged
     ? Object.values<unknown>(CertificateSecretID).includes(metadata.labels?.[Label.component])
     : 'tls.crt' in data || 'ca.crt' in data;
-  // Track certificate IDs for every operator-managed Secret except the API certificate. That one needs no tracking: a
-  // change to it replaces the API Pods through their configuration digest, and the console proxy reloads it without a
-  // restart.
+  // Track certificate IDs for every operator-managed Secret except the API certificate. When the API certificate
+  // changes, the API Pods are replaced anyway (their configuration digest changes). The console proxy reloads it
+  // without a restart.
   const isTracked = isManaged && metadata.labels?.[Label.component] !== CertificateSecretID.api;
   const certificateIDs = isTracked ? certificateIDsByKey(data, keys) : undefined;
   return {
@@ -203,8 +207,8 @@ function trimSecret(secret: KubeObject & Pick<Secret, 'data'>, digest: KeyedDige
 }
 
 /**
- * Selects the keys of a Secret to cache. If their number or total length exceeds the limits, returns a subset that
- * prefers the keys required in user-provided Secrets.
+ * Selects which keys of a Secret to cache. If the keys exceed the count or length limit, only some are kept. Keys that
+ * the operator requires in user-provided Secrets have priority.
  */
 function selectSecretKeys(names: readonly string[]): readonly string[] {
   if (names.length <= maxSecretKeys && names.join('').length <= maxSecretKeysLength) return names;
@@ -215,8 +219,8 @@ function selectSecretKeys(names: readonly string[]): readonly string[] {
 }
 
 /**
- * Returns true if a base64-encoded Secret value has the format that its key requires: PEM for a TLS key or certificate,
- * a 32-byte Fernet key for a numeric key name, and a single line of text otherwise.
+ * Returns true if a base64-encoded Secret value has the right format for its key. TLS keys and certificates must be
+ * PEM. Numeric key names must hold a 32-byte Fernet key. All other values must be one line of text.
  */
 function isValidSecretValue(key: string, value: string): boolean {
   const text = Buffer.from(value, 'base64').toString();

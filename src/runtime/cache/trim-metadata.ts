@@ -12,8 +12,8 @@ import {
 const knownLabels = new Set<string>([...Object.values(Label), ...Object.values(KubernetesLabel)]);
 const knownAnnotations = new Set<string>([...Object.values(Annotation), ...Object.keys(pruneProtectionAnnotations)]);
 /**
- * The annotations with which a user requests a one-time action, such as a retry, and those that hold a copy of such a
- * request. Their values are copied into the status.
+ * Annotations that request a one-time action, such as a retry, or that hold a copy of such a request. The operator
+ * copies their values into the status.
  */
 const requestAnnotations = new Set<string>([
   Annotation.reconcileAt,
@@ -26,8 +26,8 @@ const requestAnnotations = new Set<string>([
 const knownFinalizers = new Set([FINALIZER, 'orphan', 'foregroundDeletion']);
 const maxRequestLength = 256;
 /**
- * The limit on the total length of an object's cached annotations, including long ones such as the list of objects to
- * adopt. The operator's own annotations use about a tenth of the limit.
+ * The limit on the total length of an object's cached annotations. Long annotations, such as the adoption list, count
+ * too. The operator's own annotations use about a tenth of the limit.
  */
 const maxAnnotationsLength = 16_384;
 /** The limit on the total length of an object's cached label values. */
@@ -38,8 +38,8 @@ const maxOwners = 8;
 const maxFinalizers = 32;
 
 /**
- * Returns a copy with only the metadata that the operator reads, so that other clients' metadata uses no memory. An
- * oversized value is replaced with a prefix and a digest, which keeps different values distinct.
+ * Returns a copy with only the metadata that the operator reads, to save memory. An oversized value becomes a prefix
+ * plus a digest, so different values stay distinct.
  */
 export function trimMetadata<T extends KubeObject>(object: T): T {
   const { name, namespace, uid, resourceVersion, generation, creationTimestamp, deletionTimestamp } = object.metadata;

@@ -51,8 +51,8 @@ export function isKubeStatus(body: unknown): body is KubeStatus {
 }
 
 /**
- * Matches the part of a message that names the quota, webhook or policy that rejected a request. The API server
- * generates this part, so it contains no object data.
+ * Matches the name of the rejecting quota, webhook or policy in an error message. The API server generates the matched
+ * text, so it contains no object data.
  */
 const safeMessagePattern =
   /exceeded quota: [-\w., :=/]+|failed calling webhook "[-\w.]+"|admission webhook "[-\w.]+" denied the request|ValidatingAdmissionPolicy '[-\w.]+' with binding '[-\w.]+' denied request/;

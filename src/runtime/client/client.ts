@@ -378,10 +378,10 @@ function startDeadline(clock: Clock, ms: number, outer: AbortSignal | undefined)
 const yieldAfterBytes = 32_768;
 
 /**
- * Passes on the chunks of a list response. Each chunk extends the deadline, so a long list times out only if it stalls.
+ * Yields the chunks of a list response. Each chunk extends the deadline, so a long list times out only if it stalls.
  *
- * It also yields to the event loop regularly. If data arrives faster than it is parsed, one turn would otherwise
- * process a megabyte and delay Lease renewals and health probes.
+ * The generator also pauses regularly for the event loop. Without pauses, one turn could parse a megabyte and delay
+ * Lease renewals and health probes.
  */
 async function* readCooperatively(
   chunks: AsyncIterable<Uint8Array>,

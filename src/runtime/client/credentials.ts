@@ -67,5 +67,5 @@ export interface RequestCredentials {
 /** TLS options with the names that node:tls uses. Certificates and keys are in PEM format. */
 export type ClientTlsOptions = Pick<ConnectionOptions, 'ca' | 'cert' | 'key' | 'servername' | 'rejectUnauthorized'>;
 
-/** How long credentials are cached. This matches how long the kubelet and client-go allow an old token to be used. */
+/** How long credentials are cached. The kubelet and client-go allow an old token to be used for the same period. */
 const MAX_AGE_MS = 60_000;

@@ -44,15 +44,14 @@ function readKubeConfigFile(file: string): KubeConfig {
     const document = parse(readFileSync(file, 'utf8'), { logLevel: 'error' }) as KubeConfigDocument | null;
     if (document === null) return config;
     config.loadFromFile(file, { onInvalidEntry: 'filter' });
-    // Convert kubectl's `tokenFile` key, which @kubernetes/client-node ignores, to that library's equivalent auth
-    // provider.
+    // Convert a `tokenFile` entry to the equivalent auth provider, because @kubernetes/client-node ignores `tokenFile`.
     config.users = config.users.map((user): User => {
       const tokenFile = document.users?.find(({ name }) => name === user.name)?.user?.tokenFile;
       return tokenFile ? { ...user, authProvider: { config: { tokenFile: resolve(dirname(file), tokenFile) } } } : user;
     });
     return config;
   } catch (cause) {
-    // Leave the YAML parser's message out of the error text, because it quotes the file, which contains credentials.
+    // Omit the YAML parser's message from the error. It quotes the kubeconfig and could reveal credentials.
     throw new Error(`cannot read kubeconfig ${file}: ${(cause as NodeJS.ErrnoException).code ?? 'invalid YAML'}`, {
       cause,
     });

@@ -21,15 +21,15 @@ export interface PlannedAction {
    */
   readonly needsLiveRead?: boolean;
   /**
-   * If set, an action with this key runs at most once per reconcile. It is set for deletions, which the cache may not
-   * show yet, and for lookups of objects whose labels may need to be restored.
+   * If set, an action with this key runs at most once per reconcile. Deletions have a key, because the cache may not
+   * show them yet. So do lookups of objects that may have lost their labels.
    */
   readonly dedupeKey?: string | undefined;
 }
 
 /**
- * Returns the actions to execute for the actors that the machine's current state invokes. If the finalizer is missing,
- * adding it is the only action, because nothing may be created before it is set.
+ * Returns the actions for the current machine state, based on the actors that it invokes. If the finalizer is missing,
+ * the only action adds it. Nothing may be created until the finalizer is set.
  */
 export function planActions(
   context: ReconcileContext,
@@ -52,8 +52,8 @@ export function planActions(
             dedupeKey: dedupeKeyFor(action),
           })),
   );
-  // Save the checkpoint (the operator's persisted record of progress) if the current state invokes `saveCheckpoint`. In
-  // any state, save it if it has write-ahead entries, which must be stored before their actions run.
+  // Save the checkpoint (the operator's persisted record of progress) if the current state invokes `saveCheckpoint`.
+  // Write-ahead entries force a save in any state, because they must be stored before their actions run.
   if (invokes('saveCheckpoint') || writeAhead.length > 0)
     actions.push(...planCheckpointSave(context, kind, cr, observed, writeAhead));
   // Remove the operator's finalizer only if it is present. If it is already gone, no action is planned and the
@@ -84,9 +84,9 @@ function planCheckpointSave(
 }
 
 /**
- * Returns true if the custom resource must be re-read from the API server before `action` runs. That applies to
- * creating a Job and to any deletion, patch, rotation or change of the desired state. Recreating a missing object or
- * reverting drift is safe even with a stale spec.
+ * Returns true if `action` is unsafe with a stale spec, so the custom resource must be re-read first. Unsafe actions
+ * are Job creation, deletions, patches, rotations and changes of the desired state. Recreating a missing object or
+ * reverting drift is safe.
  */
 function needsLiveRead(action: Action): boolean {
   if (action.verb === 'create') return action.type === Builtin.Job;
@@ -95,9 +95,9 @@ function needsLiveRead(action: Action): boolean {
 }
 
 /**
- * Returns true if the action adds a controller reference to an existing object that has none. Such an action is unsafe
- * with a stale cache: the owner may have been deleted with the orphan policy, and a reference to it would get the
- * object garbage collected.
+ * Returns true if the action gives an existing object its first controller reference. That is unsafe with a stale
+ * cache, because the owner may already be deleted with the orphan policy. The garbage collector would then delete the
+ * object.
  */
 function addsControllerReference({ caches }: ReconcileContext, action: Action): boolean {
   if (action.verb !== 'apply' && action.verb !== 'patch') return false;

@@ -30,13 +30,12 @@ export interface ReconcileContext {
   readonly terminatingNamespaces: TerminatingNamespaces;
   readonly kinds: readonly KindDefinition[];
   /**
-   * The namespace that the operator runs in. It is written to an annotation to mark the custom resources that this
-   * operator manages.
+   * The namespace that the operator runs in. The operator marks its custom resources with this value in an annotation.
    */
   readonly operatorNamespace: string;
   /**
-   * Called for every state transition. A change between Ready and Degraded that is reverted within the same reconcile
-   * is not reported.
+   * Called for every state transition. Exception: a switch between Ready and Degraded is skipped if the same reconcile
+   * reverts it.
    */
   readonly onTransition: (kind: KindDefinition, cr: KubeObject, transition: TransitionRecord) => void;
   /** Called for each Warning Event that a status change produces. */

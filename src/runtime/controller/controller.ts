@@ -27,7 +27,7 @@ import { parseCustomResource, declaredSecretNames, dependentsOf } from './snapsh
 /** How often a custom resource with a terminal error is retried when no watch event arrives. */
 const terminalErrorRetryMs = 60_000;
 
-/** The key of an affected custom resource, if there is one, and how significant the change is for it. */
+/** A custom resource that a change affects: its work queue key (if any) and the significance of the change. */
 type AffectedResource = readonly [string | undefined, ChangeSignificance];
 
 /**
@@ -81,8 +81,8 @@ export class Controller {
       yield [key, significance];
     if (resourceGenerationFingerprint(old) === resourceGenerationFingerprint(updated)) return;
     for (const key of this.#terminatingChildren(object)) yield [key, 'significant'];
-    // Enqueue the terminating resources that this resource depends on, because their deletion waits for their
-    // dependents. Dependencies that are not terminating are unaffected.
+    // Enqueue this resource's terminating dependencies. Their deletion waits for their dependents, so this change may
+    // unblock it.
     for (const version of [old, updated])
       if (version !== undefined)
         for (const key of this.#dependencies(kind, version)) if (this.#isTerminating(key)) yield [key, 'significant'];
@@ -197,10 +197,7 @@ export class Controller {
     if (kind !== undefined) yield* this.#dependents(kind, namespace, name);
   }
 
-  /**
-   * Yields the keys of the terminating custom resources that the given parent controls. How they are deleted depends on
-   * the parent's spec.
-   */
+  /** Yields the keys of a parent's terminating child resources. The parent's spec determines how they are deleted. */
   *#terminatingChildren({ metadata: { namespace = '', uid } }: KubeObject): Iterable<string> {
     const { kinds, caches } = this.#options;
     for (const { declaration, type } of kinds)
@@ -230,8 +227,8 @@ export class Controller {
   }
 
   /**
-   * Yields the keys of this resource's dependencies and of the owners of the Secrets that it refers to. Their deletion
-   * may be waiting for this resource.
+   * Yields the keys of resources whose deletion may be waiting for `object`. These are its dependencies and the owners
+   * of its referenced Secrets.
    */
   *#dependencies(kind: KindDefinition, object: KubeObject): Iterable<string> {
     const parsed = parseCustomResource(kind, object);

@@ -6,7 +6,7 @@ import type { KubeClient } from '../../kube/client.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import { nova } from '../../machines/kinds/nova/index.ts';
 
-/** One `NAME RESOURCE_VERSION` entry for each time that the operator reads the data of a received Secret object. */
+/** Records each time that the operator reads a Secret's data. Entries have the form `NAME RESOURCE_VERSION`. */
 const digested: string[] = [];
 
 /** Returns a copy of a Secret that records the first read of its data. Returns other objects unchanged. */
@@ -24,8 +24,8 @@ function recordingReads<T extends KubeObject>(object: T): T {
 }
 
 /**
- * Wraps a client to record when the operator reads Secret data from write responses and watch events, which both feed
- * the cache.
+ * Wraps a client to record when the operator reads Secret data. It covers both inputs of the cache: write responses and
+ * watch events.
  */
 function recordingClient(client: KubeClient): KubeClient {
   return {
@@ -74,8 +74,8 @@ it('digests each version of a Secret once, although both the write response and 
 });
 
 it('renders configuration files once per reconcile, regardless of how many workloads and Jobs use them', async () => {
-  // Count the renders by spying on `extraConfig`. Only the function that renders the configuration files reads that
-  // field, once per call.
+  // Count how often the configuration files are rendered. Each render reads `extraConfig` once, and no other code reads
+  // it.
   const renders = vi.spyOn(parsedSpecs.at(-1)!, 'extraConfig', 'get');
   novaReconciles = 0;
   await cloud.admin.mergePatch(

@@ -41,8 +41,8 @@ export async function evaluateResource(
   const { context, kind, key, signal } = state;
   const cr = context.caches.get(kind.type, state.ref);
   if (cr === undefined || cr.metadata.uid !== state.initialResource.metadata.uid) return { result: 'requeue' };
-  // Restart the reconcile if the resource's deletion began during it. `state.termination` was read earlier, so it lacks
-  // the information that decides whether data is retained.
+  // Restart the reconcile if the resource has just been marked for deletion. `state.termination` is then outdated, and
+  // it decides whether data is retained.
   if (cr.metadata.deletionTimestamp !== state.initialResource.metadata.deletionTimestamp) return { result: 'requeue' };
   // Restart the reconcile if the machine state in the status has changed since the reconcile began. Either another
   // process wrote it, or the response to an earlier write was lost.
@@ -58,8 +58,8 @@ export async function evaluateResource(
   }
   const snapshot = await buildClusterSnapshot(context, kind, parsed, state.progress, state.termination, signal);
   state.initialCheckpoint ??= snapshot.checkpoint;
-  // Restart the reconcile if a trusted checkpoint (the persisted record of progress) appears after the first pass,
-  // through a restore or an adoption. It may supersede the progress made so far.
+  // Restart the reconcile if a restore or an adoption has just supplied a trusted checkpoint (the persisted record of
+  // progress). That checkpoint may supersede the progress of earlier passes.
   if (pass === 0) state.hasTrustedCheckpoint = snapshot.durable !== undefined;
   else if (!state.hasTrustedCheckpoint && snapshot.durable !== undefined) return { result: 'requeue' };
   let observed = observeCustomResource(kind, parsed, snapshot);
@@ -84,8 +84,8 @@ export async function evaluateResource(
 }
 
 /**
- * Returns the entries that must be added to the checkpoint (the operator's persisted record of progress) before the
- * pending actions may run.
+ * Returns the write-ahead entries of the pending actions. These entries must be in the checkpoint (the operator's
+ * persisted record of progress) before the actions run.
  */
 function pendingWriteAhead(
   { actions, checkpoint }: ObservedState,

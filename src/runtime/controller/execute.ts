@@ -35,8 +35,8 @@ export async function executeActions(
   signal.throwIfAborted();
   const isRejected = (index: number): boolean => results[index]?.status === 'rejected';
   state.hasTrustedCheckpoint ||= actions.some(({ invocation }) => invocation.verb === 'saveCheckpoint');
-  // A successful write of the finalizer returns the current custom resource, so it does not need to be re-read from the
-  // API server.
+  // Skip the later re-read of the custom resource if adding the finalizer succeeded. That write already returned the
+  // current object.
   state.liveReadDone ||= actions.every(
     ({ invocation }, index) => invocation.verb === 'addFinalizer' && !isRejected(index),
   );
@@ -52,8 +52,8 @@ export async function executeActions(
       !isNamespaceTerminatingError(error) &&
       !(error instanceof NameConflictError && markConflictIfNew(state.executedKeys, error)),
   );
-  // Watch each existing object whose name conflicts with one that the operator needs to create. The next pass can then
-  // report the conflict, and deleting the object triggers a reconcile.
+  // Watch each object that caused a name conflict. The next pass can then report the conflict, and deleting the object
+  // triggers a reconcile.
   for (const error of errors)
     if (error instanceof NameConflictError) context.caches.trackNameConflict(key, error.object);
   actions.forEach(({ event, dedupeKey }, index) => {

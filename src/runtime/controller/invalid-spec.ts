@@ -6,8 +6,8 @@ import type { ReconcileContext } from './context.ts';
 import type { ReconcileResult } from './reconcile-state.ts';
 
 /**
- * Sets the InvalidSpec conditions on a custom resource whose spec the API server accepted but the operator's current
- * validation rejects. The objects that the operator manages for the resource are not changed.
+ * Sets the InvalidSpec conditions on a custom resource. This is for a spec that passed the API server's validation but
+ * fails the operator's. The resource's managed objects stay unchanged.
  */
 export async function reportInvalidSpec(
   context: ReconcileContext,

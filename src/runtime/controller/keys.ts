@@ -8,8 +8,8 @@ export function reconcileKey(kind: string, cr: KubeObject): string {
 }
 
 /**
- * Returns the key of the custom resource that an object belongs to according to its labels, or undefined if the labels
- * match no kind.
+ * Returns the work queue key of an object's owner, based on the object's labels. Returns undefined if the labels match
+ * no kind.
  */
 export function ownerReconcileKey(kinds: readonly KindDefinition[], object: KubeObject): string | undefined {
   const label = object.metadata.labels?.[Label.name];

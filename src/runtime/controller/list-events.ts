@@ -3,8 +3,8 @@ import type { KubeClient } from '../../kube/client.ts';
 import { Builtin, type KubeObject, type ObjectRef, type Wire } from '../../kube/object.ts';
 
 /**
- * A Kubernetes Event that is reduced to the fields that the operator uses. These include deprecated fields, because
- * kubelets and older controllers write them. An unset timestamp is null.
+ * A Kubernetes Event with only the fields that the operator uses. Some are deprecated, but kubelets and older
+ * controllers write them. An unset timestamp is null.
  */
 export type KubeEvent = KubeObject & Partial<Wire<Omit<EventsV1Event, 'apiVersion' | 'kind' | 'metadata'>>>;
 

@@ -31,11 +31,11 @@ async function isCrdTerminating(
 }
 
 /**
- * Checks on the API server that a terminating custom resource still owns the objects that the operator created for it.
- * After a deletion with the orphan policy, its workloads must keep running. The cache can be too stale to show that,
- * because the `orphan` finalizer may already be gone.
+ * Returns true if a terminating custom resource still owns its managed objects. It does not after a deletion with the
+ * orphan policy, and its workloads must then keep running. The check reads from the API server, because the cache may
+ * have missed the short-lived `orphan` finalizer.
  *
- * Reading one object is enough, because the garbage collector orphans all of them before it removes that finalizer.
+ * One object is enough to check. The garbage collector orphans all objects before it removes that finalizer.
  */
 export async function stillOwnsManagedResources(
   { effectContext, caches }: Pick<ReconcileContext, 'effectContext' | 'caches'>,
@@ -63,8 +63,8 @@ export async function stillOwnsManagedResources(
 }
 
 /**
- * Reads whether the namespace or CRD of a custom resource is being deleted, and reads its parent if the resource is
- * terminating.
+ * Reads the state that affects the deletion of `cr`: whether its namespace or its CRD is terminating. If `cr` is
+ * terminating, the result also includes the parent resource.
  */
 export async function getTerminationState(
   context: Pick<ReconcileContext, 'effectContext' | 'terminatingNamespaces' | 'kinds'>,
@@ -81,8 +81,8 @@ export async function getTerminationState(
 }
 
 /**
- * Reads the custom resource that controls a terminating resource from the API server. A cached copy is not safe to use,
- * because this parent determines whether data is deleted.
+ * Reads the parent (the controlling custom resource) of a terminating resource. The read bypasses the cache, because
+ * the parent determines whether data is deleted.
  */
 async function readParent(
   { effectContext, kinds }: Pick<ReconcileContext, 'effectContext' | 'kinds'>,
@@ -101,9 +101,9 @@ async function readParent(
 }
 
 /**
- * Returns true if the namespace of `cr` is being deleted. The Namespace is read only if `cr` is terminating, or if the
- * API server earlier reported the namespace as terminating. An earlier report needs confirmation, because the namespace
- * may have been recreated since.
+ * Returns true if the namespace of `cr` is terminating. The Namespace is read in only two cases: `cr` is terminating,
+ * or the API server reported the namespace as terminating. Such a report can be outdated, because the namespace may
+ * have been recreated.
  */
 async function isNamespaceTerminating(
   { effectContext, terminatingNamespaces }: Pick<ReconcileContext, 'effectContext' | 'terminatingNamespaces'>,
@@ -119,8 +119,8 @@ async function isNamespaceTerminating(
     return false;
   } catch (error) {
     if (isApiError(error, 'NotFound')) return true;
-    // If the operator may not read Namespaces, treat the namespace as terminating if the API server recently rejected a
-    // request for that reason.
+    // The operator lacks permission to read Namespaces. Fall back to whether the API server recently reported this
+    // namespace as terminating.
     if (isApiError(error, 'Forbidden')) return terminatingNamespaces.wasRecentlyReported(name);
     throw error;
   }
@@ -130,8 +130,8 @@ async function isNamespaceTerminating(
  * Re-reads a custom resource from the API server and returns true if the cached copy is current. If the copy is stale,
  * updates the cache and returns false.
  *
- * The cache can be stale because a broken watch can go unnoticed for a minute. A new leader has also made no write yet
- * whose response would reveal that.
+ * A broken watch can leave the cache stale for a minute. Write responses would reveal that, but a new leader has not
+ * written anything yet.
  */
 export async function isCachedResourceCurrent(
   { effectContext, caches }: ReconcileContext,
@@ -144,8 +144,8 @@ export async function isCachedResourceCurrent(
     if (live.metadata.uid === cr.metadata.uid && live.metadata.resourceVersion === cr.metadata.resourceVersion) {
       return true;
     }
-    // Store the live object in the cache without recording it as one of the operator's own writes. Another client made
-    // this change, so it must trigger a reconcile regardless of backoff.
+    // Cache the live object as an external change, not as the operator's own write. An external change must trigger a
+    // reconcile regardless of backoff.
     caches.upsert(kind.type, live);
     return false;
   } catch (error) {

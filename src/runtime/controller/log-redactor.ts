@@ -16,8 +16,8 @@ import { secretSearchTerms, redactSecrets } from './redact-secrets.ts';
  */
 const maxQuotedLength = 800;
 /**
- * The number of characters at the end of a log that are searched for Secret values. It exceeds the quoted length, so a
- * value that is cut at this boundary is not quoted.
+ * How many characters at the end of a log are searched for Secret values. A status quotes fewer characters, so it never
+ * shows a value that this limit cuts in half.
  */
 const scannedLength = 2048;
 
@@ -34,8 +34,8 @@ function logTail(log: string): string {
 const maxValuesPerSecret = 64;
 const maxValueLength = 32_768;
 /**
- * Limits on the total length of the values to redact and on the number of search terms, across all Secrets of a custom
- * resource. The largest kind needs 70,000 characters and 36 terms.
+ * Redaction limits for all Secrets of one custom resource: the total length of the values, and the number of search
+ * terms. The largest kind needs 70,000 characters and 36 terms.
  */
 const maxTotalLength = 524_288;
 const maxSearchTerms = 500;
@@ -55,13 +55,13 @@ export interface RedactionScope {
 /**
  * Redacts the messages of failed containers so that a status can quote them. It keeps the tail of a message and masks
  * Secret values and URL credentials. Messages that no status would quote are blanked. Output from a disallowed image is
- * withheld, because such an image could deliberately print the Secrets that it read.
+ * withheld, because such an image could print Secrets on purpose.
  *
  * Secret values are read from the API server and are not retained. Redacted messages are cached, so each failure causes
  * one set of reads.
  *
- * The operator does not keep replaced values, so it cannot search for them. It withholds the log of a container that
- * may have read one (ADR 33).
+ * The operator cannot mask a Secret's previous value, because it keeps no copy. If a container may have read such a
+ * value, its log is withheld (ADR 33).
  */
 export class PodLogRedactor {
   readonly #client: KubeClient;
@@ -98,8 +98,8 @@ export class PodLogRedactor {
     const redactMessage = (message: string, image?: string): string => {
       if (!isQuotable(image)) return disallowedImageMessage;
       const { text = '', changes = [] } = results.get(message) ?? {};
-      // Withhold the log if it may contain a previous Secret value, which cannot be redacted. The log is safe if the
-      // same text was printed by at least one container that could not have read that value.
+      // Withhold the log if it may contain a previous Secret value, which cannot be redacted. The log is safe if a
+      // container without access to that value printed the same text.
       const runs = quoted.filter((entry) => entry.message === message);
       const change = changes.find(({ at }) => runs.every((run) => mayHaveReadOldValue(at, run)));
       return change === undefined
@@ -110,8 +110,8 @@ export class PodLogRedactor {
   }
 
   /**
-   * Reads the Secret values to redact. Returns undefined if there are so many that searching for them would block the
-   * event loop for too long.
+   * Reads the Secret values to redact. Returns undefined if there are too many, because the search would block the
+   * event loop.
    */
   async #readSecretValues(
     { secrets, namespace }: RedactionScope,

@@ -5,8 +5,8 @@ import type { PendingDiagnosis } from '../../machines/engine/managed-resource.ts
 import { listEventsForObject, type KubeEvent } from './list-events.ts';
 
 /**
- * How long to wait for a workload's Pods before reading Events. Pods are normally created immediately, so a Pod that is
- * missing after this time was probably rejected by admission.
+ * How long to wait for a workload's Pods before reading Events. Pods normally appear immediately. If one is still
+ * missing after this time, admission probably rejected it.
  */
 const gracePeriodMs = 5_000;
 const pollIntervalMs = 30_000;
@@ -23,14 +23,17 @@ interface Diagnosis {
 }
 
 /**
- * Finds out why the Pods of a workload or Job are rejected, or why the probe of an unready Pod fails. Only Events
- * contain this information, and there are too many Events to watch. They are therefore polled, and only while nothing
- * else explains the problem.
+ * Explains why admission rejects the Pods of a workload or Job, or why a Pod's probe fails. Only Events contain this
+ * information, and there are too many Events to watch. The diagnoser polls them, but only while the problem has no
+ * other explanation.
  */
 export class PodEventDiagnoser {
   readonly #client: Pick<KubeClient, 'list'>;
   readonly #clock: Clock;
-  /** The workloads and Pods whose Events are being polled, with the latest result for each, by custom resource key. */
+  /**
+   * Maps a custom resource key to its diagnoses. Each diagnosis holds a workload or Pod and the result of its latest
+   * Event poll.
+   */
   readonly #diagnoses = new Map<string, readonly Diagnosis[]>();
   readonly #startedAt: number;
 
@@ -50,8 +53,8 @@ export class PodEventDiagnoser {
   }
 
   /**
-   * Sets the workloads and Pods to diagnose for the custom resource `key`, and reads the Events of those whose poll is
-   * due. Returns true if a diagnostic message changed.
+   * Sets the workloads and Pods to diagnose for the custom resource `key`. Then runs the Event polls that are due.
+   * Returns true if a diagnostic message changed.
    */
   async refresh(key: string, pending: readonly PendingDiagnosis[], signal: AbortSignal): Promise<boolean> {
     const previous = this.#diagnoses.get(key) ?? [];

@@ -47,8 +47,8 @@ function classifyJobChange(
   if (isDeepStrictEqual(jobFingerprint(old), jobFingerprint(updated))) return 'none';
   const fingerprintWithoutStatus = (job: KubeObject): unknown => jobFingerprint({ ...job, status: {} });
   const isDone = jobPhase(updated, []) === 'succeeded';
-  // Check whether the Job's Pod had already shown success. That usually happens before the Job's status changes, and
-  // the owning custom resource has then already acted on it.
+  // Check whether the Job's success was already visible on its Pod. The Pod usually changes before the Job's status
+  // does, so the Job's owner has already reacted.
   const wasKnownDone = jobPhase(old, podsOf(old)) === 'succeeded';
   return isDone && wasKnownDone && isDeepStrictEqual(fingerprintWithoutStatus(old), fingerprintWithoutStatus(updated))
     ? 'messageOnly'
@@ -119,9 +119,8 @@ export function classifyChangeForDependents(
 const healthConditions = ['Ready', 'Available', 'Stalled'];
 
 /**
- * Serializes the fields of a custom resource that affect the decisions of its owner and dependents, so that two
- * versions can be compared. Generic status messages, finalizers and the annotation that names the managing operator are
- * excluded.
+ * Serializes a custom resource for change detection. The result has only the fields that affect decisions of its owner
+ * and dependents. It omits generic status messages, finalizers and the annotation that names the managing operator.
  */
 function dependencyFingerprint(kind: KindDefinition, cr: StoredResource): string {
   const { uid, generation = 0, deletionTimestamp, labels, ownerReferences } = cr.metadata;
@@ -133,8 +132,8 @@ function dependencyFingerprint(kind: KindDefinition, cr: StoredResource): string
         type === name && conditionStatus === 'True' && observedGeneration >= generation,
     ),
   );
-  // Select the kind-specific conditions. They are compared in full, because an owner may copy them, including their
-  // messages, into its own status.
+  // Select the kind-specific conditions. Their messages are compared too, because an owner may copy these conditions
+  // into its own status.
   const generic = [...healthConditions, 'Reconciling', ...kind.stepNames];
   const specific = (status.conditions ?? []).filter(({ type }) => !generic.includes(type));
   // Include whether `observedGeneration` has caught up, because owners and dependents report a spec change as pending

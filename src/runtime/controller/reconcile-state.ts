@@ -42,8 +42,8 @@ export class ReconcileState {
   /** The deduplication keys of actions and name conflicts that this reconcile has already handled. */
   readonly executedKeys = new Set<string>();
   /**
-   * The Kubernetes Events to record, keyed by message. They are collected across all passes of the reconcile, because
-   * an Event may be produced in only one pass.
+   * The Kubernetes Events to record, keyed by message. They accumulate over the whole reconcile, because a later pass
+   * may not produce them again.
    */
   readonly events = new Map<string, EventSpec>();
 
@@ -53,20 +53,20 @@ export class ReconcileState {
   /** The checkpoint (the operator's persisted record of progress) as it was at the start of the reconcile. */
   initialCheckpoint: Checkpoint | undefined;
   /**
-   * The checkpoint (persisted record of progress) to write to the status if saving the new one to its Secret failed. It
-   * is then set to `initialCheckpoint`, because the status must not show progress that the Secret lacks.
+   * The checkpoint (persisted record of progress) that the status shows after a failed save to the Secret. It equals
+   * `initialCheckpoint`, because the status must never be ahead of the Secret.
    */
   fallbackCheckpoint: Checkpoint | undefined;
   /**
-   * True if a trusted checkpoint (the operator's persisted record of progress) was in its Secret at the start of the
-   * reconcile, or if this reconcile wrote one.
+   * True if the Secret holds a trusted checkpoint (the operator's persisted record of progress). This reconcile either
+   * found it at the start or wrote it.
    */
   hasTrustedCheckpoint = false;
   /** True after the API server has confirmed that the cached custom resource is current. */
   liveReadDone = false;
   /** The error from the latest batch of actions, as it was thrown. */
   lastError: unknown;
-  /** `lastError` in the form that the status reports. Undefined for a conflict, which only needs a retry. */
+  /** `lastError`, converted for the status. Undefined for a conflict, which only needs a retry. */
   failure: ActionFailure | undefined;
 
   constructor(

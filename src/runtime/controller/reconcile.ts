@@ -53,8 +53,8 @@ export async function reconcile(
       ({ dedupeKey }) => dedupeKey === undefined || !state.executedKeys.has(dedupeKey),
     );
     const hasPassesLeft = pass < maxPasses;
-    // Run another pass if this one produced checkpoint entries (records of progress) that an action or workflow needs.
-    // If there is no Secret to save them to, they are kept in memory and no save action triggers that pass.
+    // Run another pass if an action or workflow needs this pass's new checkpoint entries (records of progress). A save
+    // action normally triggers that pass. Without a Secret there is no save action, and the entries stay in memory.
     const needsNewCheckpoint = evaluation.writeAhead.length > 0 || evaluation.observed.hasWorkflowProgress === true;
     if (needsNewCheckpoint && actions.length === 0 && hasPassesLeft) continue;
     const hasPendingWork = actions.length > 0 && state.lastError === undefined;

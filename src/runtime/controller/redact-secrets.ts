@@ -1,10 +1,10 @@
 /**
  * Replaces each of `values`, and the credentials in every URL, with `***`.
  *
- * A value is found verbatim, in hexadecimal, in base64 (also inside a longer base64 string), and with up to two layers
- * of partial or full URL, JSON, HTML or source code escaping. At the start or end of the text, three characters of a
- * value are enough to match, because logs can be cut anywhere. The running time is linear in the length of the text and
- * of each value, because both are untrusted input.
+ * The search finds a value verbatim, in hexadecimal and in base64, even inside a longer base64 string. It also undoes
+ * up to two layers of URL, JSON, HTML or source code escaping, partial or full. Logs can be cut anywhere, so three
+ * characters of a value match at either end of the text. The search takes linear time, because the text and the values
+ * are untrusted.
  */
 export function redactSecrets(text: string, values: readonly string[]): string {
   const patterns = values.flatMap(secretSearchTerms).flatMap(searchPatterns);
@@ -30,9 +30,9 @@ const maxEscapeLayers = 2;
 const minMatchLength = 3;
 
 /**
- * Returns the strings to search for to redact a Secret value. They include the trimmed value, because manually created
- * Secrets often end with a newline. For a multi-line file, only lines that look like key material are returned, because
- * its ordinary words appear in any log.
+ * Returns the search terms for redacting one Secret value. The trimmed value is one of them, because manually created
+ * Secrets often end with a newline. A multi-line file contributes only lines that look like key material. Its ordinary
+ * words would match in any log.
  */
 export function secretSearchTerms(value: string): string[] {
   const trimmed = value.trim();
@@ -49,8 +49,7 @@ interface SearchPattern {
   /** The shortest partial match that counts at the start or end of the text. */
   readonly minLength: number;
   /**
-   * The number of characters before and after a match that must be masked with it, because they encode some bits of the
-   * secret value.
+   * How many extra characters to mask before and after a match. These characters encode some bits of the secret value.
    */
   readonly before?: number;
   readonly after?: number;
@@ -198,16 +197,16 @@ function mapToAlphabet(alphabet: readonly string[], { bytes, from, to }: Decoded
 }
 
 /**
- * The maximum length of what remains of an escape sequence that is cut off. The longest is the HTML entity `&#128512;`
- * without its first character.
+ * The maximum length of a truncated escape sequence. The longest case is the HTML entity `&#128512;` without its first
+ * character.
  */
 const maxEscapeLength = 8;
 
 type Span = readonly [number, number];
 
 /**
- * Returns the ranges of the original text that contain a pattern: full matches anywhere, a suffix of the pattern at the
- * start of the text, and a prefix of the pattern at its end.
+ * Returns the ranges of the original text that match a pattern. A full match counts anywhere. A suffix of the pattern
+ * counts at the start of the text, and a prefix counts at the end.
  */
 function findSpans(
   { text, minLength, before = 0, after = 0 }: SearchPattern,
@@ -222,8 +221,8 @@ function findSpans(
     if (prefixLengths[end - 1] === text.length) add(end - text.length, end);
   const prefix = reversed(bytes.slice(0, text.length + maxEscapeLength));
   const suffixLengths = prefixMatchLengths(reversed(text.slice(-bytes.length)), prefix, minLength);
-  // Try each offset near the edges of the text, because a truncated escape sequence may lie between a partial match and
-  // the edge.
+  // Look for partial matches at several offsets from each end of the text. A truncated escape sequence may occupy the
+  // outermost characters.
   for (let partialEscape = 0; partialEscape <= maxEscapeLength; partialEscape += 1) {
     const [head = 0, tail = 0] = [suffixLengths.at(-1 - partialEscape), prefixLengths.at(-1 - partialEscape)];
     if (head >= minLength) add(partialEscape, partialEscape + head);
@@ -233,9 +232,9 @@ function findSpans(
 }
 
 /**
- * For each position in `text`, returns the length of the longest prefix of `value` that finishes there. Returns an
- * empty array if the first `minLength` characters never occur. Uses the Knuth-Morris-Pratt prefix function, which runs
- * in linear time for any input.
+ * For each position in `text`, returns the length of the longest prefix of `value` that ends there. Returns an empty
+ * array if no prefix of `minLength` characters occurs. The algorithm (Knuth-Morris-Pratt) takes linear time for any
+ * input.
  */
 function prefixMatchLengths(value: string, text: string, minLength: number): Uint32Array {
   if (!text.includes(value.slice(0, minLength))) return new Uint32Array();

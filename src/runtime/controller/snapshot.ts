@@ -32,11 +32,12 @@ import type { ReconcileContext } from './context.ts';
 import { reconcileKey } from './keys.ts';
 
 /**
- * Whether the namespace or CRD of a custom resource is being deleted, and the live parent of a terminating resource.
+ * The state that affects a custom resource's deletion: whether its namespace or CRD is terminating, and its parent
+ * resource.
  */
 export type TerminationState = Pick<ClusterSnapshot, 'namespaceTerminating' | 'crdTerminating' | 'parent'>;
 
-/** Progress from earlier passes of the current reconcile that may not be stored in the cluster yet. */
+/** The progress that earlier passes of this reconcile made. It may exist only in memory so far. */
 export interface ReconcileProgress {
   readonly checkpoint: Checkpoint;
   readonly attempts: FailedJobAttempts;
@@ -108,7 +109,8 @@ export function readCheckpointSource(
 }
 
 /**
- * Builds the snapshot of the cluster from which the state of one custom resource is computed. It performs no writes.
+ * Builds the cluster snapshot for one custom resource. The resource's state is computed from this snapshot. The
+ * function performs no writes.
  */
 export async function buildClusterSnapshot(
   context: Pick<
@@ -186,9 +188,9 @@ export async function buildClusterSnapshot(
 }
 
 /**
- * Returns true if the checkpoint (the persisted record of progress) in the status takes precedence over the one in the
- * Secret. That is the case if the Secret was restored from a backup while the status already tracked it. The restored
- * checkpoint would roll back the recorded OpenStack release and volumes.
+ * Returns true if the status overrides the Secret's checkpoint (the persisted record of progress). That happens when a
+ * Secret is restored from a backup while the status already tracks it. The restored checkpoint would roll back the
+ * recorded OpenStack release and volumes.
  *
  * Returns false for a newly created resource, which needs the restored checkpoint.
  */
@@ -218,8 +220,8 @@ function invalidSignatureEvent(kind: KindDefinition, cr: KubeObject): EventSpec 
 }
 
 /**
- * Returns the names of all Secrets that a custom resource and its dependencies generate or refer to. The names come
- * from the specs, so they include Secrets that are not cached yet.
+ * Returns the names of all Secrets that a custom resource or its dependencies generate or reference. The names come
+ * from the specs, so uncached Secrets are included.
  */
 export function reachableSecretNames(
   caches: Caches,

@@ -6,8 +6,8 @@ import type { TransitionRecord, CustomResourceStatus, Outage } from '../../machi
 /** The transitions and Kubernetes Events to report after one status update. */
 export interface StatusEvents {
   /**
-   * The state transitions to report in logs and metrics. Transitions between Ready and Degraded are included only if
-   * the outage lasted long enough to be recorded in `status.outages`.
+   * The state transitions to report in logs and metrics. Transitions between Ready and Degraded appear only for outages
+   * long enough to enter `status.outages`.
    */
   readonly transitions: readonly TransitionRecord[];
   readonly events: readonly EventSpec[];
@@ -32,7 +32,10 @@ export function eventsForStatusChange(
   };
 }
 
-/** Summarizes consecutive transitions within one parallel region of the state machine as a single Kubernetes Event. */
+/**
+ * Combines consecutive state transitions into one Kubernetes Event. The transitions belong to one parallel region of
+ * the state machine.
+ */
 function transitionEvent(
   kind: KindDefinition,
   { cause, state }: CustomResourceStatus,
@@ -77,8 +80,8 @@ function outageEvents(
 }
 
 /**
- * Returns true if the previous status is Degraded and the outage ended after that state was entered. The recovery from
- * such an outage has not been reported yet.
+ * Returns true if an outage ended while the resource was still Degraded in its previous status. The recovery from such
+ * an outage is still unreported.
  */
 function endedWhileDegraded(before: CustomResourceStatus | undefined, { endTime }: Outage): boolean {
   if (before?.state !== 'Degraded' || endTime === undefined) return false;
@@ -86,8 +89,8 @@ function endedWhileDegraded(before: CustomResourceStatus | undefined, { endTime 
 }
 
 /**
- * Returns a Warning if manual intervention is newly required, if an attempt has failed, or if the cause of an ongoing
- * outage has just been identified.
+ * Returns a Warning Event in three cases: a problem now needs manual intervention, an attempt failed, or an outage's
+ * cause became known.
  */
 function failureEvents(before: CustomResourceStatus | undefined, after: CustomResourceStatus): readonly EventSpec[] {
   const [blocker, outage] = [findBlocker(after), before?.outages?.at(-1)];

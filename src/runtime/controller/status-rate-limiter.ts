@@ -3,8 +3,8 @@ import type { Clock } from '../../kube/clock.ts';
 import type { CustomResourceStatus } from '../../machines/engine/status/stored-status.ts';
 
 /**
- * The minimum interval between status writes that change only messages. Without it, every Pod that starts would cause a
- * write. The reconciles of owners and dependents that copy a changed message are delayed by the same interval.
+ * The minimum interval between status writes that change only messages. Without it, every Pod start would cause a
+ * write. Owners and dependents wait for the same interval before they copy a changed message.
  */
 export const statusMessageIntervalMs = 2000;
 
@@ -37,10 +37,10 @@ export class StatusRateLimiter {
 }
 
 /**
- * Returns true if the change between two statuses can be written later. Such a change affects only:
+ * Returns true if a status change is minor enough to be written later. A minor change affects only:
  * - messages and reasons
  * - fields that summarize other resources (`aggregatedFields`)
- * - the first completion entry of a managed object such as a Job, which the next reconcile detects again
+ * - the first completion of a managed object such as a Job (the next reconcile detects it again)
  */
 export function isMessageOnlyChange(
   before: unknown,
@@ -56,14 +56,14 @@ export function isMessageOnlyChange(
 }
 
 /**
- * The status fields whose changes can be written later. `signature` is among them because it signs the list of
- * completed work, which the next reconcile recomputes.
+ * Changes to these status fields can be written later. `signature` qualifies because the next reconcile recomputes the
+ * signed list of completed work.
  */
 const messageFields: readonly string[] = ['message', 'reason', 'waitingFor', 'cause', 'signature'];
 
 /**
- * Returns a copy of a status without the fields whose changes can be written later. The JSON round trip makes undefined
- * and absent fields compare equal.
+ * Copies a status and removes the fields that need no immediate write, such as messages. The JSON round trip makes
+ * undefined and absent fields compare equal.
  */
 function stripMessages(status: unknown, aggregatedFields: readonly string[], previouslyCompleted: object): unknown {
   const stripped = JSON.parse(

@@ -9,7 +9,7 @@ const resources = ['MariaDB', 'Memcached', 'Keystone'] as const;
 
 /** Deploys a Ready Keystone in a dedicated namespace. Captures the operator's log and its rejected create requests. */
 async function deployKeystone() {
-  // Slow controllers leave a gap between the start of the namespace deletion and the deletion of the custom resources.
+  // Slow down the controllers, so that the custom resources exist for a while in the terminating namespace.
   const cloud = await createTestCluster({ delays: { controller: [30_000, 30_000] } });
   const lines: string[] = [];
   const rejected: string[] = [];
@@ -71,8 +71,8 @@ describe('a terminating namespace', () => {
     expect(
       logEntries.filter(({ namespace: name, reason }) => name === namespace && reason === 'NamespaceTerminating'),
     ).toHaveLength(1);
-    // Allow the SecretLost log entry, because the password Secret is deleted before the operator detects that the
-    // namespace is terminating.
+    // Allow the SecretLost log entry. The password Secret is deleted before the operator detects the terminating
+    // namespace.
     const unexpected = logEntries.filter(
       ({ level, reason, err }) => (level !== 'info' && reason !== 'SecretLost') || err !== undefined,
     );

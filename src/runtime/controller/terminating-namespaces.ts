@@ -1,8 +1,8 @@
 import type { Clock } from '../../kube/clock.ts';
 
 /**
- * Tracks the namespaces that the API server has reported as terminating. The API server rejects new objects there, so
- * without this tracking each custom resource would keep retrying until the namespace controller deletes it.
+ * Tracks the namespaces that the API server has reported as terminating. Such a namespace rejects new objects. Without
+ * this tracking, each custom resource in it would retry until it is deleted.
  */
 export class TerminatingNamespaces {
   readonly #options: TerminatingNamespacesOptions;
@@ -20,7 +20,7 @@ export class TerminatingNamespaces {
     if (isNew) this.#options.onTerminating(namespace);
   }
 
-  /** Returns true if the namespace was reported as terminating and has not been seen active since. */
+  /** Returns true if the namespace is marked as terminating. `add` sets the mark and `remove` clears it. */
   has(namespace: string): boolean {
     return this.#reportedAt.has(namespace);
   }

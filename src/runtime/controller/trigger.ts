@@ -2,8 +2,8 @@ import type { ReconcileTrigger } from '../../machines/engine/status/stored-statu
 import type { StoreChange } from '../cache/store.ts';
 
 /**
- * Converts a cache change to a trigger, which is the cause of a reconcile as shown in the transition history. The first
- * read of an object, for which `change` may be undefined, counts as a resync.
+ * Converts a cache change to a trigger: the cause of a reconcile, as the transition history shows it. An object's first
+ * read counts as a resync. `change` may be undefined in that case.
  */
 export function triggerFor(change: StoreChange | undefined): ReconcileTrigger {
   const changed = change?.new ?? change?.old;

@@ -12,8 +12,8 @@ import type { ReconcileResult, ReconcileState } from './reconcile-state.ts';
 import type { KubeObject } from '../../kube/object.ts';
 
 /**
- * Returns how many consecutive times an error is retried before it appears in the status. Conflicts get 4 retries,
- * which covers about 0.2 s of cache lag. Network errors get 1.
+ * Returns how often an error is retried before the status reports it. Conflicts get 4 retries, which cover about 0.2 s
+ * of cache lag. Network errors get 1.
  */
 function maxSilentRetries(error: unknown): number {
   if (classifyError(error) === 'conflict') return 4;
@@ -39,8 +39,8 @@ export async function updateStatus(
   const outageRecordTime = nextOutageCheckTime(kind, cr, observed, decision, status, clock.now(), failure);
   const isMessageOnly =
     hasChanged && isMessageOnlyChange(cr['status'], status, kind.declaration.aggregatedStatusFields);
-  // Delay a status write that changes only messages. Messages change rapidly at the start of an outage, so the delay
-  // then lasts until the outage is due to be recorded in the status.
+  // Delay a status write that changes only messages. At the start of an outage, messages change rapidly. The write then
+  // waits until the status must record the outage.
   const delayMs = !isMessageOnly
     ? 0
     : outageRecordTime === undefined
@@ -61,7 +61,7 @@ export async function updateStatus(
     if (isApiError(error, 'Conflict', 'NotFound')) return { result: 'requeue' };
     return { result: 'failed', error, terminal: false };
   }
-  // Report the status change only if its write was not delayed. A later reconcile reports a delayed change.
+  // Report the status change now if it was written now. If the write was delayed, a later reconcile reports the change.
   if (delayMs === 0) reportStatusChange(state, cr, status);
   for (const event of state.events.values()) recorder.record(cr, event, 'Observe');
   if (lastError !== undefined) {

@@ -13,11 +13,11 @@ export interface EnqueueOptions {
 const maxBufferedPerKey = 200;
 
 /**
- * Enqueues keys for watch events, and drops the events that a reconcile's own writes caused.
+ * Enqueues keys for watch events, but drops events caused by a reconcile's own writes.
  *
- * A watch event often arrives before the response to the write that caused it. Events for a key are therefore buffered
- * during its reconcile, and then compared with the resourceVersions that the reconcile wrote. If a write response is
- * lost, its event counts as an external change.
+ * A write's watch event often arrives before its response. The filter therefore buffers a key's events during the
+ * reconcile. Afterwards it compares them with the written resourceVersions. If a write response is lost, its event
+ * counts as an external change.
  */
 export class EnqueueFilter {
   readonly #queue: WorkQueue;
@@ -40,8 +40,8 @@ export class EnqueueFilter {
   }
 
   /**
-   * Returns and clears the trigger (the recorded cause of the reconcile) of a dequeued key. The default is `Timer`,
-   * because a key without a trigger was requeued by an earlier reconcile.
+   * Returns and clears the trigger (the recorded cause of the reconcile) of a dequeued key. If there is none, an
+   * earlier reconcile requeued the key, so the result is `Timer`.
    */
   takeTrigger(key: string): ReconcileTrigger {
     const trigger = this.#triggers.get(key) ?? { type: 'Timer' };

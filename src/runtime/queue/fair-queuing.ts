@@ -1,33 +1,29 @@
 import type { Clock } from '../../kube/clock.ts';
 
-/**
- * The number of workers that one group of keys, such as a namespace, may keep busy indefinitely without being
- * throttled.
- */
+/** Each group of keys, such as a namespace, may keep this many workers busy without ever being throttled. */
 const sustainedWorkers = 1;
 /**
- * The extra worker time that a group of keys, such as a namespace, may use beyond `sustainedWorkers` before it is
- * throttled. It is enough to deploy one complete control plane.
+ * The burst allowance of a group of keys, such as a namespace. The group is throttled once it uses this much worker
+ * time beyond `sustainedWorkers`. The allowance is enough to deploy one control plane.
  */
 const burstMs = 4_000;
-/** A group of keys, such as a namespace, counts as idle if no worker has started one of its keys for this long. */
+/** A group of keys, such as a namespace, counts as idle this long after a worker last started one of them. */
 const activityWindowMs = 10_000;
 
 /**
- * Tracks how much worker time each group of keys (such as a namespace) has used recently, and throttles the heaviest
- * groups. All workers share the API server, so a constantly busy group slows down the others even when some workers are
- * idle.
+ * Throttles the groups of keys (such as namespaces) that recently used the most worker time. All workers share the API
+ * server. One busy group can therefore slow down the others, even when some workers are idle.
  */
 export class FairQueuing {
   readonly #clock: Clock;
   /**
-   * For each group, the worker time (`ms`) that it has used beyond what `sustainedWorkers` allows, and when that was
-   * measured (`at`). Entries are ordered by `at`.
+   * Each group's worker time in excess of `sustainedWorkers`. `ms` is the excess and `at` is the time of measurement.
+   * Entries are ordered by `at`.
    */
   readonly #excessUsage = new Map<string, { readonly ms: number; readonly at: number }>();
   /**
-   * The group and time of the key that a worker started most recently. `#lastStartOfOtherGroup` holds the latest start
-   * in any other group.
+   * When a worker last started a key, and that key's group. `#lastStartOfOtherGroup` holds the latest start in any
+   * other group.
    */
   #lastStart: GroupStart | undefined;
   #lastStartOfOtherGroup: GroupStart | undefined;

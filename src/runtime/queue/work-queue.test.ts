@@ -247,8 +247,8 @@ describe('WorkQueue, per-group limits', () => {
         for (const [index, { group, count }] of adds.entries()) {
           const before = groups();
           for (let i = 0; i < count; i++) queue.add(`${group}${index}-${i}`);
-          // If fewer than four groups were busy, the group that just added keys must get a worker. Successive groups
-          // get at most 4, 2, 1 and 1 of the 8 workers, so three busy groups leave one idle.
+          // The new group must get a worker if at most three groups were busy. Three groups take at most 4 + 2 + 1 of
+          // the 8 workers, so one worker is idle.
           if (before.size < 4) expect(groups()).toContain(group);
           for (const one of groups())
             expect(busy().filter((key) => groupOf(key) === one).length).toBeLessThanOrEqual(workers / 2);
@@ -307,7 +307,7 @@ describe('WorkQueue, model-based', () => {
       fc.asyncProperty(fc.array(step, { maxLength: 60 }), fc.integer({ min: 1, max: 3 }), async (steps, workers) => {
         clock = new VirtualClock();
         queue = new WorkQueue({ clock });
-        /** The keys that were added and must still be processed, with the time of the add. */
+        /** Maps each key that awaits processing to the time when it was added. */
         const pending = new Map<string, number>();
         const delayed = new Map<string, number>();
         const working = new Set<string>();
@@ -343,8 +343,8 @@ describe('WorkQueue, model-based', () => {
           } else {
             await clock.advance(operation.ms);
           }
-          // A delayed key may be past its due time only while some key is being processed, because an idle worker would
-          // start it immediately.
+          // An idle queue starts a delayed key as soon as it is due. An overdue key therefore implies that a worker is
+          // busy.
           if (workers > 2 && operation.do === 'wait') {
             for (const due of delayed.values()) expect(due > clock.monotonic() || working.size > 0).toBe(true);
           }

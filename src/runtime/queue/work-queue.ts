@@ -2,26 +2,23 @@ import type { Clock } from '../../kube/clock.ts';
 import { DelayHeap } from './delay-heap.ts';
 import { FairQueuing } from './fair-queuing.ts';
 
-/**
- * The priority of a queued key. Keys from the initial list are `low`, so that they do not delay keys whose objects have
- * just changed.
- */
+/** The priority of a queued key. Keys from the initial list are `low`, so recently changed objects go first. */
 export type QueuePriority = 'normal' | 'low';
 
 /**
- * A work queue with the guarantees of client-go's workqueue. One difference is that dequeuing a key cancels its delayed
- * add, because the worker sees the current state and requeues the key if necessary.
+ * A work queue with the guarantees of client-go's workqueue. Unlike in client-go, dequeuing a key cancels its delayed
+ * add. The worker sees the current state and requeues the key if necessary.
  *
  * - A key is queued at most once, and is not dequeued again before `done`.
  * - A key that is added during processing is dequeued again after `done`, so no add is lost.
- * - Of several delayed adds of a key, the earliest applies.
- * - The order is FIFO within a priority and a group. Groups are served round-robin, so a group with a thousand keys
- * delays another group by only one key. A key that is added with both priorities gets the higher one.
- * - A group gets another worker only while it has fewer workers than are idle. It never has more than half of them, so
- * other groups make progress even if all its keys hang.
- * - A group that keeps several workers busy for a long time is limited to one while other groups have work.
- * - While both priorities have queued keys, every fifth dequeued key has low priority, so low-priority keys do not
- * starve.
+ * - If a key has several delayed adds, the earliest applies.
+ * - The order is FIFO within a priority and a group (such as a namespace). Groups take turns, so a large group delays
+ * another by only one key.
+ * - A key that is added with both priorities gets the higher one.
+ * - A group gets another worker only if the idle workers outnumber its own. It never has more than half of all workers,
+ * so its hanging keys cannot block other groups.
+ * - A persistently busy group is limited to one worker while other groups have work.
+ * - While both priorities have queued keys, every fifth dequeued key has low priority. This prevents starvation.
  */
 export class WorkQueue {
   readonly #clock: Clock;
@@ -119,8 +116,8 @@ export class WorkQueue {
    * Adds `key` after its back-off and returns that back-off in milliseconds. The back-off doubles with each failure
    * until `forget` is called.
    *
-   * A watch event can trigger an attempt before the back-off expires. The failure of such an early attempt does not
-   * double the back-off, because many events during an outage would then delay the recovery by minutes.
+   * A watch event can trigger an attempt before the back-off expires. If that attempt fails, the back-off stays the
+   * same. Otherwise, a burst of events during an outage would delay recovery by minutes.
    */
   addRateLimited(key: string, priority: QueuePriority = 'normal'): number {
     const previousFailures = this.#failures.get(key) ?? 0;
@@ -138,10 +135,7 @@ export class WorkQueue {
     this.#dequeuedEarly.delete(key);
   }
 
-  /**
-   * Returns the number of failures of `key` since the last `forget`, excluding attempts made before the back-off
-   * expired.
-   */
+  /** Returns how often `key` has failed since the last `forget`. Attempts during a back-off do not count. */
   failures(key: string): number {
     return this.#failures.get(key) ?? 0;
   }

@@ -4,8 +4,8 @@ import type { Socket } from 'node:net';
 /** Limits on the number and duration of an HTTP server's connections. */
 export interface ConnectionLimits {
   /**
-   * The maximum number of open connections. When it is exceeded, the server closes the oldest connection of the client
-   * that has the most. Infrequent clients, such as the kubelet, can therefore always connect.
+   * The maximum number of open connections. Above it, the server finds the client with the most connections and closes
+   * that client's oldest one. Infrequent clients, such as the kubelet, can therefore always connect.
    */
   readonly maxConnections: number;
   /**
@@ -15,8 +15,8 @@ export interface ConnectionLimits {
   readonly headerTimeoutMs: number;
   readonly requestTimeoutMs: number;
   /**
-   * How long a connection may have no traffic before it is closed, for example when the client stops reading. Streaming
-   * responses send heartbeats to stay open.
+   * The server closes a connection after this long without traffic, for example when the client stops reading.
+   * Streaming responses send heartbeats to stay open.
    */
   readonly idleTimeoutMs: number;
 }
@@ -28,7 +28,7 @@ const defaultLimits: ConnectionLimits = {
   idleTimeoutMs: 60_000,
 };
 
-/** Creates an HTTP server that limits the resources that clients can consume. */
+/** Creates an HTTP server with limits on the number and duration of connections. */
 export function createLimitedHttpServer(listener: RequestListener, limits: Partial<ConnectionLimits> = {}): Server {
   const { maxConnections, headerTimeoutMs, requestTimeoutMs, idleTimeoutMs } = { ...defaultLimits, ...limits };
   const options = {

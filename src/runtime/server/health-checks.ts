@@ -33,8 +33,8 @@ export function cacheSyncCheck(reflectors: () => readonly WatchState[]): HealthC
 }
 
 /**
- * Liveness check that fails if the leader has not renewed its Lease for longer than the lease duration. Such a process
- * should already have exited.
+ * Liveness check that fails if the leader's last renewal is older than the lease duration. Such a process should
+ * already have exited.
  */
 export function leaseRenewalCheck(elector: { sinceRenewalMs(): number | undefined }, limitMs = 20_000): HealthCheck {
   return () => {

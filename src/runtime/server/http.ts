@@ -15,8 +15,8 @@ export async function startHealthAndMetricsServer(options: HealthServerOptions):
   let cachedMetrics = { at: -Infinity, text: Promise.resolve('') };
   app.get('/metrics', async (_request, response) => {
     const at = options.clock.monotonic();
-    // Cache the result, because computing it visits every custom resource and any client can call this endpoint at any
-    // rate.
+    // Cache the metrics text. Computing it visits every custom resource, and clients can call this endpoint without a
+    // rate limit.
     if (at - cachedMetrics.at >= metricsCacheMs) cachedMetrics = { at, text: options.metrics.metrics() };
     response.type(options.metrics.contentType).send(await cachedMetrics.text);
   });
@@ -46,8 +46,8 @@ function createApp(): Express {
     helmet({
       contentSecurityPolicy: { useDefaults: false, directives: cspDirectives },
       strictTransportSecurity: false,
-      // Use `same-origin` rather than `no-referrer`, which makes browsers send `Origin: null` even for the web UI's own
-      // forms.
+      // Use `same-origin` rather than `no-referrer`. With `no-referrer`, browsers send `Origin: null` even for the web
+      // UI's own forms.
       referrerPolicy: { policy: 'same-origin' },
     }),
   );

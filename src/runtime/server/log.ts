@@ -70,7 +70,7 @@ const truncate = (text: string, maxLength: number): string =>
 const REDACTED_KEYS = ['data', 'stringData', 'password', 'token', 'authorization', 'Authorization'];
 
 /**
- * The paths of the log fields to redact. They match each sensitive key at the top level and nested up to three levels
- * deep, as in `{ secret: { data } }` or `{ request: { headers: { authorization } } }`.
+ * The paths of the log fields to redact. Each sensitive key matches at the top level and up to three levels down.
+ * Examples are `{ secret: { data } }` and `{ request: { headers: { authorization } } }`.
  */
 const REDACTED_PATHS = REDACTED_KEYS.flatMap((key) => [key, `*.${key}`, `*.*.${key}`, `*.*.*.${key}`]);

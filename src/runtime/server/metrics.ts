@@ -129,7 +129,7 @@ function requestMetrics(registers: Registers): (request: ApiRequestInfo) => void
   return ({ code, method, host }) => requests.inc({ code: code === 0 ? '<error>' : code, method, host });
 }
 
-/** The state of a work queue that is read at each scrape. */
+/** The work queue properties that each metrics scrape reads. */
 interface QueueState {
   readonly length: number;
   readonly processing: ReadonlyMap<string, number>;

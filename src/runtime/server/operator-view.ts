@@ -27,23 +27,23 @@ export interface OperatorView {
   all(kind: KindDefinition): readonly KubeObject[];
   find(kind: KindDefinition, ref: ObjectRef): KubeObject | undefined;
   /**
-   * Returns the cached objects, including Pods, whose labels assign them to a custom resource. Secrets are returned
-   * without their data.
+   * Returns the cached objects, including Pods, that are labeled as belonging to `cr`. Secrets are returned without
+   * their data.
    */
   managedResources(kind: KindDefinition, cr: KubeObject): readonly KubeObject[];
   /**
-   * Returns the unredacted Events of a custom resource and of the objects that it manages. Show them only to users with
-   * permission to list Events in that namespace, who can already read them.
+   * Returns the unredacted Events of a custom resource and its managed objects. Show them only to users who may list
+   * Events in that namespace.
    *
-   * Redacting the Events would leak Secrets: a user could write guesses of a Secret value into an Event and see which
-   * guess is masked.
+   * Redaction would leak Secrets. A user could write guesses of a Secret value into an Event and see which guess is
+   * masked.
    */
   events(kind: KindDefinition, cr: KubeObject, signal: AbortSignal): Promise<readonly KubeEvent[]>;
   /** Returns the decision that the state machine would make now, or an error message if the spec is invalid. */
   evaluate(kind: KindDefinition, cr: KubeObject, signal: AbortSignal): Promise<ResourceEvaluation | string>;
   /**
-   * Calls `listener` with the key `Kind/namespace/name` when a custom resource or one of its managed resources changes.
-   * Returns a function that unsubscribes.
+   * Calls `listener` when a custom resource or an object that it manages changes. The listener receives the resource's
+   * key, `Kind/namespace/name`. Returns a function that unsubscribes.
    */
   subscribe(listener: (key: string) => void): () => void;
 }
@@ -66,8 +66,8 @@ type ViewContext = Pick<
 };
 
 /**
- * The kinds for which Kubernetes records useful Events. Events are fetched for at most `maxEventSubjects` objects,
- * which is as many as a page of the web UI can show.
+ * The kinds that have useful Kubernetes Events. Events are fetched for at most `maxEventSubjects` objects, because a
+ * web UI page shows no more.
  */
 const kindsWithEvents = new Set(['Pod', 'Job', 'Deployment', 'StatefulSet', 'DaemonSet', 'PersistentVolumeClaim']);
 const maxEventSubjects = 24;

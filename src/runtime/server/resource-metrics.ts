@@ -16,7 +16,7 @@ export const conditionTypesInMetrics = new Set([
 
 const resourceLabels = ['kind', 'namespace', 'name'];
 
-/** The help text and labels of the gauges that are derived from the status of custom resources. */
+/** The help text and labels of the gauges that report custom resource statuses. */
 export const resourceMetricDefinitions = {
   openstack_operator_resources: {
     help: 'Number of custom resources in each state (status.state), such as Ready or Degraded.',
@@ -52,8 +52,8 @@ export const resourceMetricDefinitions = {
  * Renders the metrics of all custom resources in the Prometheus text format. They depend only on the status, so a
  * standby reports the same values as the leader.
  *
- * This bypasses the metrics registry, which would block the event loop for a second with the 50,000 lines of 10,000
- * resources.
+ * The function bypasses the metrics registry for speed. With 10,000 resources (50,000 lines), the registry would block
+ * the event loop for a second.
  */
 export function renderResourceMetrics(
   kinds: readonly KindDefinition[],

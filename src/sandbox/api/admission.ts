@@ -129,7 +129,9 @@ function withClusterIP(service: KubeObject, nextSerial: () => number): KubeObjec
   };
 }
 
-/** Assigns node ports. Existing ports keep their number, and new ports get one that is derived from the cluster IP. */
+/**
+ * Assigns node ports to a Service. Existing ports keep their number. New ports get a number based on the cluster IP.
+ */
 function withNodePorts(service: KubeObject, old?: KubeObject): KubeObject {
   const { type, clusterIP } = recordAt(service, 'spec');
   if (type !== 'NodePort' && type !== 'LoadBalancer') return service;

@@ -130,8 +130,8 @@ export class SandboxApi {
 
   /**
    * Simulates an etcd restore to a snapshot. Resource versions continue from the snapshot's version, open watches
-   * close, and the controllers reconcile every object. A new watch from a version newer than the snapshot receives
-   * nothing until the server reaches that version. Containers keep running.
+   * close, and the controllers reconcile every object. A watch from a later version stays silent until the server
+   * catches up. Containers keep running.
    */
   restore({ store, ownership, serial }: ApiServerSnapshot): void {
     this.#serial = Math.max(this.#serial, serial);
@@ -306,9 +306,7 @@ export class SandboxApi {
     return stored;
   }
 
-  /**
-   * Validates the name and namespace of a new object, and returns its metadata with the fields that the server sets.
-   */
+  /** Validates the name and namespace of a new object. Returns its metadata, including the server-generated fields. */
   #newObjectMetadata(served: ServedResourceType, object: KubeObject, isApply: boolean): KubeObject['metadata'] {
     const { type } = served;
     const { generateName, ...meta } = object.metadata as KubeObject['metadata'] & { generateName?: string };
@@ -426,8 +424,8 @@ export class SandboxApi {
   }
 
   /**
-   * Returns the field ownership (`managedFields`) that an update is applied to. If the request supplies different
-   * `managedFields`, they are used. If not, the stored ownership is used, or a copy of it for a dry run.
+   * Returns the field ownership (`managedFields`) at the start of an update. A request can override it by sending
+   * different `managedFields`. The default is the stored ownership, which is copied for a dry run.
    */
   #ownershipBeforeUpdate(
     served: ServedResourceType,
@@ -457,7 +455,7 @@ function writerOf(
   return { manager, operation, apiVersion, ...(subresource === undefined ? {} : { subresource }) };
 }
 
-/** Returns the schema that an applied configuration is checked against. Some built-in kinds have none. */
+/** Returns the schema for type-checking a server-side apply. Some built-in kinds have none. */
 function structuralSchemaOf({
   definition,
   type,

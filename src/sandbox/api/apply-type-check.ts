@@ -7,7 +7,7 @@ import type { SchemaType } from '../schema/formats.ts';
 
 /** The subset of a schema node that is needed to type-check a server-side apply. */
 export interface ApplySchemaNode {
-  /** The allowed types. Empty if any value is allowed, and two entries for a union such as int-or-string. */
+  /** The allowed types. An empty list allows any value. A union such as int-or-string has two entries. */
   readonly types: readonly SchemaType[];
   readonly properties: ReadonlyMap<string, ApplySchemaNode>;
   readonly values: ApplySchemaNode | undefined;
@@ -16,9 +16,8 @@ export interface ApplySchemaNode {
 }
 
 /**
- * Type-checks an applied configuration, which the API server does before any other validation. Rejects unknown fields,
- * values of the wrong type, and list-map items with a duplicate or missing key. Without a schema, only the lists are
- * checked.
+ * Type-checks a server-side apply. The API server does this before any other validation. Unknown fields and wrong types
+ * are rejected, as are duplicate or missing list-map keys. Without a schema, only the lists are checked.
  */
 export function validateApplyConfigTypes(
   type: ResourceType,

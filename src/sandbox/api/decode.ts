@@ -10,10 +10,7 @@ export interface RequestDecodeOptions {
   readonly fieldValidation?: FieldValidation | undefined;
   /** Receives each warning about input that is valid but questionable. */
   readonly warn?: ((warning: string) => void) | undefined;
-  /**
-   * True if the object is the result of a server-side apply merge. Null values in such an object are not treated as
-   * omitted fields.
-   */
+  /** True if the object results from a server-side apply. Its null values then count as present, not as omitted. */
   readonly isApplied?: boolean;
 }
 

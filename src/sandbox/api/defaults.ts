@@ -4,10 +4,8 @@ import { updateListItems, fillMissingFields, updateRecordField } from './record-
 import { withPodDefaults, withPodTemplateDefaults, withCanonicalResources } from './pod-defaults.ts';
 
 /**
- * Applies the defaults that the API server sets on every write of a built-in kind. Returns `object` itself if no field
- * is missing.
- * Values that depend on other objects or a counter (cluster IPs, the default StorageClass, Job selectors) are set in
- * `admission.ts`.
+ * Applies the API server's defaults for a built-in kind. Returns `object` itself if no field is missing. `admission.ts`
+ * sets the values that depend on cluster state: cluster IPs, the default StorageClass and Job selectors.
  */
 export function withServerDefaults(type: ResourceType, object: KubeObject): KubeObject {
   const applyDefaults = DEFAULTERS[`${type.kind}.${type.group}`];
@@ -145,7 +143,10 @@ function defaultTemplateGeneration(metadata: JsonObject): JsonObject {
   );
 }
 
-/** The annotation that counts the Pod templates a DaemonSet has had. Its Pods carry the value in a label. */
+/**
+ * The annotation that holds the generation of a DaemonSet's Pod template. The DaemonSet's Pods carry the same value in
+ * a label.
+ */
 export const TEMPLATE_GENERATION_ANNOTATION = 'deprecated.daemonset.template.generation';
 
 function defaultClaimTemplate(template: JsonObject): JsonObject {

@@ -39,8 +39,8 @@ export function assertTypeMatches(type: ResourceType, { apiVersion, kind }: Kube
 }
 
 /**
- * Throws if a patch changes the object's name, namespace, type, UID or deletion timestamp, or has a stale
- * resourceVersion.
+ * Throws if a patch has a stale resourceVersion or changes the object's identity. The identity is the name, namespace,
+ * type, UID and deletion timestamp.
  */
 export function assertIdentityUnchanged(type: ResourceType, live: KubeObject, patched: KubeObject): void {
   const { name, namespace, uid, resourceVersion, deletionTimestamp } = patched.metadata;
@@ -110,8 +110,8 @@ export function uidConflictError(
 }
 
 /**
- * Returns the live metadata with the labels, annotations, finalizers and owner references of `candidate`. Clients
- * cannot change other fields.
+ * Returns the live metadata, updated with the client-writable fields of `candidate`. These fields are labels,
+ * annotations, finalizers and owner references.
  */
 export function mergeWritableMetadata(live: KubeObject, candidate: KubeObject): KubeObject['metadata'] {
   if (candidate.metadata === live.metadata) return live.metadata;
@@ -127,8 +127,8 @@ export function mergeWritableMetadata(live: KubeObject, candidate: KubeObject): 
 }
 
 /**
- * Returns true if `managedFields` is empty or contains only empty entries, which is how a client resets field
- * ownership.
+ * Returns true if a client's `managedFields` value resets field ownership. A reset is an empty list or a list of empty
+ * entries.
  */
 export function isManagedFieldsReset(managedFields: readonly unknown[]): boolean {
   return managedFields.every((entry) => isRecord(entry) && isEmpty(entry));

@@ -8,8 +8,8 @@ export function withPodTemplateDefaults(template: JsonObject): JsonObject {
 }
 
 /**
- * Applies the API server's defaults to the spec of a Pod. Missing resource requests default to the resource limits,
- * which does not happen in a Pod template.
+ * Applies the API server's defaults to the spec of a Pod. Missing resource requests default to the limits. Pod
+ * templates do not get that default.
  */
 export function withPodDefaults(spec: JsonObject): JsonObject {
   const withRequests = (record: JsonObject): JsonObject => updateRecordField(record, 'resources', requestsFromLimits);

@@ -3,7 +3,7 @@ import { isRecord, type JsonObject, recordAt, recordsAt } from '../json.ts';
 import { notEmulatedError } from '../status-errors.ts';
 
 /**
- * Rejects features that the simulated controllers and kubelet do not emulate, so the sandbox fails instead of behaving
+ * Rejects features that the simulated controllers and kubelet lack. The sandbox then fails visibly instead of behaving
  * incorrectly.
  */
 export function rejectUnsupportedFeatures(type: ResourceType, object: KubeObject): void {

@@ -8,7 +8,7 @@ import { validateBuiltInMetadata, validateDnsLabelName } from '../schema/metadat
 import { matchesLabelSelector } from '../store/selector.ts';
 
 /**
- * Validates a built-in object. Only the API server rules that the operator could violate are implemented. `old` is
+ * Validates a built-in object. This covers only the API server rules that the operator could violate. `old` is
  * undefined for a new object.
  */
 export function validateBuiltInObject(type: ResourceType, object: KubeObject, old?: KubeObject): void {
@@ -119,7 +119,7 @@ export function validateBuiltInUpdate(
   }
 }
 
-/** Rejects finalizers that are added to an object that is being deleted. This also applies to custom resources. */
+/** Rejects new finalizers on a terminating object, whether built-in or custom. */
 export function rejectFinalizersAddedDuringDeletion(type: ResourceType, live: KubeObject, next: KubeObject): void {
   if (live.metadata.deletionTimestamp === undefined) return;
   const existing = new Set(live.metadata.finalizers);

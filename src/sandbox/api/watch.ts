@@ -15,8 +15,8 @@ interface DelayedEvent {
 }
 
 /**
- * A watch that delivers the events after a resource version in order, each delayed by `lagMs()`. It starts on the first
- * `next()` call and clears its timers when it is closed or aborted.
+ * A watch on the simulated API server. It delivers events in order and delays each by `lagMs()`. It starts on the first
+ * `next()` call. Closing or aborting it clears its timers.
  */
 export class WatchStream implements AsyncIterableIterator<WatchEvent> {
   readonly #api: SandboxApi;
@@ -37,8 +37,8 @@ export class WatchStream implements AsyncIterableIterator<WatchEvent> {
   readonly #cleanups: (() => void)[] = [];
 
   /**
-   * If `sendsIdleBookmarks` is true, a bookmark is sent every minute even when nothing has changed, like on a real API
-   * server. It is off by default to keep long simulations fast.
+   * With `sendsIdleBookmarks`, an idle watch sends a bookmark every minute, as a real API server does. The option is
+   * off by default to keep long simulations fast.
    */
   constructor(
     api: SandboxApi,

@@ -106,8 +106,8 @@ describe('server-side apply', () => {
         const result = api.get(widgets, ref);
         const itemNames = (widget: KubeObject) => recordsAt(widget, 'spec', 'items').map((item) => item['name']);
         expect(itemNames(result)).toEqual(expect.arrayContaining(itemNames(otherConfig)));
-        // The other manager must keep each label that our manager never applied. Labels that both applied are not
-        // checked, because our manager can take over a scalar value and then remove it.
+        // The other manager must keep the labels that only it applied. Shared labels are skipped, because our manager
+        // can take one over and then remove it.
         const contested = new Set(ourConfigs.flatMap((desired) => Object.keys(desired.metadata.labels ?? {})));
         const kept = Object.keys(otherConfig.metadata.labels ?? {}).filter((label) => !contested.has(label));
         expect(Object.keys(result.metadata.labels ?? {})).toEqual(expect.arrayContaining(kept));

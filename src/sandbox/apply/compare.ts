@@ -9,7 +9,8 @@ import {
 import { mergeTopologyOfField, isAssociativeList, type MergeTopology } from './topology.ts';
 
 /**
- * The field paths that were added or modified (`changed`) and deleted (`removed`) between two versions of an object.
+ * The difference between two versions of an object. `changed` holds added and modified field paths, and `removed` holds
+ * deleted ones.
  */
 export interface FieldDiff {
   readonly changed: FieldSet;

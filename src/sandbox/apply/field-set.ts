@@ -2,8 +2,8 @@ import { isRecord, type JsonObject } from '../json.ts';
 import { mergeTopologyOfField, isAssociativeList, listItemKey, type MergeTopology } from './topology.ts';
 
 /**
- * A set of field paths, stored as a tree with FieldsV1 keys: `f:name` is a field, `k:{…}` is a list item identified by
- * its keys, and `v:…` is an item of a set. `owned` is true if the path of this node is itself in the set.
+ * A set of field paths, stored as a tree with FieldsV1 keys. `f:name` is a field, `k:{…}` is a keyed list item, and
+ * `v:…` is a set item. `owned` is true if the set contains this node's own path.
  */
 export interface FieldSet {
   owned: boolean;
@@ -28,7 +28,7 @@ export function collectAppliedFields(value: unknown, topology: MergeTopology, in
       const inner = mergeTopologyOfField(topology, key);
       collectAppliedFields(value[key], inner, field);
       if (topology.values !== undefined && topology.fields?.[key] === undefined) field.owned = true;
-      // Drop a field without owned paths. An empty list that is merged item by item, for example, owns nothing.
+      // Drop a field that owns no paths, such as an empty associative list.
       else if (isEmptyFieldSet(field)) into.children.delete(`f:${key}`);
     }
   } else if (Array.isArray(value) && isAssociativeList(topology)) {
@@ -104,7 +104,7 @@ export function parseFieldsV1(serialized: JsonObject, isRoot = false): FieldSet 
   };
 }
 
-/** Returns a map from each list item's FieldsV1 key (its identifier in `managedFields`) to the item. */
+/** Indexes list items by their FieldsV1 key, which identifies an item in `managedFields`. */
 export function indexListItemsByKey(list: readonly unknown[], topology: MergeTopology): Map<string, unknown> {
   return new Map(list.map((item) => [listItemKey(item, topology), item]));
 }

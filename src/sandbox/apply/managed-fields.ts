@@ -42,7 +42,7 @@ interface ManagedFieldsEntry {
 interface FieldOwner {
   readonly writer: FieldManager;
   readonly fields: FieldSet;
-  /** The time of this field manager's last change to the object. Undefined if its applies never changed a value. */
+  /** When this field manager last changed the object. Undefined if it has only applied values that were already set. */
   readonly time: string | undefined;
   /** Cached serialized entry. Undefined if the fields have changed since it was built. */
   entry: ManagedFieldsEntry | undefined;
@@ -96,15 +96,16 @@ export class ManagedFieldsTracker {
   }
 
   /**
-   * On the first apply to an object without managers, assigns all existing fields to the `before-first-apply` manager.
+   * Assigns all existing fields to the `before-first-apply` manager if the object has no managers yet. This runs on the
+   * first server-side apply.
    */
   initializeForFirstApply(apiVersion: string, blank: JsonObject, live: JsonObject, time: string): void {
     if (this.isEmpty) this.recordUpdate({ ...BEFORE_FIRST_APPLY_MANAGER, apiVersion }, blank, live, time);
   }
 
   /**
-   * Records a create, replace or patch. For a create, `before` is the API server's representation of an object with no
-   * fields set.
+   * Records the field ownership after a create, replace or patch. For a create, `before` is the API server's empty
+   * object of that type.
    */
   recordUpdate(writer: FieldManager, before: JsonObject, after: JsonObject, time: string): void {
     const { changed, removed } = diffFields(ownableFields(before), ownableFields(after), this.#topology);
@@ -141,9 +142,9 @@ export class ManagedFieldsTracker {
   }
 
   /**
-   * Records the field ownership after a server-side apply. `writer` now owns the fields in `config`, and other managers
-   * lose the fields that the apply changed or removed. `isChange` is true if the merge changed the object, even if only
-   * in null or empty values that are not stored.
+   * Records the field ownership after a server-side apply. `writer` now owns the fields in `config`. Other managers
+   * lose the fields that the apply changed or removed. `isChange` is true if the merge changed anything, including null
+   * or empty values that storage drops.
    */
   recordApply(
     writer: FieldManager,
@@ -219,8 +220,8 @@ export function isEqualIgnoringManagedFieldsTimes(live: KubeObject, next: KubeOb
 }
 
 /**
- * Returns the part of an object that an apply can own. Identity fields are removed. If the type has a status
- * subresource, the status is included only in an apply to that subresource.
+ * Returns the part of an object that a server-side apply can own. Identity fields are removed. If the type has a status
+ * subresource, only applies to that subresource include the status.
  */
 export function toApplyConfiguration(
   object: KubeObject,

@@ -20,8 +20,8 @@ export function mergeAppliedConfig(live: unknown, config: unknown, topology: Mer
 }
 
 /**
- * Merges the live and applied versions of a list item by item. Applied items keep their relative order, and so do items
- * that exist only in the live list. Where either item could come next, the live-only item comes first.
+ * Merges the live and applied versions of a list item by item. Applied items keep their relative order. So do live-only
+ * items, which the apply omits. If the order between the two is open, the live-only item comes first.
  */
 function mergeLists(live: readonly unknown[], config: readonly unknown[], topology: MergeTopology): unknown[] {
   const liveKeys = live.map((item) => listItemKey(item, topology));

@@ -3,8 +3,8 @@ import { type FieldSet, isEmptyFieldSet } from './field-set.ts';
 import { mergeTopologyOfField, isAssociativeList, listItemKey, type MergeTopology } from './topology.ts';
 
 /**
- * Returns `value` without the fields that a field manager has stopped applying. A field is removed if the manager's
- * previous apply (`lastApplied`) contained it and no field set in `owners` does.
+ * Removes the fields that a field manager has stopped applying, and returns the result. These fields are in the
+ * manager's previous apply (`lastApplied`) but have no owner in `owners`.
  */
 export function pruneReleasedFields(
   value: unknown,
@@ -23,7 +23,7 @@ export function pruneReleasedFields(
       if (kept === REMOVED) delete pruned[key];
       else pruned[key] = kept;
     }
-    // A map that pruning empties becomes null, as on the real API server.
+    // If pruning leaves a map empty, the map becomes null, as on the real API server.
     return pruned !== undefined && Object.keys(pruned).length === 0 ? null : (pruned ?? value);
   }
   if (!Array.isArray(value) || !isAssociativeList(topology)) return value;

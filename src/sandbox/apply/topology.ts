@@ -2,8 +2,8 @@ import type { ResourceType } from '../../kube/object.ts';
 import { isRecord, type JsonObject, recordAt } from '../json.ts';
 
 /**
- * Describes how server-side apply merges a field. By default, maps merge by key and lists are replaced as a whole.
- * `keys` merges a list by those fields of its items, and `set` merges a list as a set of scalars.
+ * Describes how server-side apply merges a field. By default, maps merge by key and lists are replaced as a whole. With
+ * `keys`, list items are matched by the named fields. With `set`, a list merges as a set of scalars.
  */
 export interface MergeTopology {
   readonly atomic?: true;

@@ -92,8 +92,8 @@ export function enqueueObject(event: StoreEvent): readonly string[] {
 }
 
 /**
- * Returns an event handler that enqueues the changed object's controller owner if it is of the given kind. If the owner
- * changed, both the old and the new owner are enqueued.
+ * Returns an event handler that enqueues the controller owner of the changed object. Only owners of the given kind are
+ * enqueued. If the owner changed, the handler enqueues both the old and the new owner.
  */
 export function enqueueOwner(kind: string): (event: StoreEvent) => readonly string[] {
   return ({ object, previous }) =>
@@ -114,8 +114,8 @@ export function newControllerRef(type: ResourceType, owner: KubeObject): OwnerRe
 }
 
 /**
- * Returns the objects of `type` that `owner` controls, oldest first. Objects that have no controller and that
- * `shouldAdopt` accepts are adopted first. An owner that is being deleted adopts nothing.
+ * Returns the objects of `type` that `owner` controls, oldest first. Before that, `owner` adopts each uncontrolled
+ * object that `shouldAdopt` accepts. A terminating owner adopts nothing.
  */
 export function claimObjects(
   api: SandboxApi,

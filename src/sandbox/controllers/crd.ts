@@ -7,8 +7,8 @@ import { SimulatedController } from './controller.ts';
 import { removeObjectFinalizer } from './garbage-collector.ts';
 
 /**
- * Starts the controller that marks CRDs as established. When a CRD is deleted, it deletes the custom resources and then
- * removes the CRD's finalizer.
+ * Starts the controller that marks CRDs as established. When a CRD is deleted, the controller deletes the custom
+ * resources and then removes the CRD's finalizer.
  */
 export function startCrdController(api: SandboxApi, delayMs: () => number): SimulatedController {
   return new SimulatedController({ api, delayMs, reconcile: (name) => reconcile(api, name) })
@@ -36,8 +36,8 @@ function reconcile(api: SandboxApi, name: string): void {
 }
 
 /**
- * Marks a new CRD as established. This only updates its conditions, because the sandbox serves the resource type as
- * soon as the CRD is created.
+ * Marks a new CRD as established. Only the CRD's conditions change, because the sandbox already serves the resource
+ * type.
  */
 function markEstablished(api: SandboxApi, crd: KubeObject): void {
   const status = recordAt(crd, 'status');

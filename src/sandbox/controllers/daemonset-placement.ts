@@ -4,7 +4,7 @@ import { hashPodTemplate } from './pods.ts';
 
 export const REVISION_HASH_LABEL = 'controller-revision-hash';
 
-/** A node and the Pods of one DaemonSet on it, oldest first. */
+/** A node and the Pods that one DaemonSet has on that node. The oldest Pod comes first. */
 export interface DaemonSetPlacement {
   readonly node: KubeObject;
   readonly pods: readonly KubeObject[];

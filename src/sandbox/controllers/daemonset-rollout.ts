@@ -4,8 +4,8 @@ import { type DaemonSetPlacement, REVISION_HASH_LABEL, daemonSetRevisionHash } f
 import { isPodReady, isTerminating } from './pods.ts';
 
 /**
- * Returns the outdated Pods to delete in this step of a rolling update. Pods that are not ready are deleted
- * immediately. Ready Pods are deleted as far as `maxUnavailable` allows.
+ * Returns the outdated Pods that a rolling update deletes next. The result includes every outdated Pod that is not
+ * ready. `maxUnavailable` limits the number of ready Pods in the result.
  */
 export function selectPodsForRollingUpdate(
   daemonSet: KubeObject,

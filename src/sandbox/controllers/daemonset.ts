@@ -17,10 +17,9 @@ import { writeDaemonSetStatus } from './daemonset-status.ts';
 import { createPodFromTemplate, isPodFinished, isTerminating } from './pods.ts';
 
 /**
- * Starts the controller that runs one Pod on every eligible node. After a template change, Pods are replaced by a
- * rolling update or, with `OnDelete`, when they are deleted.
- * Pods are compared only by template hash. ControllerRevisions are not emulated, so `kubectl rollout undo` does not
- * work.
+ * Starts the DaemonSet controller, which runs one Pod on every eligible node. After a template change, a rolling update
+ * replaces the Pods. With `OnDelete`, a Pod is replaced only after it is deleted. The controller compares Pods only by
+ * template hash. The sandbox has no ControllerRevisions, so `kubectl rollout undo` does not work.
  */
 export function startDaemonSetController(api: SandboxApi, delayMs: () => number): SimulatedController {
   return new SimulatedController({ api, delayMs, reconcile: (key) => reconcile(api, key) })
@@ -80,8 +79,8 @@ function syncNodePods(api: SandboxApi, daemonSet: KubeObject, { node, pods, shou
     return;
   }
   const nonTerminating = pods.filter((pod) => !isTerminating(pod));
-  // Delete all of the node's Pods if the node no longer matches the node selection, and otherwise only finished and
-  // duplicate Pods. Taints are not checked, because a NoSchedule taint does not remove an existing Pod.
+  // If the node matches the node selection, delete only its finished and duplicate Pods. If it does not match, delete
+  // all of its Pods. Ignore taints, because a NoSchedule taint does not remove an existing Pod.
   const podSpec = recordAt(daemonSet, 'spec', 'template', 'spec');
   const toDelete = matchesNodeSelection(podSpec, node)
     ? [...nonTerminating.filter(isPodFinished), ...nonTerminating.filter((pod) => !isPodFinished(pod)).slice(1)]
@@ -130,7 +129,10 @@ function nodeNameAffinity(node: KubeObject): JsonObject {
   return { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [{ matchFields: [field] }] } };
 }
 
-/** Returns the template's tolerations plus the defaults that keep a DaemonSet Pod on an unhealthy or cordoned node. */
+/**
+ * Returns the template's tolerations plus the default DaemonSet tolerations. The defaults keep a Pod on an unhealthy or
+ * cordoned node.
+ */
 function daemonTolerations(podSpec: JsonObject): readonly JsonObject[] {
   const tolerate = (effect: string, name: string): JsonObject => ({
     effect,

@@ -109,8 +109,8 @@ function hasProgressed(old: JsonObject, current: JsonObject): boolean {
 }
 
 /**
- * Returns true if the Deployment's progress deadline has passed. If the deadline is still ahead, this also requeues the
- * Deployment for just after it.
+ * Returns true if the Deployment's progress deadline has passed. For a future deadline, it schedules a reconcile just
+ * after that deadline.
  */
 function hasTimedOut(
   api: SandboxApi,

@@ -82,8 +82,8 @@ function stepRollingUpdate(
     current === undefined ? createReplicaSet(api, deployment, old, target) : setReplicas(api, current, target);
   const available = sumBy([...old, next], availableReplicasOf);
   const minimum = desired - maxUnavailable;
-  // Compute how many old Pods can be removed without dropping below the minimum availability. New Pods that are not yet
-  // available do not count toward that minimum.
+  // Compute how many old Pods can be removed while the minimum number of Pods stays available. A new Pod counts toward
+  // that minimum only once it is available.
   let scaleDownBudget =
     sumBy([...old, next], desiredReplicasOf) - minimum - (desiredReplicasOf(next) - availableReplicasOf(next));
   for (const replicaSet of active) {
@@ -143,8 +143,8 @@ function setReplicas(api: SandboxApi, replicaSet: KubeObject, replicas: number):
 }
 
 /**
- * Gives the ReplicaSet of the current Pod template the highest revision number, and copies that number to the
- * Deployment. A rollback therefore gives an old ReplicaSet a new revision.
+ * Gives the highest revision number to the current ReplicaSet, and copies that number to the Deployment. A rollback
+ * therefore gives an old ReplicaSet a new revision.
  */
 function syncRevision(
   api: SandboxApi,

@@ -123,7 +123,7 @@ function endpointOf(service: KubeObject, pod: KubeObject): JsonObject {
   };
 }
 
-/** Resolves the Service's ports for a Pod. A named target port that the Pod does not declare is omitted. */
+/** Resolves the Service's ports for a Pod. Skips a named target port if the Pod has no port with that name. */
 function portsOf(service: KubeObject, pod: KubeObject): JsonObject[] {
   return recordsAt(service, 'spec', 'ports').flatMap(({ name = '', targetPort, protocol, appProtocol }) => {
     const port = typeof targetPort === 'string' ? resolveNamedPort(targetPort, protocol, pod) : targetPort;

@@ -39,7 +39,7 @@ export function recordWarningEvent(
   });
 }
 
-/** Returns the 32-bit FNV-1a hash of `text`, encoded with the characters that Kubernetes uses in generated names. */
+/** Returns the 32-bit FNV-1a hash of `text`. The result uses the same characters as generated Kubernetes names. */
 export function nameSafeHash(text: string): string {
   let value = 0x811c9dc5;
   for (let i = 0; i < text.length; i++) value = Math.imul(value ^ text.charCodeAt(i), 0x01000193) >>> 0;

@@ -8,8 +8,8 @@ import { SimulatedController, type RequeueHandle, enqueueObject, objectRefFromKe
 import { isTerminating } from './pods.ts';
 
 /**
- * Starts the controller that deletes Pods from nodes with a `NoExecute` taint, either immediately or after their
- * `tolerationSeconds`.
+ * Starts the controller that evicts Pods from nodes with a `NoExecute` taint. It deletes a Pod immediately or after the
+ * Pod's `tolerationSeconds`.
  */
 export function startTaintEvictionController(
   api: SandboxApi,
@@ -40,8 +40,7 @@ function hasNodeChanged({ object, previous }: { object: KubeObject; previous?: K
 }
 
 /**
- * Returns how many seconds the Pod tolerates its node's `NoExecute` taints before it is evicted. Returns undefined if
- * the node has no such taint.
+ * Returns the seconds until a `NoExecute` taint evicts the Pod. Returns undefined if the Pod's node has no such taint.
  */
 function evictionDelaySeconds(api: SandboxApi, pod: KubeObject): number | undefined {
   const node = api.find(Builtin.Node, { name: String(recordAt(pod, 'spec')['nodeName']) });
@@ -52,8 +51,8 @@ function evictionDelaySeconds(api: SandboxApi, pod: KubeObject): number | undefi
 
 function toleratedSeconds(tolerations: readonly JsonObject[], taint: JsonObject): number {
   const matching = tolerations.filter((toleration) => toleratesTaint(toleration, taint));
-  // Without a matching toleration, a Pod is evicted immediately. The exception is `DEFAULT_TOLERATED_TAINTS`, for which
-  // a real cluster gives every Pod a 300-second toleration.
+  // Evict a Pod immediately if it has no matching toleration. The taints in `DEFAULT_TOLERATED_TAINTS` are an
+  // exception: a real cluster lets every Pod tolerate them for 300 seconds.
   if (matching.length === 0) return DEFAULT_TOLERATED_TAINTS.has(String(taint['key'])) ? 300 : 0;
   return Math.min(...matching.map(({ tolerationSeconds }) => Number(tolerationSeconds ?? Number.POSITIVE_INFINITY)));
 }

@@ -77,8 +77,8 @@ function collect(api: SandboxApi, absentOwners: AbsentOwnerCache, uid: string): 
   }
   const preconditions = { uid };
   if (states.includes('waiting') && api.store.dependents(uid).length > 0) {
-    // A dependent that is already in foreground deletion may indicate an ownership cycle. Clear `blockOwnerDeletion` on
-    // this object's owner references, so that the deletions do not wait for each other forever.
+    // Break a possible ownership cycle if a dependent is already in foreground deletion. Clear `blockOwnerDeletion` on
+    // this object's owner references, so that the deletions cannot deadlock.
     if (api.store.dependents(uid).some((dependent) => isBeingDeleted(dependent) && hasForegroundFinalizer(dependent))) {
       setOwnerReferences(
         api,
@@ -95,8 +95,8 @@ function collect(api: SandboxApi, absentOwners: AbsentOwnerCache, uid: string): 
 }
 
 /**
- * Classifies an owner reference. `solid` means that the owner exists, `waiting` that it is being deleted in the
- * foreground, and `absent` that no object has its name and UID.
+ * Classifies an owner reference. `solid`: the owner exists. `waiting`: the owner is in foreground deletion. `absent`:
+ * no object has the referenced name and UID.
  */
 function classifyOwner(
   api: SandboxApi,
@@ -170,8 +170,8 @@ function blocksOwnerDeletion(dependent: KubeObject, uid: string): boolean {
 }
 
 /**
- * Returns the UIDs of those `owners` that are being deleted. Their deletion may be waiting for a dependent, so they
- * must be checked again when the dependent changes.
+ * Returns the UIDs of the terminating owners in `owners`. Such an owner may be waiting for a dependent. The garbage
+ * collector must therefore check the owner again when the dependent changes.
  */
 function terminatingOwnerUids(api: SandboxApi, owners: readonly OwnerReference[] = []): string[] {
   return owners.flatMap(({ uid }) => (isBeingDeleted(api.store.byUid(uid)) ? [uid] : []));

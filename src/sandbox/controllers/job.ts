@@ -28,8 +28,8 @@ const INITIAL_BACK_OFF_MS = 10_000;
 const MAX_BACK_OFF_MS = 600_000;
 
 /**
- * Starts the Job controllers. Each Pod gets a finalizer that is removed once the Job's status has counted the Pod, so a
- * deleted Pod is still counted.
+ * Starts the Job controllers. Each Pod keeps a finalizer until the Job's status has counted the Pod. The counts
+ * therefore include deleted Pods.
  */
 export function startJobControllers(api: SandboxApi, delayMs: () => number): SimulatedController[] {
   const failures = new Map<string, { count: number; at: number }>();

@@ -4,9 +4,9 @@ import { recordsAt } from '../json.ts';
 import { SimulatedController, enqueueObject } from './controller.ts';
 
 /**
- * Starts the controller that creates the default ServiceAccount and root CA ConfigMap in each namespace. When a
- * namespace is deleted, it deletes the contents with background propagation, waits for their finalizers, and then
- * removes the namespace.
+ * Starts the namespace controller, which creates the default ServiceAccount and root CA ConfigMap in each namespace.
+ * When a namespace is deleted, the controller deletes its objects with background propagation. It waits for their
+ * finalizers and then removes the namespace.
  */
 export function startNamespaceController(api: SandboxApi, delayMs: () => number): SimulatedController {
   const controller = new SimulatedController({ api, delayMs, reconcile: (key) => reconcile(api, key.slice(1)) })

@@ -19,8 +19,8 @@ export function requestedResourcesByNode(api: SandboxApi): ReadonlyMap<string, R
 }
 
 /**
- * Returns one scheduler message for each resource, such as memory, that the Pod requests more of than the node has
- * free.
+ * Returns one scheduler message for each insufficient resource, such as memory. A resource is insufficient if the Pod's
+ * request exceeds the node's free amount.
  */
 export function findInsufficientResources(
   pod: KubeObject,

@@ -9,8 +9,8 @@ import { isPodReady, isTerminating, upsertCondition } from './pods.ts';
 import { desiredReplicasOf, resolveIntOrPercent, sumBy } from './replicas.ts';
 
 /**
- * Starts the controller that reports in each PodDisruptionBudget's status how many Pods are healthy and how many can be
- * evicted.
+ * Starts the controller that writes the status of each PodDisruptionBudget. The status counts the healthy Pods and the
+ * allowed evictions.
  */
 export function startPdbController(api: SandboxApi, delayMs: () => number): SimulatedController {
   const reconcile = (key: string): void => {
@@ -83,8 +83,8 @@ function selectsPod(budget: KubeObject, pod: KubeObject): boolean {
 }
 
 /**
- * Returns the workloads that control the given Pods. Their replica counts determine how many Pods the
- * PodDisruptionBudget expects. For a Pod of a Deployment, the result is the Deployment and not the ReplicaSet.
+ * Returns the workloads that control the given Pods. The PodDisruptionBudget derives its expected Pod count from their
+ * replicas. If a ReplicaSet belongs to a Deployment, the Deployment counts as the workload.
  */
 function workloadsOf(api: SandboxApi, pods: readonly KubeObject[]): KubeObject[] {
   const getController = ({ metadata }: KubeObject): KubeObject | undefined =>

@@ -37,8 +37,8 @@ function reconcile(api: SandboxApi, key: string): void {
 }
 
 /**
- * Returns the `ReplicaFailure` condition to report when the API server rejects a Pod. An existing condition is kept, so
- * it shows the first error until a reconcile succeeds.
+ * Returns the `ReplicaFailure` condition for a Pod that the API server rejected. An existing condition stays unchanged,
+ * so the first error remains visible until a reconcile succeeds.
  */
 function failureConditions(error: unknown, existing: readonly JsonObject[], now: number): readonly JsonObject[] {
   if (!(error instanceof ApiError)) return [];

@@ -44,8 +44,8 @@ function schedulePod(api: SandboxApi, key: string): boolean {
   const pod = api.find(Builtin.Pod, objectRefFromKey(key));
   if (pod === undefined || recordAt(pod, 'spec')['nodeName'] !== undefined) return true;
   if (isTerminating(pod)) {
-    // Mark a Pod that is deleted before it is scheduled as failed, like the real Pod garbage collector. No kubelet
-    // would update its status.
+    // Mark a terminating, unscheduled Pod as failed, because no kubelet will update its status. The real Pod garbage
+    // collector does the same.
     if (!isPodFinished(pod)) setStatus(api, pod, { ...recordAt(pod, 'status'), phase: 'Failed' });
     return true;
   }
@@ -116,8 +116,8 @@ function filterNode(
 }
 
 /**
- * Returns the names of the nodes that the Pod's required anti-affinity excludes, because a matching Pod is already in
- * the same topology domain.
+ * Returns the names of the nodes that violate the Pod's required anti-affinity. A node violates it if its topology
+ * domain already contains a matching Pod.
  */
 function nodesExcludedByAntiAffinity(api: SandboxApi, pod: KubeObject): ReadonlySet<unknown> {
   const rule = recordAt(pod, 'spec', 'affinity', 'podAntiAffinity');

@@ -23,8 +23,8 @@ import { REVISION_HASH_LABEL } from './daemonset-placement.ts';
 
 /**
  * Starts the StatefulSet controller. It manages Pods one at a time with `OrderedReady`, or concurrently with
- * `Parallel`. As with the real controller, a Pod that never becomes ready blocks the rollout until it is deleted, even
- * if a newer template would fix it.
+ * `Parallel`. As in a real cluster, an unready Pod blocks the rollout, even if a newer template would fix the Pod.
+ * Deleting the Pod unblocks the rollout.
  */
 export function startStatefulSetController(api: SandboxApi, delayMs: () => number): SimulatedController {
   return new SimulatedController({ api, delayMs, reconcile: (key, queue) => reconcile(api, key, queue) })
@@ -115,8 +115,8 @@ function createStatefulPod(api: SandboxApi, statefulSet: KubeObject, ordinal: nu
 }
 
 /**
- * Creates the missing PVCs for the StatefulSet's Pod with the given ordinal. Returns false if one of them is being
- * deleted, in which case the Pod must not be created yet.
+ * Creates the missing PVCs for one Pod of the StatefulSet. Returns false if one of the Pod's PVCs is terminating. The
+ * caller must then wait before it creates the Pod.
  */
 function ensureClaims(api: SandboxApi, statefulSet: KubeObject, ordinal: number): boolean {
   const { namespace = '' } = statefulSet.metadata;

@@ -7,7 +7,7 @@ import { SimulatedController, enqueueObject, objectRefFromKey } from './controll
 import { recordWarningEvent } from './events.ts';
 import { removeObjectFinalizer } from './garbage-collector.ts';
 
-/** Starts the controller that binds and expands PVCs, and blocks the deletion of a PVC while a Pod uses it. */
+/** Starts the controller that binds and expands PVCs. It also blocks the deletion of a PVC that is in use. */
 export function startVolumeController(api: SandboxApi, delayMs: () => number): SimulatedController {
   return new SimulatedController({ api, delayMs, reconcile: (key) => reconcile(api, key) })
     .on(Builtin.PersistentVolumeClaim, enqueueObject)
@@ -50,10 +50,7 @@ function reconcile(api: SandboxApi, key: string): void {
   else if (storageBytes(recordAt(status, 'capacity')) < storageBytes(storageRequestsOf(claim))) markBound(api, claim);
 }
 
-/**
- * Returns true if the Pod uses the PVC. A Pod uses its PVCs from the time it is scheduled until it is removed, even
- * after it has finished.
- */
+/** Returns true if the Pod is scheduled and references the PVC. A finished Pod counts too, until it is removed. */
 function usesClaim(pod: KubeObject, claim: string): boolean {
   return recordAt(pod, 'spec')['nodeName'] !== undefined && pvcNamesOf(pod).includes(claim);
 }

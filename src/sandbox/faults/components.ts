@@ -3,9 +3,9 @@ import type { SandboxApi } from '../api/api.ts';
 import { recordAt } from '../json.ts';
 
 /**
- * Returns the two names by which a fault can target the component with these labels. The short name, such as `api`,
- * matches that component of every service. The long name, such as `keystone-api`, matches only one. Returns an empty
- * list if the component label is missing.
+ * Derives a component's two names from its labels. A fault can target either name. The short name, such as `api`,
+ * matches that component in every service. The long name, such as `keystone-api`, matches it in one service. Returns an
+ * empty list if the component label is missing.
  */
 export function componentNamesFromLabels(labels: KubeObject['metadata']['labels'] = {}): readonly string[] {
   const { 'app.kubernetes.io/component': name, 'app.kubernetes.io/instance': instance } = labels;

@@ -11,7 +11,7 @@ export interface SandboxFaultSpec {
 export type FaultName = keyof typeof faultDefinitions;
 
 interface FaultDefinition {
-  /** What the fault's required argument names: a component, a node or a PVC. Undefined if no argument is required. */
+  /** The type of the fault's required argument. Undefined if the fault requires no argument. */
   readonly target?: 'COMPONENT' | 'NODE' | 'PVC';
   /** The syntax of the optional arguments, for the help text. */
   readonly options?: string;
@@ -101,8 +101,8 @@ export function parseFaultSpec(text: string): SandboxFaultSpec {
 }
 
 /**
- * Returns the placeholder for a fault's required argument, such as `COMPONENT` or `NODE`, or undefined if none is
- * required.
+ * Returns the placeholder for a fault's required argument, such as `COMPONENT` or `NODE`. Returns undefined if the
+ * fault requires no argument.
  */
 export function requiredFaultTarget(name: FaultName): FaultDefinition['target'] {
   const definition: FaultDefinition = faultDefinitions[name];

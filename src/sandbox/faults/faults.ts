@@ -164,7 +164,7 @@ export class SandboxFaultInjector {
     };
   }
 
-  /** Makes the API server reject every create of the resource type `plural`, or of Pods if `plural` is empty. */
+  /** Makes the API server reject all create requests for the resource type `plural`. An empty `plural` means Pods. */
   #rejectCreates(plural: string, buildError: (type: ResourceType, name: string) => Error): () => void {
     const resource = plural === '' ? 'pods' : plural;
     const validTypes = this.#api.registry.all().map(({ type }) => qualifiedResourceName(type));
@@ -214,7 +214,7 @@ export class SandboxFaultInjector {
   }
 }
 
-/** The error message that the API server returns for a webhook that has no running Pods. */
+/** The API server's error message when a webhook has no running Pods. */
 const WEBHOOK_UNREACHABLE_MESSAGE =
   'Internal error occurred: failed calling webhook "dead.sandbox.example": failed to call webhook: Post ' +
   '"https://dead.sandbox.svc:443/validate?timeout=10s": dial tcp 10.96.0.99:443: connect: connection refused';

@@ -63,7 +63,10 @@ function verbsOf({ type, custom, verbs }: DiscoverableType): readonly string[] {
 
 type Subresource = 'eviction' | 'scale' | 'status';
 
-/** The kind that a subresource accepts or returns, if it differs from the parent resource's kind. */
+/**
+ * The request or response kind of each subresource. A subresource without an entry uses the kind of its parent
+ * resource.
+ */
 const SUBRESOURCE_KINDS: Readonly<Partial<Record<Subresource, object>>> = {
   eviction: { group: 'policy', version: 'v1', kind: 'Eviction' },
   scale: { group: 'autoscaling', version: 'v1', kind: 'Scale' },
@@ -83,7 +86,7 @@ export function subresourcesOf({ type, custom, hasStatus, definition }: Discover
   return [...(type.kind === 'Pod' ? (['eviction'] as const) : []), ...scale, ...status];
 }
 
-/** Computes `storageVersionHash`, which storage migration tools use to detect a change of the storage version. */
+/** Computes `storageVersionHash`. Tools for storage migration use this hash to detect a new storage version. */
 function storageHash({ group, version, kind }: ResourceType): string {
   const stored = STORAGE_VERSIONS[kind] ?? `${group}/${version}/${kind}`;
   return createHash('sha256').update(stored).digest().subarray(0, 8).toString('base64');

@@ -10,8 +10,8 @@ export interface DiscoveryResponse {
 }
 
 /**
- * Returns the discovery document at `path` for the `served` types. Returns undefined if the path is not a discovery
- * path, or if its group or version is not served.
+ * Returns the discovery document at `path` for the `served` types. Returns undefined for a non-discovery path, and for
+ * an unknown group or version.
  */
 export function buildDiscoveryResponse(
   path: string,
@@ -65,8 +65,8 @@ const CORE_VERSIONS = {
 
 const AGGREGATED_CONTENT_TYPE = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList';
 
-// The real API server returns aggregated discovery whenever the Accept header allows it, regardless of its position in
-// the header.
+// Returns true if any entry of the Accept header requests aggregated discovery. Like the real API server, this ignores
+// the order of the entries.
 function acceptsAggregatedDiscovery(accept: string): boolean {
   return accept.split(',').some((clause) => {
     const [type, ...parameters] = clause.split(';').map((part) => part.trim());

@@ -80,8 +80,8 @@ export function toEventsV1Event(event: KubeObject): KubeObject {
 }
 
 /**
- * Returns the values that a field selector can match on an Event, under the names of both Event APIs. The metadata
- * fields that all kinds support are not included.
+ * Returns the fields of an Event that a field selector can match. The result includes the field names of both Event
+ * APIs. It omits the metadata fields that all kinds support.
  */
 export function eventSelectableFields(event: KubeObject): Readonly<Record<string, string>> {
   const { involvedObject, reason, source, reportingComponent, type } = toCoreV1Event(event);
@@ -104,8 +104,8 @@ export function eventSelectableFields(event: KubeObject): Readonly<Record<string
 }
 
 /**
- * Throws the API server's error if a field selector uses a field that the given Event API group does not support. The
- * core group and events.k8s.io have different field names.
+ * Throws the API server's error if an Event field selector uses an unsupported field. The supported fields depend on
+ * `group`: the core group and events.k8s.io use different names.
  */
 export function validateEventFieldSelector(group: string, fieldSelector: string): void {
   for (const term of fieldSelector.split(',')) {

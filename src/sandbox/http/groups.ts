@@ -34,8 +34,7 @@ export function filterByGroupVersion<T extends HasResourceType>(
 }
 
 /**
- * The order in which discovery lists the API groups. If two groups have a kind with the same name, kubectl uses the
- * group that is listed first.
+ * The order of the API groups in discovery. If two groups define the same kind name, kubectl uses the earlier group.
  */
 const GROUP_PRIORITY = [
   'apps',

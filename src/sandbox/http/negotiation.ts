@@ -29,8 +29,8 @@ function notAcceptable(): StatusError {
 }
 
 /**
- * Returns the 406 error for a request to a built-in kind with an unsupported Accept header. The real API server words
- * this error differently for custom resources.
+ * Returns the 406 error for an unsupported Accept header. This message applies only to built-in kinds. The real API
+ * server uses another message for custom resources.
  */
 function builtInNotAcceptable(isList: boolean): StatusError {
   const streams = isList ? ', application/json;stream=watch, application/vnd.kubernetes.protobuf;stream=watch' : '';

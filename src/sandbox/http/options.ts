@@ -119,8 +119,8 @@ export function parseListParameters(query: URLSearchParams, isWatch: boolean): L
 }
 
 /**
- * Throws if the resourceVersion is not an unsigned integer. Get and watch requests set `isInternalError` and fail with
- * a 500. List requests fail with a 400.
+ * Throws if the resourceVersion is not an unsigned integer. The error is a 500 if `isInternalError` is true (for get
+ * and watch), and a 400 otherwise (for list).
  */
 export function validateResourceVersion(version: string, isInternalError: boolean): void {
   if (/^\d+$/.test(version)) return;

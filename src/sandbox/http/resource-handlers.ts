@@ -55,7 +55,7 @@ export interface ResourceResponse {
   readonly text?: string;
 }
 
-/** A resource request together with the registered resource type that its URL refers to. */
+/** A resource request and the registered resource type for its URL. */
 interface RequestContext {
   readonly api: SandboxApi;
   readonly served: ServedResourceType;
@@ -122,8 +122,8 @@ function dispatchMethod(context: RequestContext): ResourceResponse | Promise<Res
 const STREAMING_SUBRESOURCES = new Set(['attach', 'exec', 'portforward']);
 
 /**
- * Returns true if the method is valid for the URL. The API server checks custom resource URLs less strictly than those
- * for built-in kinds.
+ * Returns true if the method is valid for the URL. As on the real API server, the check is stricter for built-in kinds
+ * than for custom resources.
  */
 function isMethodAllowed({ call: { method, target }, requestedType, served }: RequestContext): boolean {
   const { name, namespace } = target;
@@ -288,7 +288,7 @@ async function handleDelete(context: RequestContext, ref: ObjectRef): Promise<Re
   };
 }
 
-/** Kinds for which a delete returns the object instead of a Status. */
+/** For these kinds, a delete request returns the object instead of a Status. */
 const KINDS_RETURNED_ON_DELETE = new Set(['Pod', 'Service', 'ServiceAccount', 'PersistentVolumeClaim']);
 
 function handleDeleteCollection(context: RequestContext): ResourceResponse {

@@ -6,16 +6,11 @@ import type { ServedResourceType } from '../store/registry.ts';
 export interface ScaleFieldPaths {
   readonly spec: readonly string[];
   readonly status: readonly string[];
-  /**
-   * The path of the field that holds the Pod selector as a string. Undefined for built-in workloads, which use
-   * `spec.selector`.
-   */
+  /** The path to the Pod selector in its string form. Undefined for built-in workloads, which use `spec.selector`. */
   readonly selector: readonly string[] | undefined;
 }
 
-/**
- * Returns the field paths that the type's scale subresource uses, or undefined if the type has no scale subresource.
- */
+/** Returns the field paths for the type's scale subresource. Returns undefined if the type has no such subresource. */
 export function getScaleFieldPaths({ type, definition }: ServedResourceType): ScaleFieldPaths | undefined {
   if (definition === undefined) return WORKLOAD_KINDS.has(type.kind) ? WORKLOAD_SCALE_PATHS : undefined;
   const version = recordsAt(definition, 'spec', 'versions').find(({ name }) => name === type.version);
@@ -47,7 +42,7 @@ export function toScaleObject(object: KubeObject, paths: ScaleFieldPaths): JsonO
   };
 }
 
-/** Returns the object with its replica count set to `spec.replicas` of the Scale. */
+/** Returns a copy of the object that has the Scale's `spec.replicas` as its replica count. */
 export function withReplicasFromScale(object: KubeObject, scale: JsonObject, { spec }: ScaleFieldPaths): KubeObject {
   return setAtPath(object, spec, recordAt(scale, 'spec')['replicas'] ?? 0) as KubeObject;
 }

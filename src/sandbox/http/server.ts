@@ -40,8 +40,8 @@ export async function startSandboxHttpServer({ world, port = 0 }: SandboxHttpOpt
   });
   // Disable the timeout, because a watch can be idle for a long time.
   server.requestTimeout = 0;
-  // Keep idle connections open long enough that the client closes them first. If the server closed first, a request
-  // that the client had just sent could be lost.
+  // Use a long keep-alive timeout, so that the client closes idle connections first. If the server closes a connection
+  // first, a request in flight can be lost.
   server.keepAliveTimeout = 90_000;
   await listen(server, port);
   const { port: boundPort } = server.address() as AddressInfo;
@@ -96,11 +96,11 @@ async function serveMetadata(
   if (HEALTH_PATHS.has(path)) sendText(response, 200, 'ok');
   else if (discovery !== undefined) sendJson(response, 200, discovery.body, discovery.contentType);
   else if (path === '/openapi/v2') {
-    // Serve an empty OpenAPI v2 document. kubectl uses v2 only to validate the items of a List. When it finds no schema
-    // for a kind, it leaves validation to the server.
+    // Serve an empty OpenAPI v2 document. kubectl uses v2 only to validate the items of a List. Without a schema,
+    // kubectl leaves that validation to the server.
     response.writeHead(200, { 'content-type': 'application/com.github.proto-openapi.spec.v2.v1.0+protobuf' }).end();
   } else if (path.startsWith('/openapi/')) {
-    // Import the OpenAPI module on first use, because it reads the schemas of built-in kinds from a large library.
+    // Import the OpenAPI module on first use, because it depends on a large library.
     const { getOpenApiDocument } = await import('./openapi/openapi.ts');
     const document = await getOpenApiDocument(path, registry.all());
     if (document !== undefined) sendJson(response, 200, document);

@@ -10,8 +10,8 @@ export type DiscoverableType = Pick<ServedResourceType, 'type' | 'names' | 'cust
 };
 
 /**
- * Returns the served types plus the standard kinds that the sandbox does not implement, such as CronJob. Discovery must
- * list these kinds, or kubectl would misleadingly advise the user to install CRDs first.
+ * Returns the served types plus the unimplemented standard kinds, such as CronJob. If discovery omitted these kinds,
+ * kubectl would wrongly advise the user to install CRDs.
  */
 export function withUnsupportedKinds(served: readonly DiscoverableType[]): DiscoverableType[] {
   const names = new Set(served.map(({ type }) => qualifiedResourceName(type)));
@@ -19,8 +19,8 @@ export function withUnsupportedKinds(served: readonly DiscoverableType[]): Disco
 }
 
 /**
- * Returns the error for a request to a standard kind that the sandbox does not implement, or undefined for any other
- * kind.
+ * Returns an error if the path refers to a standard kind that the sandbox does not implement. Returns undefined for any
+ * other kind.
  */
 export function unsupportedKindError({ group, version, plural }: ResourcePath): StatusError | undefined {
   const found = UNSUPPORTED_TYPES.find(

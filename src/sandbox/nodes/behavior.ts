@@ -33,9 +33,9 @@ export interface PodBehavior {
 }
 
 /**
- * Reads a Pod's simulated behavior from the `sim/…` annotations on the Pod and its namespace. A prefix limits a
- * namespace annotation to some Pods: `sim/hang` applies to every Pod, `db-sync.sim/hang` to all db-sync Pods, and
- * `keystone-db-sync.sim/hang` to Keystone's db-sync Pods. The most specific annotation takes precedence.
+ * Reads a Pod's simulated behavior from the `sim/…` annotations on the Pod and its namespace. On a namespace,
+ * `sim/hang` applies to every Pod. A prefix narrows the scope: `db-sync.sim/hang` applies to all db-sync Pods, and
+ * `keystone-db-sync.sim/hang` only to Keystone's. The most specific annotation takes precedence.
  */
 export function behaviorFromAnnotations(pod: KubeObject, namespaceAnnotations: Annotations = {}): PodBehavior {
   const { labels = {}, annotations: podAnnotations = {} } = pod.metadata;
@@ -67,7 +67,7 @@ export function behaviorFromAnnotations(pod: KubeObject, namespaceAnnotations: A
   };
 }
 
-/** The behavior of a container that the kernel kills for exceeding its memory limit. */
+/** The behavior of a container that exceeds its memory limit and is OOM-killed. */
 export const OOM_KILL_BEHAVIOR: PodBehavior = { crash: true, exitCode: 137, outOfMemory: true };
 
 /** The behavior of a Pod that is evicted from a node under memory pressure. */

@@ -3,28 +3,31 @@ import { recordAt } from '../json.ts';
 import type { PodBehavior } from './behavior.ts';
 
 /**
- * The termination message that a container writes when it succeeds, keyed by the Pod's component label. The sandbox
- * does not run images, so it emulates their output.
+ * The termination message of a successful container, keyed by the Pod's component label. The sandbox does not run
+ * images, so it emulates their output.
  */
 const terminationMessages: Readonly<Record<string, (pod: KubeObject) => string>> = {
   'cell-setup': ({ metadata: { uid = '' } }) => uid,
   'deregister-hosts': () => 'none',
 };
 
-/** The name suffix of the Secret that holds the desired number of members (Pods) of a clustered StatefulSet. */
+/**
+ * The name suffix of a member count Secret. Such a Secret specifies how many Pods (members) a clustered StatefulSet
+ * should have.
+ */
 const membersSecretSuffix = '-members';
 
 /**
- * Returns true if the Secret holds the desired number of members (Pods) of a clustered StatefulSet. Simulated Pods
- * beyond that number stop being ready.
+ * Returns true for a member count Secret, which specifies how many Pods a clustered StatefulSet should have. Any
+ * surplus Pod becomes unready.
  */
 export function isMemberCountSecret({ metadata }: KubeObject): boolean {
   return metadata.name.endsWith(membersSecretSuffix);
 }
 
 /**
- * Returns the simulated behavior that imitates the real program in the Pod, such as its termination message.
- * `getSecret` reads a Secret from the Pod's namespace.
+ * Returns a behavior that imitates the Pod's real program, for example by writing its termination message. `getSecret`
+ * reads a Secret from the Pod's namespace.
  */
 export function emulateComponentBehavior(
   pod: KubeObject,
@@ -32,8 +35,8 @@ export function emulateComponentBehavior(
 ): PodBehavior {
   const [, statefulSetName = '', ordinal] = /^(.*)-(\d+)$/.exec(pod.metadata.name) ?? [];
   const count = recordAt(getSecret(`${statefulSetName}${membersSecretSuffix}`), 'data')['count'];
-  // Emulate the scale-down of a clustered StatefulSet: a Pod beyond the desired member count leaves the cluster and
-  // stops being ready.
+  // Emulate the scale-down of a clustered StatefulSet. A Pod becomes unready if its ordinal is at or above the desired
+  // Pod count.
   if (count !== undefined && Number(ordinal) >= Number(atob(String(count)))) return { neverReady: true };
   const component = pod.metadata.labels?.['app.kubernetes.io/component'] ?? '';
   const terminationMessage = Object.hasOwn(terminationMessages, component)

@@ -19,12 +19,12 @@ type DelayName =
   | 'ready'
   /** The run time of a Job's container. */
   | 'run'
-  /** The run time of a crashing container (`crash`) and the base delay between its restarts (`backOff`). */
+  /** `crash` is the run time of a crashing container. `backOff` is the base delay between restarts. */
   | 'crash'
   | 'backOff'
   /** The time from SIGTERM until the container exits. */
   | 'stop'
-  /** How many milliseconds one second of a Pod's `tolerationSeconds` lasts in the simulation. */
+  /** The simulated length of one second in `tolerationSeconds`, in milliseconds. */
   | 'tolerationSecond';
 
 /** Returns a random duration in milliseconds for the named operation. */
@@ -61,7 +61,8 @@ export const REALISTIC_DELAYS: SimulationDelays = {
   crash: [500, 1_500],
   backOff: [10_000, 10_000],
   stop: [200, 800],
-  // One toleration second lasts 100 ms, so Pods are evicted from a lost node after 30 seconds instead of five minutes.
+  // One second of `tolerationSeconds` lasts 100 ms. Pods are therefore evicted from a lost node after 30 seconds
+  // instead of five minutes.
   tolerationSecond: [100, 100],
 };
 

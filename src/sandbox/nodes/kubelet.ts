@@ -40,9 +40,8 @@ type BehaviorOverride = (pod: KubeObject) => PodBehavior | undefined;
 type BehaviorResolver = (pod: KubeObject, namespaceAnnotations?: Readonly<Record<string, string>>) => PodBehavior;
 
 /**
- * Simulates the kubelet of every node. It mounts volumes, pulls images, and starts, probes, restarts and stops
- * containers. If a referenced Secret or ConfigMap is missing, the Pod waits and reports the same error as with a real
- * kubelet.
+ * Simulates the kubelet of every node. It mounts volumes, pulls images, and runs and probes containers. If a referenced
+ * Secret or ConfigMap is missing, the Pod waits and shows the real kubelet's error.
  */
 export class Kubelet {
   readonly #api: SandboxApi;
@@ -51,7 +50,7 @@ export class Kubelet {
   readonly #pods = new Map<string, SimulatedPod>();
   readonly #blockedPods = new Set<string>();
   readonly #overrides: BehaviorOverride[] = [];
-  /** The nodes that are unreachable. Their Pods are not processed, and their status is not updated. */
+  /** The unreachable nodes. The kubelet skips the Pods on these nodes, so the Pod status does not change. */
   readonly #unreachableNodes = new Set<string>();
   readonly #controller: SimulatedController;
   #allocatedIpCount = 0;
@@ -246,7 +245,7 @@ export class Kubelet {
     this.#scheduleTransitions(pod, container, isInit, now);
   }
 
-  /** Sets the times at which a running container becomes ready and exits, based on its behavior. */
+  /** Uses a running container's behavior to schedule when the container becomes ready and when it exits. */
   #scheduleTransitions(pod: KubeObject, container: SimulatedContainer, isInit: boolean, now: number): void {
     const { readyAfterMs, runMs, neverReady, hang, crash, evicted } = container.behavior;
     if (isInit) {
@@ -283,8 +282,8 @@ export class Kubelet {
   }
 
   #backOff(pod: KubeObject, container: SimulatedContainer, now: number): void {
-    // Compute the restart back-off. The first restart is immediate. Later delays double from 1 to 30 times the
-    // `backOff` delay, like the real kubelet's 10 seconds to 5 minutes.
+    // Compute the restart back-off. The first restart is immediate. Later delays start at `backOff` and double each
+    // time, up to 30 times `backOff`. The real kubelet's range is 10 seconds to 5 minutes.
     const backOffMs =
       container.restarts === 0 ? 0 : Math.min(2 ** (container.restarts - 1), 30) * this.#delay('backOff');
     container.state = 'backOff';

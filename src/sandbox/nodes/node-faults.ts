@@ -8,7 +8,7 @@ import { markNodeReady } from './nodes.ts';
 
 /**
  * Marks a node as unreachable and its Pods as not ready, like the node lifecycle controller. The returned function
- * makes the node ready again, and recreates it if it was deleted in the meantime.
+ * makes the node ready again. If the node was deleted, that function also recreates it.
  */
 export function markNodeUnreachable(api: SandboxApi, node: KubeObject): () => void {
   const { name } = node.metadata;

@@ -52,7 +52,7 @@ export function hasSameSchedulingProperties(a: KubeObject | undefined, b: KubeOb
   );
 }
 
-/** Returns true if the node is cordoned and the tolerations do not cover the unschedulable taint. */
+/** Returns true if the node is cordoned, unless a toleration matches the unschedulable taint. */
 export function isBlockedByCordon(node: KubeObject, tolerations: readonly JsonObject[]): boolean {
   return (
     recordAt(node, 'spec')['unschedulable'] === true &&

@@ -86,7 +86,10 @@ function findMissingKeyError(
     : `couldn't find key ${key} in ${type.kind} ${namespace}/${name}`;
 }
 
-/** Returns an error message if a mount's `subPath` does not exist in its read-only Secret or ConfigMap volume. */
+/**
+ * Returns an error message if a mount's `subPath` is missing from a Secret or ConfigMap volume. Such volumes are
+ * read-only.
+ */
 function findSubPathError(api: SandboxApi, pod: KubeObject, container: JsonObject): string | undefined {
   const { namespace = '' } = pod.metadata;
   for (const mount of recordsAt(container, 'volumeMounts')) {

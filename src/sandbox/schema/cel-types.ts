@@ -19,8 +19,8 @@ export function celTypeOf(node: SchemaNode, isRoot = false): CelType {
   switch (type) {
     case 'object':
       if (node.values === undefined) return { kind: 'object', node, isRoot };
-      // Called only as a check: it throws if the map's values are untyped. The API server rejects CEL rules on such a
-      // map.
+      // Call `celTypeOf` only to throw an error if the map's values are untyped. The API server rejects CEL rules on
+      // such a map.
       celTypeOf(node.values);
       return { kind: 'map', values: node.values };
     case 'array':
@@ -63,7 +63,7 @@ export function isOrderedCelType({ kind }: CelType): boolean {
   return kind === 'int' || kind === 'double';
 }
 
-/** Returns the API server's message for a value that does not match the type, or undefined if it matches. */
+/** Returns the API server's error message if the value has the wrong type. Returns undefined if the type matches. */
 export function describeCelTypeMismatch(value: unknown, { kind }: CelType): string | undefined {
   if (value === null) return 'got null for schema with nullable=false';
   switch (kind) {

@@ -29,8 +29,8 @@ export class CelError extends Error {
 }
 
 /**
- * Compiles a CEL rule for a schema node, with types taken from the schema as on the API server. Functions, types and
- * conversions that the sandbox cannot emulate exactly are rejected at compile time, not at run time.
+ * Compiles a CEL rule for a schema node. The types come from the schema, as on the API server. Compilation fails if the
+ * sandbox cannot exactly emulate a function, type or conversion in the rule.
  */
 export function compileCelRule(rule: string, node: SchemaNode, isRoot: boolean): CelProgram {
   const { type, run, usesOldSelf } = compileExpression(rule, node, isRoot);

@@ -3,7 +3,7 @@ import { childSchemaNode } from './decoding.ts';
 import { formatGoNumber, quoteGoString } from './go-format.ts';
 import type { SchemaNode } from './schema-node.ts';
 
-/** A placeholder for the previous value of an object, field or list item that did not exist before the write. */
+/** A placeholder that means "no previous value". It marks an object, field or list item that the write adds. */
 export const NO_OLD_VALUE = Symbol('no old value');
 
 /** Returns the previous value of a field, or `NO_OLD_VALUE`. */
@@ -12,8 +12,8 @@ export function correlateOldField(old: unknown, key: string): unknown {
 }
 
 /**
- * Returns the previous version of a list item, matched by the list's map keys, or `NO_OLD_VALUE` if there is none.
- * Items can be matched only in lists with `x-kubernetes-list-type: map`.
+ * Returns the previous version of a list item, or `NO_OLD_VALUE` if there is none. Items are matched by their map keys,
+ * so only lists with `x-kubernetes-list-type: map` have matches.
  */
 export function correlateOldListItem(old: unknown, item: unknown, node: SchemaNode): unknown {
   if (node.listType !== 'map' || !Array.isArray(old)) return NO_OLD_VALUE;
@@ -23,9 +23,9 @@ export function correlateOldListItem(old: unknown, item: unknown, node: SchemaNo
 }
 
 /**
- * Returns true if a value counts as unchanged for validation ratcheting, which ignores errors in unchanged values.
- * Unlike deep equality, this ignores the item order of a list of type map. Also, an object with a field that has no
- * schema always counts as changed.
+ * Returns true if a value counts as unchanged for validation ratcheting, which ignores errors in unchanged values. The
+ * check differs from deep equality in two ways. Item order does not matter in a map-type list. An object always counts
+ * as changed if one of its fields has no schema.
  */
 export function isUnchangedForRatcheting(value: unknown, old: unknown, node: SchemaNode): boolean {
   if (old === NO_OLD_VALUE) return false;

@@ -33,8 +33,8 @@ export function getCompiledCrdSchema(definition: KubeObject, version: string): C
 }
 
 /**
- * Throws if the sandbox cannot emulate one of the CRD's schemas exactly. The CRD itself is thus rejected, before any
- * custom resource can depend on it.
+ * Throws if the sandbox cannot emulate one of the CRD's schemas exactly. This check rejects the CRD before any custom
+ * resource can depend on it.
  */
 export function assertCrdSchemasSupported(definition: KubeObject): void {
   for (const { name } of recordsAt(definition, 'spec', 'versions')) getCompiledCrdSchema(definition, String(name));
@@ -57,8 +57,8 @@ function compile(version: JsonObject): CompiledCrdSchema {
 }
 
 /**
- * Throws if a `default` in the schema is invalid for its own field, as the API server does. Each default is validated
- * before nested defaults are applied to it.
+ * Validates each `default` in the schema, and throws if one is invalid. As on the API server, the check runs before
+ * nested defaults are applied.
  */
 function checkDefaults(node: SchemaNode, path: string): void {
   if (node.default !== undefined) {

@@ -77,8 +77,8 @@ export function decodeCustomResource(
 }
 
 /**
- * Validates a decoded custom resource, after resetting the fields that this write may not change. `old` is the stored
- * object, or undefined on create.
+ * Validates a decoded custom resource. First resets any field that this write is not allowed to change. `old` is the
+ * stored object, or undefined on create.
  * @throws An `Invalid` error if the object violates the schema.
  */
 export function validateCustomResource(
@@ -96,8 +96,8 @@ export function validateCustomResource(
   const finalizerMessages =
     subresource === undefined ? finalizerWarnings(next.metadata.finalizers, old?.metadata.finalizers) : [];
   return {
-    // On create, the submitted status was dropped. Apply the schema defaults again to restore the default status, as
-    // the real API server does on a read.
+    // On create, apply the schema defaults again, because the submitted status was dropped. This restores the default
+    // status, as the real API server does on a read.
     object: old === undefined ? (pruneAndApplyDefaults(next, undefined, schema.root, []) as KubeObject) : next,
     warnings: [...finalizerMessages, ...ratcheted.map(({ field, message }) => `${field}: ${message}`)],
   };
@@ -134,8 +134,8 @@ function knownMetadata(metadata: KubeObject['metadata']): KubeObject['metadata']
 }
 
 /**
- * Discards the changes that this write may not make. A write to the status subresource can change only the status.
- * Other writes cannot change the status if the type has a status subresource.
+ * Keeps only the changes that this write is allowed to make. If the type has a status subresource, only writes to that
+ * subresource can change the status. Those writes can change nothing else.
  */
 function keepWritableFields(
   object: KubeObject,
@@ -191,7 +191,8 @@ function collectValidationErrors(
 }
 
 /**
- * The validation error reasons that prevent CEL rules from running. The rules assume that the value matches the schema.
+ * CEL rules are skipped if a validation error has one of these reasons. The rules assume that the value matches the
+ * schema.
  */
 const BLOCKING_REASONS = new Set<string>([
   'FieldValueNotSupported',

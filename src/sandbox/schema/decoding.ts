@@ -2,11 +2,11 @@ import { isRecord, type JsonObject } from '../json.ts';
 import type { SchemaNode } from './schema-node.ts';
 
 /**
- * Decodes a value like the API server: removes unknown fields and non-nullable nulls, then applies defaults. The paths
- * of unknown fields are appended to `unknownFields`.
+ * Decodes a value like the API server. It removes unknown fields and disallowed nulls, and then applies defaults. It
+ * appends the paths of unknown fields to `unknownFields`.
  *
- * The result shares subtrees with its inputs. A subtree that is identical to the one in `old` is skipped, because `old`
- * is already decoded. If `keepsNulls` is true, a null is kept unless a default replaces it.
+ * The result shares subtrees with its inputs. `old` is already decoded, so subtrees shared with `old` are skipped. If
+ * `keepsNulls` is true, a null is kept unless a default replaces it.
  */
 export function pruneAndApplyDefaults(
   value: unknown,
@@ -135,10 +135,7 @@ class CopyOnWriteRecord {
   }
 }
 
-/**
- * A schema with no fields. It is used to prune the items of an array in a place where the schema does not expect an
- * array.
- */
+/** A schema with no fields. Pruning uses it for the items of an array that the schema does not expect. */
 const EMPTY_NODE: SchemaNode = {
   types: [],
   nullable: false,

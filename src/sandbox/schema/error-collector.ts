@@ -11,7 +11,7 @@ export class FieldErrorCollector {
     this.#prefix = prefix;
   }
 
-  /** Adds an error for the field path `name`, unless an error with the same message `text` was already added. */
+  /** Adds an error for the field path `name`. Skips the error if an earlier one has the same message `text`. */
   add(name: string, text: string, buildError: (field: string) => FieldError): void {
     if (this.#seenMessages.has(text)) return;
     this.#seenMessages.add(text);
@@ -24,7 +24,7 @@ export class FieldErrorCollector {
     this.add(name, text, (field) => invalidValueError(field, value, text));
   }
 
-  /** Adds an error for which the API server's validator reports no field path. */
+  /** Adds an error without a field path. The API server's validator reports some errors that way. */
   addWithoutPath(text: string): void {
     this.add('', text, () => invalidValueError(this.#prefix || '<nil>', '', text));
   }

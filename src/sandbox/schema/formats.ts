@@ -3,8 +3,8 @@ import { notEmulatedError } from '../status-errors.ts';
 export type SchemaType = 'object' | 'array' | 'string' | 'integer' | 'number' | 'boolean';
 
 /**
- * Returns true if the API server validates this `format` for the type, and false if it ignores the format. Throws
- * `Unsupported` if the API server validates the format but the sandbox does not implement it.
+ * Returns true if the API server validates this `format` for the type. Throws `Unsupported` if the sandbox does not
+ * implement that validation.
  */
 export function isValidatedSchemaFormat(format: string, type: SchemaType, path: string): boolean {
   if (type === 'integer') return format === 'int32' || format === 'int64';

@@ -3,8 +3,8 @@ import { isRecord } from '../json.ts';
 import { type FieldError, invalidValueError } from './field-error.ts';
 
 /**
- * Validates the metadata of a new custom resource, except for its namespace. The namespace is checked when the sandbox
- * looks it up.
+ * Validates the metadata of a new custom resource, except for its namespace. The sandbox checks the namespace
+ * separately.
  */
 export function validateMetadataOnCreate(metadata: KubeObject['metadata']): FieldError[] {
   const { name, generateName } = metadata as KubeObject['metadata'] & { generateName?: string };
@@ -19,8 +19,8 @@ export function validateMetadataOnCreate(metadata: KubeObject['metadata']): Fiel
 }
 
 /**
- * Validates the metadata of a built-in object. Its finalizers must be standard or fully qualified names. On update,
- * errors are deliberately repeated, because the real API server validates the metadata several times.
+ * Validates the metadata of a built-in object. Finalizers must have standard or fully qualified names. An update
+ * deliberately repeats errors, because the real API server validates the metadata several times.
  */
 export function validateBuiltInMetadata(metadata: KubeObject['metadata'], old?: KubeObject['metadata']): FieldError[] {
   if (metadata === old) return [];
@@ -72,10 +72,7 @@ export function findMetadataDecodeError({ labels, annotations }: KubeObject['met
   return undefined;
 }
 
-/**
- * Returns the warnings that the API server sends about the names of newly added finalizers. A warning does not block
- * the write.
- */
+/** Returns the API server's warnings about the names of new finalizers. A warning does not block the write. */
 export function finalizerWarnings(current: readonly string[] = [], previous: readonly string[] = []): string[] {
   const added = [...new Set(current)].filter((text) => !previous.includes(text)).sort();
   return added.flatMap((text) => {
@@ -122,8 +119,8 @@ function multipleControllerErrors(owners: NonNullable<KubeObject['metadata']['ow
   if (first === undefined || second === undefined) return [];
   const [a, b] = [first, second].map(({ kind, name }) => `${kind}/${name}`);
   const detail = `Only one reference can have Controller set to true. Found "true" in references for ${a} and ${b}`;
-  // Rebuild the owner references with their keys in the order of Go's OwnerReference struct, so that the error message
-  // matches the real one.
+  // Reorder the keys of each owner reference to match Go's OwnerReference struct. The error message then matches the
+  // real API server's.
   const reportedValue = owners.map(({ apiVersion, kind, name, uid, controller, blockOwnerDeletion }) => {
     return { apiVersion, kind, name, uid, controller, blockOwnerDeletion };
   });

@@ -20,9 +20,9 @@ export function parseQuantity(text: string): bigint | QuantityParseError {
 }
 
 /**
- * Returns a resource quantity in the canonical form that the API server stores. The value is rounded up to a multiple
- * of 0.001 (`1m`). It is written with the largest suffix that needs no fraction, and a binary or decimal suffix stays
- * in its family. An invalid quantity is returned unchanged. Source: `Quantity.CanonicalizeBytes` in
+ * Returns a resource quantity in the API server's canonical form. The value is rounded up to a multiple of 0.001
+ * (`1m`). The result uses the largest suffix that needs no fraction. Binary suffixes stay binary where possible, and
+ * decimal suffixes stay decimal. An invalid quantity is returned unchanged. Source: `Quantity.CanonicalizeBytes` in
  * k8s.io/apimachinery.
  */
 export function canonicalQuantity(text: string): string {

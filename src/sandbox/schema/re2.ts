@@ -75,8 +75,8 @@ function translateEscape(escape: string, inClass: boolean): string | undefined {
   if (!inClass && (char === 'b' || char === 'B')) return escape;
   if (!inClass && char === 'z') return '$';
   if (!inClass && char === 'A') return '^';
-  // Translate escaped ASCII punctuation, which Go always allows, to a `\u{…}` escape. JavaScript reads that form as a
-  // literal both inside and outside a character class.
+  // Translate escaped ASCII punctuation to a `\u{…}` escape. Go allows any punctuation to be escaped. JavaScript treats
+  // the `\u{…}` form as a literal, both inside and outside a character class.
   if (/^[!-/:-@[-`{-~]$/.test(char)) return `\\u{${char.charCodeAt(0).toString(16)}}`;
   return undefined;
 }

@@ -21,8 +21,8 @@ export interface CelRuleTree {
   readonly values: CelRuleTree | undefined;
   readonly items: CelRuleTree | undefined;
   /**
-   * A cache of values that passed all rules in a write that did not change them. Later writes that leave such a value
-   * unchanged skip its rules.
+   * A cache of unchanged values that passed all rules. A later write skips the rules for a cached value if that value
+   * is still unchanged.
    */
   readonly knownValid: WeakSet<object>;
 }
@@ -35,7 +35,10 @@ interface CompiledRule {
 
 export interface CelValidationResult {
   readonly errors: FieldError[];
-  /** Rule failures on unchanged values, which validation ratcheting downgrades to warnings. */
+  /**
+   * The rules that failed on unchanged values. Validation ratcheting reports these failures as warnings instead of
+   * errors.
+   */
   readonly warnings: FieldError[];
 }
 
@@ -79,8 +82,8 @@ export function evaluateCelRules(value: unknown, old: unknown, tree: CelRuleTree
 
 /**
  * Evaluates the CEL rules of a value and its descendants, and adds the failures to `result`. A failure on an unchanged
- * value is only a warning (validation ratcheting). For a value that has no old version, `isAncestorUnchanged` decides
- * whether it counts as unchanged.
+ * value is only a warning (validation ratcheting). A value without an old version counts as unchanged if
+ * `isAncestorUnchanged` is true.
  */
 function evaluateTree(
   value: unknown,
@@ -160,7 +163,10 @@ function errorFor(reason: string | undefined, field: string, value: unknown, det
   return reason === 'FieldValueDuplicate' ? duplicateValueError(field, value) : invalidValueError(field, value, detail);
 }
 
-/** Throws `Unsupported` if a rule has an unknown key, or a `fieldPath` that is not in simple dot notation. */
+/**
+ * Throws `Unsupported` if a rule has an unknown key. Also throws if the rule's `fieldPath` uses anything but simple dot
+ * notation.
+ */
 function assertRuleSupported(source: CelValidationRule): CelValidationRule {
   const unsupportedKey = Object.keys(source).find(
     (key) => !['rule', 'message', 'messageExpression', 'reason', 'fieldPath'].includes(key),

@@ -31,8 +31,8 @@ export interface SchemaNode {
   /** True if this node or a descendant has a CEL rule. */
   readonly hasRules: boolean;
   /**
-   * True if neither this node nor a descendant preserves unknown fields. For such a node, validation can skip a value
-   * that is unchanged.
+   * True if this node and all its descendants prune unknown fields. Validation can skip an unchanged value of such a
+   * node.
    */
   readonly isClosed: boolean;
 }

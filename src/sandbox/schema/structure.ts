@@ -16,9 +16,9 @@ import type { SchemaNode } from './schema-node.ts';
 import { validateSchemaNumber, isApproximatelyInteger } from './numbers.ts';
 
 /**
- * Returns all schema violations of a value, except for CEL rules and list uniqueness. Errors in values that are
- * unchanged from `old` are ignored (validation ratcheting). `prefix` is the path of `value` in the object, such as
- * `status`. It is prepended to each error's `field`, but does not appear in the message text.
+ * Returns the schema violations of a value. CEL rules and list uniqueness are checked elsewhere. Errors in unchanged
+ * values are ignored (validation ratcheting). `prefix` is the path of `value` in the object, such as `status`. The
+ * prefix appears in each error's `field`, but not in the message.
  */
 export function validateStructuralSchema(value: unknown, old: unknown, node: SchemaNode, prefix: string): FieldError[] {
   const errors = new FieldErrorCollector(prefix);
@@ -58,8 +58,8 @@ function checkType(value: unknown, node: SchemaNode, name: string, errors: Field
       fail(format, valueFormat);
       return;
     }
-    // Skip the type check if a string with a `format` is expected and the value is a string or an array. The real API
-    // server reports no type error for an array in that place.
+    // If the schema expects a string with a `format`, accept both strings and arrays. The real API server also reports
+    // no type error for such an array.
     if (!isNumber && (typeof value === 'string' || Array.isArray(value))) return;
   }
   if (!matchesType) fail(types.join(','), type);
@@ -73,8 +73,8 @@ function typeOf(value: unknown): [type: string, format: string] {
 }
 
 /**
- * Validates the length, pattern and format of a string. At most one length or pattern error is reported, and a format
- * error can be reported in addition.
+ * Validates the length, pattern and format of a string. The length and pattern checks report at most one error in
+ * total. The format check can add another.
  */
 function checkString(
   value: string,
@@ -158,8 +158,8 @@ function checkFields(
   for (const key of keys) {
     const inner = childSchemaNode(node, key);
     if (inner === undefined) continue;
-    // Always validate the root's `apiVersion` and `kind`, instead of ignoring their errors when they are unchanged
-    // (ratcheting). They always look unchanged, because the old and the new object are converted to the same type.
+    // Always validate the root's `apiVersion` and `kind`, even though validation normally ignores errors in unchanged
+    // fields. These two fields always appear unchanged, because the old and new objects are converted to the same type.
     const oldValue =
       name === '' && (key === 'apiVersion' || key === 'kind') ? NO_OLD_VALUE : correlateOldField(old, key);
     const isProperty = node.properties.has(key);

@@ -45,8 +45,8 @@ class Decoder {
   }
 
   /**
-   * Decodes a JSON object according to `shape`. The result shares subtrees with `value`. Subtrees that are identical in
-   * the stored object `old` are skipped, because they are already decoded.
+   * Decodes a JSON object according to `shape`. The result shares subtrees with `value`. The stored object `old` is
+   * already decoded, so subtrees shared with `old` are skipped.
    */
   decodeRecord(value: JsonObject, old: unknown, shape: BuiltInTypeShape, path: string): JsonObject {
     const before = isRecord(old) ? old : {};

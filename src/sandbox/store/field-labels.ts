@@ -3,8 +3,8 @@ import { eventSelectableFields } from '../http/events.ts';
 import { recordAt } from '../json.ts';
 
 /**
- * Returns the value of a kind-specific field for field selectors, or undefined if the kind does not support the field.
- * The name and namespace are handled by the caller.
+ * Returns the value of a kind-specific field, for matching a field selector. Returns undefined if the kind does not
+ * support the field. The caller handles the name and namespace.
  */
 export function getSelectableFieldValue(object: KubeObject, field: string): string | undefined {
   const kindFields = SELECTABLE_FIELDS[object.kind];

@@ -5,11 +5,11 @@ import { resourceNotServedError } from '../status-errors.ts';
 import type { BuiltInTypeShape } from './built-in-decoder.ts';
 import { type ResourceTypeNames, crdTypeNames, builtInTypeNames } from './names.ts';
 
-/** A resource type that the simulated API server serves, and how it handles objects of that type. */
+/** Describes one resource type of the simulated API server, including the rules for its objects. */
 export interface ServedResourceType {
   readonly type: ResourceType;
   readonly custom: boolean;
-  /** True if the type has a status subresource. Writes to the main resource then leave the status unchanged. */
+  /** True if the type has a status subresource. In that case, a write to the main resource cannot change the status. */
   readonly hasStatus: boolean;
   readonly hasGeneration: boolean;
   /** True if a PUT must specify `metadata.resourceVersion`. */
@@ -19,8 +19,8 @@ export interface ServedResourceType {
   readonly topology: MergeTopology;
   readonly names: ResourceTypeNames;
   /**
-   * The object as the API server serializes it when no field is set. Field ownership (`managedFields`) of a new object
-   * is computed against this baseline, so no writer owns the parts that always exist.
+   * The serialized form of an object with no fields set. The API server compares a new object with this baseline to
+   * compute `managedFields`. As a result, no field manager owns the parts that always exist.
    */
   readonly emptyObject: JsonObject;
   /** The field types that are used to decode a built-in kind. Undefined until the HTTP server has loaded them. */
@@ -75,8 +75,8 @@ export class ResourceTypeRegistry {
   }
 
   /**
-   * Registers the shape (field names and Go types) of each built-in kind. Objects that are written afterward are
-   * decoded as on the real API server.
+   * Registers the shape (field names and Go types) of each built-in kind. After this call, the sandbox decodes written
+   * objects like the real API server.
    */
   setBuiltInShapes(shapes: ReadonlyMap<ResourceType, BuiltInTypeShape>): void {
     this.#byType = new WeakMap();

@@ -136,8 +136,8 @@ function unknownFieldMessage(kind: string, field: string): string {
 }
 
 /**
- * Kinds whose field selectors support only the name and namespace. For these kinds, the API server reports an
- * unsupported field with a different message than for other kinds.
+ * Kinds whose field selectors support only the name and namespace. The API server uses a different "unsupported field"
+ * message for these kinds.
  */
 const METADATA_ONLY_KINDS = new Set([
   'ConfigMap',

@@ -29,8 +29,8 @@ interface Table {
 }
 
 /**
- * The simulated etcd. Stores objects by resource type under one increasing resourceVersion, and keeps at least the last
- * `historyLength` changes for watches.
+ * The simulated etcd. It stores objects by resource type, and all types share one increasing resourceVersion. It keeps
+ * at least the last `historyLength` changes for watches.
  *
  * Stored objects are deep-frozen and returned without copying. Listeners are called synchronously, in the order of the
  * changes.
@@ -41,8 +41,8 @@ export class ObjectStore {
   readonly #history: StoreEvent[] = [];
   readonly #tables = new Map<string, Table>();
   /**
-   * Maps a `ResourceType` object directly to its entry in `#tables`. This avoids building the resource name on every
-   * call, which was visible in CPU profiles.
+   * Maps a `ResourceType` object directly to its entry in `#tables`. Without this cache, every call builds the resource
+   * name, and that cost showed up in CPU profiles.
    */
   readonly #tablesByType = new WeakMap<ResourceType, Table>();
   readonly #globalListeners = new Set<(event: StoreEvent) => void>();
@@ -78,7 +78,7 @@ export class ObjectStore {
     return found;
   }
 
-  /** Returns what `list` would have returned at an earlier version. */
+  /** Lists the objects of a type as they were at an earlier resourceVersion. */
   listAt(resource: ResourceType, version: number, namespace?: string): KubeObject[] {
     const objects = new Map(this.list(resource, namespace).map((object) => [objectStoreKey(object), object]));
     for (const event of this.eventsSince(version).reverse()) {
@@ -110,7 +110,7 @@ export class ObjectStore {
     return [...(this.#byOwner.get(uid)?.values() ?? [])];
   }
 
-  /** Returns the objects of a type in a namespace that have no controller owner reference. */
+  /** Returns the objects that have no controller owner reference. The result covers one type in one namespace. */
   uncontrolled(resource: ResourceType, namespace: string): KubeObject[] {
     const found = this.#table(resource).uncontrolled.get(namespace);
     return found === undefined ? [] : [...found.values()];
@@ -158,9 +158,9 @@ export class ObjectStore {
   }
 
   /**
-   * Simulates an etcd restore. All changes after the snapshot are lost, the resourceVersion continues from the
-   * snapshot's, and the history is cleared. No change events are sent. Only the `onSnapshotRestored` listeners are
-   * called.
+   * Simulates an etcd restore. The store loses its history and all changes after the snapshot. The resourceVersion
+   * returns to the snapshot's value. The store sends no change events and calls only the `onSnapshotRestored`
+   * listeners.
    */
   restoreSnapshot(snapshot: StoreSnapshot): void {
     for (const map of [this.#byUid, this.#byOwner, this.#byNamespace]) map.clear();
@@ -192,7 +192,9 @@ export class ObjectStore {
     return () => this.#restoreListeners.delete(listener);
   }
 
-  /** Discards the history, so that a watch or list page at an older version fails with `Expired`. */
+  /**
+   * Discards the change history. Watches and paginated lists then fail with `Expired` if they request an older version.
+   */
   compact(): void {
     this.#compactedVersion = this.#version;
     this.#history.length = 0;

@@ -5,15 +5,15 @@ import { Builtin, type KubeObject, type ObjectRef, type ResourceType } from '../
 import { HttpProblemError } from '../api/problem.ts';
 
 /**
- * The read permissions of one user. A resource that the user may not view must not appear in any list, count, stream or
- * error.
+ * The read permissions of one user. Every list, count, stream and error must hide the resources that the user cannot
+ * view.
  */
 export interface Authorizer {
   /** Returns true if the user may list custom resources of this kind in the namespace. */
   canView(kind: string, namespace: string): boolean;
   /**
-   * Returns true if the user may list a built-in type, such as Pods, Secrets or Events. If not, a response omits those
-   * objects and reports which kinds it omitted.
+   * Returns true if the user may list a built-in type, such as Pods, Secrets or Events. Responses omit the objects of a
+   * forbidden type and name the omitted kinds.
    */
   canList(type: ResourceType, namespace: string): Promise<boolean>;
   /** The username. Undefined if authentication is disabled. */
@@ -37,8 +37,7 @@ export function getBearerToken(request: Request): string | undefined {
 export type RequestAuthenticator = (request: Request) => Promise<Authorizer>;
 
 /**
- * Sends a merge patch as a server-side dry run with the user's permissions, and returns the object that would be
- * stored.
+ * Dry-runs a merge patch on the API server with the user's permissions. Returns the object that the server would store.
  */
 export type DryRunPatch = (
   type: ResourceType,
@@ -67,7 +66,10 @@ export const loopbackAuthenticator: RequestAuthenticator = (request) => {
 /** The core/v1 Event type. `kubectl get events` and most Roles use the core API group instead of events.k8s.io. */
 const coreEvent: ResourceType = { ...Builtin.Event, group: '', version: 'v1' };
 
-/** Returns the built-in kinds in `kinds` that the user may not list in the namespace, sorted by name. */
+/**
+ * Returns the forbidden built-in kinds among `kinds`, sorted by name. A kind is forbidden if the user may not list it
+ * in the namespace.
+ */
 export async function findForbiddenKinds(
   authorizer: Authorizer,
   kinds: Iterable<string>,

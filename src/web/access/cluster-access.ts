@@ -8,13 +8,13 @@ import { HttpProblemError } from '../api/problem.ts';
 import { getBearerToken, type RequestAuthenticator, type Authorizer } from './access.ts';
 
 /**
- * How long TokenReview and SubjectAccessReview results are cached. controller-runtime uses the same values for its
- * metrics endpoint.
+ * The cache lifetimes for the results of TokenReviews and SubjectAccessReviews. controller-runtime uses the same values
+ * for its metrics endpoint.
  */
 const cacheTtlMs = { identity: 60_000, allowed: 300_000, denied: 30_000 } as const;
 /**
- * The maximum lifetime of an event stream, which is shorter than the cache lifetime of granted permissions. When the
- * stream closes, the browser reconnects and is authorized again.
+ * The maximum lifetime of an event stream. It is shorter than the time for which granted permissions are cached. When
+ * the stream closes, the browser reconnects and is authorized again.
  */
 const maxStreamDurationMs = 240_000;
 const maxCacheEntries = 10_000;
@@ -26,8 +26,8 @@ export interface ClusterAuthenticatorOptions {
 }
 
 /**
- * Returns an authenticator that identifies the user with a TokenReview and checks the `list` permission per kind and
- * namespace with SubjectAccessReviews. Anonymous requests are rejected.
+ * Returns an authenticator that identifies the user with a TokenReview. SubjectAccessReviews then check the `list`
+ * permission for each kind and namespace. Anonymous requests are rejected.
  */
 export function createClusterAuthenticator({ client, clock, view }: ClusterAuthenticatorOptions): RequestAuthenticator {
   const users = new TtlCache<V1UserInfo | undefined>(clock);

@@ -1,7 +1,7 @@
 import { HttpProblemError } from '../api/problem.ts';
 import type { Authorizer } from './access.ts';
 
-/** Number of requests of one user that are handled concurrently. */
+/** The maximum number of concurrent requests per user. */
 const maxConcurrentPerUser = 2;
 const maxQueuedPerUser = 10;
 
@@ -10,7 +10,7 @@ const maxQueuedPerUser = 10;
  * queued, and rejected with 429 when the queue is full. Requests without a username are not limited.
  */
 export class ConcurrencyLimiter {
-  /** For each user with a request in progress, the number of running requests and the queue of waiting ones. */
+  /** The running request count and the waiting requests of each active user. */
   readonly #queuesByUser = new Map<string, { running: number; readonly waiting: (() => void)[] }>();
 
   async run<T>({ name }: Authorizer, handler: () => T | Promise<T>): Promise<T> {

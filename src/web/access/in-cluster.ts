@@ -9,7 +9,7 @@ import { createDryRunPatch, getBearerToken, type DryRunPatch } from './access.ts
 import { createClusterAuthenticator } from './cluster-access.ts';
 
 /**
- * Returns a function that creates a dry-run patch function for an HTTP request. The dry run authenticates with that
+ * Returns a factory that creates one `DryRunPatch` function per HTTP request. The dry run authenticates with that
  * request's bearer token, never with the operator's credentials.
  */
 export function dryRunAsRequestUser(client: HttpKubeClient): (request: Request) => DryRunPatch {

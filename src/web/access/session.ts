@@ -13,8 +13,9 @@ interface Session {
 }
 
 /**
- * In-memory store that maps session IDs to the bearer tokens of signed-in users. The cookie holds only a random session
- * ID that is valid in this process. It must not hold the token, because browsers send cookies to every port of a host.
+ * Keeps the bearer tokens of signed-in users in memory, keyed by session ID. The cookie holds only a random session ID,
+ * which is valid in this process. The cookie must not hold the token, because browsers send cookies to every port of a
+ * host.
  */
 export class SessionStore {
   readonly #clock: Clock;

@@ -10,7 +10,7 @@ type SendPage = (request: Request, response: Response, page: WebPage) => Promise
 
 /**
  * Mounts the sign-in and sign-out routes and the session middleware. The token stays on the server and never appears in
- * a URL. The browser receives an HttpOnly, SameSite session cookie, and the middleware converts that cookie to an
+ * a URL. The browser receives an HttpOnly, SameSite session cookie. The middleware converts that cookie to an
  * Authorization header.
  */
 export function mountSignIn(app: Express, clock: Clock, authenticate: RequestAuthenticator, send: SendPage): void {
@@ -79,8 +79,8 @@ async function isUnauthorized(authenticate: RequestAuthenticator, request: Reque
 }
 
 /**
- * Returns the name of the session cookie. The name includes the port, because browsers share cookies across ports and
- * two web UIs on one host would overwrite each other's session.
+ * Returns the name of the session cookie. The name includes the port, because browsers share cookies across ports.
+ * Without the port, two web UIs on one host would overwrite each other's session.
  */
 function sessionCookieName(request: Request): string {
   const [, port = ''] = /:([0-9]+)$/.exec(request.get('Host') ?? '') ?? [];

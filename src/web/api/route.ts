@@ -15,8 +15,8 @@ export interface ApiRoute {
   readonly responseSchema: z.ZodType | readonly string[];
   readonly handle: (apiRequest: ApiRequest) => unknown;
   /**
-   * True if the response depends only on the operator's watch cache. Such a response gets an ETag from the change
-   * stream's version, which changes whenever a cached resource changes.
+   * True if the response depends only on the operator's watch cache. Such a response gets an ETag, which changes
+   * whenever a cached resource changes.
    */
   readonly readsOnlyCache?: boolean;
 }

@@ -396,8 +396,8 @@ async function handleRoute(
 const readJson = json({ limit: '64kb' });
 
 /**
- * Reads and parses the JSON request body. It is called explicitly instead of as Express middleware, so that the body is
- * read only after authentication.
+ * Reads and parses the JSON request body. This function is not Express middleware, because the body must be read only
+ * after authentication.
  */
 async function readJsonBody(request: Request, response: Response): Promise<unknown> {
   await new Promise<void>((resolve, reject) =>

@@ -55,8 +55,8 @@ function subscribeToChanges(): void {
     if (staleBanner !== null && document.body.classList.contains('stale'))
       staleBanner.textContent = `The connection to the operator was lost. This page was last updated ${seconds} s ago. Reconnecting…`;
   }, 1000);
-  // Refresh the page when the user clears a text selection, because live updates skip the blocks that contain selected
-  // text.
+  // Refresh the page when the user clears a text selection. Live updates skip selected text, so that text may be
+  // outdated.
   let wasSelecting = false;
   document.addEventListener('selectionchange', () => {
     const isSelecting = getSelectedBlocks().length > 0;

@@ -1,6 +1,6 @@
 import { Idiomorph } from 'idiomorph';
 
-/** The block elements that a live update leaves unchanged while the user has text selected in them. */
+/** Selects block elements that hold text. A live update skips such an element while it contains selected text. */
 const textBlockSelector = 'pre, li, td, p, h1, h2, h3, summary';
 
 /**
@@ -33,8 +33,8 @@ export function morphElement(old: Element, next: Element | string): void {
 }
 
 /**
- * Finds an element again after a page update. Returns the element itself if it is still in the document, or else the
- * element with the same ID or link target.
+ * Finds an element again after a page update. If the update removed the element, this returns the one with the same ID
+ * or link target.
  */
 function findReplacement(element: HTMLElement): HTMLElement | null {
   if (element.isConnected) return element;

@@ -102,8 +102,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
           ),
           id,
         ).toBe(true);
-        // Check that the edge's last point touches a node, which is either a state or the frame around a group of
-        // states.
+        // Check that the edge ends at a node. A node is a state, or a frame around several states.
         const targets = geometry.nodes.filter((node) => touches(points.at(-1)!, node));
         expect(targets.length, id).toBeGreaterThan(0);
       }

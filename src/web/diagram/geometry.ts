@@ -31,7 +31,7 @@ export interface Point {
   readonly y: number;
 }
 
-/** Upper bound on the character width of the supported monospace fonts, relative to the font size. */
+/** The maximum character width in the supported monospace fonts, as a fraction of the font size. */
 export const monospaceCharWidthEm = 0.602;
 export const fontSizesPx = { title: 14, note: 12, label: 12 } as const;
 

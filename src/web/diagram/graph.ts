@@ -38,8 +38,8 @@ export interface GraphEdge {
   /** The name of the guard. Empty for an unconditional transition. */
   readonly label: string;
   /**
-   * The text that is drawn on the edge. It is `label` without a leading state name that only repeats the edge's source
-   * or target.
+   * The text that is drawn on the edge. It equals `label`, but drops the first word if that word names the source or
+   * target state.
    */
   readonly text: string;
   /**
@@ -55,15 +55,15 @@ type StateNode = ReturnType<typeof descendantStates>[number];
 
 const liveFrameId = 'live';
 /**
- * The label of the edge that resets a workflow (an operation that runs in parallel with provisioning). Every state of a
- * workflow can return to its initial state, and one edge stands for all of these transitions.
+ * The label of the edge that resets a workflow (an operation that runs alongside provisioning). Every workflow state
+ * can return to the initial state. One edge represents all of these transitions.
  */
 const workflowReturnLabel = 'current state no longer applies';
 
 /** Builds the graph from the kind's compiled XState machine, so the diagram shows exactly what runs. */
 export function buildStateMachineGraph(kind: KindDefinition): StateMachineGraph {
-  // Skip the state with the empty path. It is the parallel region that contains the provisioning states, and it gets no
-  // box. The other parallel regions (workflows) are drawn as compound states.
+  // Skip the parallel region that contains the provisioning states, because the diagram draws no box for it. That
+  // region has an empty path. The other parallel regions (workflows) are drawn as compound states.
   const states = descendantStates(getCompiledMachine(kind).root).filter((state) => pathOf(state) !== '');
   const live = states.filter((state) => state.tags.includes(liveFrameId)).map(pathOf);
   const nodes: GraphNode[] = [
@@ -100,8 +100,8 @@ function toGraphNode(state: StateNode): GraphNode {
 }
 
 /**
- * Merges transitions with the same target and guard into one edge. `live` lists the states that are drawn together
- * inside a frame. If all of them have the transition, the edge starts at the frame. If not, it starts at the source
+ * Merges transitions with the same target and guard into one edge. The diagram draws a frame around the states in
+ * `live`. If all of these states have the transition, the edge starts at the frame. Any other edge starts at the source
  * state nearest to the target.
  */
 function bundleTransitions(states: readonly StateNode[], live: readonly string[]): GraphEdge[] {

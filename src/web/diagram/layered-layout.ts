@@ -6,18 +6,18 @@ export interface DependencyEdge {
 }
 
 /**
- * A dependency edge and the points of the line that is drawn for it, from the dependent to the dependency. The line
- * avoids the boxes in between.
+ * A dependency edge with the points of its line. The line runs from the dependent to the dependency and avoids other
+ * boxes.
  */
 export interface RoutedDependencyEdge extends DependencyEdge {
   readonly points: readonly Point[];
 }
 
 const [width, height, gap, columnGap] = [212, 46, 14, 76];
-/** The height in pixels that a column of the graph reserves for each edge that crosses it. */
+/** The height in pixels that an edge occupies in each column that it crosses. */
 const waypointHeight = 10;
 
-/** Arranges the nodes in columns, so that each node is to the right of all its dependencies and close to them. */
+/** Arranges the nodes in columns. Each node is placed to the right of its dependencies and close to them. */
 export function layoutDependencyGraph(
   names: readonly string[],
   edges: readonly DependencyEdge[],
@@ -82,7 +82,10 @@ export function layoutDependencyGraph(
   };
 }
 
-/** Sorts each column by the mean position of its neighbors in the adjacent column, which reduces edge crossings. */
+/**
+ * Sorts the nodes in each column to reduce edge crossings. A node's sort key is the mean position of its neighbors in
+ * the adjacent column.
+ */
 function sortColumnsByNeighbors(
   columns: string[][],
   segments: readonly (readonly [string, string])[],
@@ -108,7 +111,10 @@ function sortColumnsByNeighbors(
   }
 }
 
-/** Removes each edge that a longer path implies (transitive reduction), unless `shouldKeep` returns true for it. */
+/**
+ * Removes an edge if a longer path connects the same nodes (transitive reduction). Keeps every edge that `shouldKeep`
+ * accepts.
+ */
 export function removeTransitiveEdges<T extends DependencyEdge>(
   edges: readonly T[],
   shouldKeep: (edge: T) => boolean,

@@ -35,8 +35,8 @@ export interface DiagramOverlay {
 }
 
 /**
- * Renders a state machine diagram as SVG. Elements use CSS classes instead of inline styles, so the SVG can be embedded
- * in a page with a strict CSP.
+ * Renders a state machine diagram as SVG. Elements use CSS classes instead of inline styles, so the SVG works under a
+ * strict Content Security Policy.
  */
 export function renderSvg(geometry: DiagramLayout, overlay: DiagramOverlay = {}): string {
   const { width, height, nodes, edges } = geometry;

@@ -9,7 +9,7 @@ export interface TimelineEntry extends TransitionRecord {
   readonly namespace: string;
   readonly name: string;
   readonly outage?: Pick<Outage, 'startTime' | 'endTime' | 'count' | 'remainedAvailable'>;
-  /** For an outage entry, the other resources whose outages it caused, each as `Kind/name`. */
+  /** The other resources that this outage affected, each as `Kind/name`. Only outage entries have this field. */
   readonly blocked?: readonly string[];
 }
 
@@ -19,11 +19,11 @@ interface ResourceWithKind {
 }
 
 /**
- * Returns the state transitions and outages of the resources in `entries`, newest first. Transitions with the same
- * timestamp are also listed newest first.
+ * Returns the state transitions and outages of the resources in `entries`, newest first. This order also applies to
+ * transitions with the same timestamp.
  *
- * An outage that another resource caused is merged into that resource's outage if both resources are in `entries`.
- * `all` holds the resources that are searched for root causes.
+ * If one outage caused another and both resources are in `entries`, only the causing outage is listed. The search for
+ * root causes covers the resources in `all`.
  */
 export function buildActivityTimeline(
   entries: readonly ResourceWithKind[],

@@ -18,9 +18,9 @@ export interface AvailabilitySpan {
 const dayMs = 86_400_000;
 
 /**
- * Returns the start of the availability timeline, in epoch milliseconds. The timeline covers one day, or one week if
- * the latest outage ended between one and seven days ago. It does not start before the oldest resource was created,
- * except that it always covers at least one minute.
+ * Returns the start of the availability timeline, in epoch milliseconds. The timeline normally covers one day. It
+ * covers one week if the latest outage ended one to seven days ago. The age of the oldest resource limits this period,
+ * but the minimum is one minute.
  */
 export function getTimelineStartMs(crs: readonly KubeObject[], now: number): number {
   const createdAt = Math.min(...crs.map(({ metadata }) => Date.parse(metadata.creationTimestamp ?? '') || now));

@@ -19,9 +19,9 @@ export function listResourceOutages(kind: string, cr: KubeObject): ResourceOutag
 }
 
 /**
- * Returns the root cause of the outage `start`, by following each outage to the overlapping outage that caused it.
- * Returns `start` if no other outage caused it. `findCauseOutages` takes an outage and returns all outages of the
- * resource that is recorded as its cause.
+ * Follows the chain of causes from the outage `start` and returns the root outage. A cause must overlap its effect in
+ * time. Returns `start` if no other outage caused it. Each outage names a causing resource, and `findCauseOutages`
+ * returns all outages of that resource.
  */
 export function findRootOutage(
   start: ResourceOutage,
@@ -37,8 +37,8 @@ export function findRootOutage(
 }
 
 /**
- * How far apart in time two outages can be and still count as overlapping. A dependent resource detects an outage later
- * than its dependency does.
+ * Two outages count as overlapping if the gap between them is at most this long. The tolerance is needed because a
+ * dependent resource detects an outage late.
  */
 const detectionLagMs = 60_000;
 

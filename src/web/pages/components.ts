@@ -65,8 +65,8 @@ export function renderHtmlTable(headers: readonly string[], rows: readonly (read
 }
 
 /**
- * Renders a table row that also works on narrow screens, where rows are shown as cards. Each cell carries its column
- * name for that layout. Explicit ARIA roles keep the row a table row for screen readers.
+ * Renders a table row. Narrow screens show the row as a card, so each cell carries its column name. Explicit ARIA roles
+ * preserve the table structure for screen readers.
  */
 function renderRow(headers: readonly string[], cells: readonly Cell[], key?: string): Html {
   return html`<tr role="row" ${key === undefined ? '' : html` data-key="${key}"`}>
@@ -88,8 +88,8 @@ function wrapInTable(headers: readonly string[], rows: readonly Html[], id?: str
 }
 
 /**
- * Renders one download link per diagram format. The downloaded file is called `name` plus the format's extension.
- * Callers should place the links above the diagram, because it can be taller than the window.
+ * Renders one download link per diagram format. The file name is `name` plus the format's extension. Place the links
+ * above the diagram, because a diagram can be taller than the window.
  */
 export function renderDownloadLinks(path: string, name: string): Html {
   const downloadLink = (extension: string, label: string) =>

@@ -15,7 +15,7 @@ const maxGraphNodes = 150;
 
 type DependencyEdge = DependencyGraph['edges'][number];
 
-/** Renders the list of namespaces, sorted by their number of resources that are not Ready. */
+/** Renders the list of namespaces, sorted by how many unready resources each one has. */
 function renderNamespacePicker(all: readonly ResourceSummary[]): WebPage {
   const namespaces = [...Map.groupBy(all, ({ namespace }) => namespace)]
     .map(([name, members]) => ({
@@ -41,7 +41,7 @@ export function renderDependenciesPage(
   const all = listVisibleSummaries(context, authorizer, namespace === undefined ? {} : { namespace });
   if (all.length > maxGraphNodes && namespace === undefined) return renderNamespacePicker(all);
   const { resources: found, edges } = buildDependencyGraph(context, authorizer, namespace);
-  // Sort the resources that are not Ready first, so that they remain when the graph is cut to `maxGraphNodes`.
+  // Put unready resources first, so that the `maxGraphNodes` limit drops Ready resources before them.
   const shownResources = [...found]
     .sort((a, b) => Number(a.health === 'done') - Number(b.health === 'done'))
     .slice(0, maxGraphNodes);

@@ -58,8 +58,8 @@ function renderOutage(context: WebContext, authorizer: Authorizer, cr: KubeObjec
 }
 
 /**
- * Renders the past state transitions of a resource, newest first. Each entry links to a view of the resource page that
- * shows the state after that transition.
+ * Renders the past state transitions of a resource, newest first. Each entry has a link that shows the resource's state
+ * after that transition.
  */
 export function renderTransitionHistory(
   resourcePath: string,

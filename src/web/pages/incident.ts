@@ -7,8 +7,8 @@ import { resourcePagePath, renderHealthBadge, renderElapsedSince } from './compo
 import { renderSuggestedAction } from './suggested-action.ts';
 
 /**
- * Renders an incident with its root cause, start time, affected resources and suggested action. The list of affected
- * resources omits the one that is passed as `owner`.
+ * Renders an incident with its root cause, start time, affected resources and suggested action. `owner` is left out of
+ * the affected resources.
  */
 export function renderIncidentCard(
   { root, affected }: Incident,

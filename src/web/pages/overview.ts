@@ -37,8 +37,8 @@ interface ControlPlaneOverview {
 }
 
 /**
- * Renders the overview page: the availability, incidents and outages of each control plane, followed by standalone
- * resources, counts by kind and recent activity.
+ * Renders the overview page. It first shows the availability, incidents and outages of each control plane. It then
+ * shows standalone resources, counts by kind and recent activity.
  */
 export function renderOverviewPage(context: WebContext, authorizer: Authorizer): WebPage {
   const { view } = context;
@@ -210,8 +210,8 @@ function renderKindCard(
 }
 
 /**
- * Renders the state transitions and outages of the last hour. If there are fewer than `minActivityEntries`, older
- * entries fill the list, so that it is not empty for an idle control plane.
+ * Renders the state transitions and outages of the last hour. Older entries pad the list to `minActivityEntries`, so
+ * that an idle control plane still shows some activity.
  */
 function renderRecentActivity(context: WebContext, authorizer: Authorizer): Html {
   const { view } = context;
@@ -240,7 +240,7 @@ function renderActivityEntry(entry: TimelineEntry, now: number): Html {
     outage === undefined
       ? html`${from} → <strong>${to}</strong>: ${reason}`
       : html`<strong class="no">${describeOutageSeverity(outage)}</strong> ${renderOutagePeriod(outage, now)}: ${reason}`;
-  // Give the entry a stable ID, so that a live page update recognizes it after a newer entry is inserted above it.
+  // Give the entry a stable ID, so that live updates can match it even when its position changes.
   return html`<li id="${at}-${formatResourceKey(entry)}-${to}">
     ${renderTimestamp(at)} · <a href="${resourcePagePath(entry)}">${kind}/${name}</a> ${description}
   </li>`;

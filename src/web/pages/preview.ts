@@ -10,7 +10,7 @@ import type { WebPage } from './page.ts';
 import { resourcePagePath, renderHtmlTable } from './components.ts';
 
 /**
- * Renders the page on which a user previews the effect of a change without applying it. It shows the form and, after a
+ * Renders the preview page, where a user can try a change without applying it. The page shows the form and, after a
  * submission, the result.
  */
 export async function renderPreviewPage(
@@ -51,8 +51,8 @@ ${text ?? 'replicas: 3\n'}</textarea>
 }
 
 /**
- * Returns the container images of a resource's workloads. The preview page shows them, because a spec that sets no
- * image does not reveal which one is running.
+ * Returns the container images of a resource's workloads. The preview page shows these images, because the spec may not
+ * name the running image.
  */
 function imagesOf(children: readonly WithPodTemplate[]): string[] {
   const containers = children.flatMap(({ spec }) => spec?.template?.spec?.containers ?? []);
@@ -60,8 +60,8 @@ function imagesOf(children: readonly WithPodTemplate[]): string[] {
 }
 
 /**
- * Renders the headline of a change preview: the state that the resource would move to, and the states that it would
- * pass through afterward.
+ * Renders the headline of a change preview. The headline names the state that the resource would enter, and the states
+ * that would follow.
  */
 function renderPreviewHeadline({ from, to, steps, transitions }: ChangePreview, order: readonly string[]): Html {
   const onward = transitions.filter(({ direction, workflow }) => direction === 'forward' && workflow === undefined);

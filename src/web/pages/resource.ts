@@ -36,8 +36,8 @@ export interface ResourcePathParams {
 }
 
 /**
- * Renders the page of one resource, with its diagnosis, state diagram, history and owned objects. If `seq` is set, the
- * diagram shows the state after the history entry with that index.
+ * Renders the page of one resource, with its diagnosis, state diagram, history and owned objects. `seq` is an optional
+ * index into the history. If it is set, the diagram shows the state after that transition.
  */
 export async function renderResourcePage(
   context: WebContext,
@@ -141,7 +141,7 @@ export async function renderResourcePage(
   };
 }
 
-/** Renders a note that names the kinds that the page omits because the user lacks permission to list them. */
+/** Renders a note that lists the hidden kinds. The page hides a kind if the user lacks permission to list it. */
 function renderHiddenKindsNote(kinds: readonly string[], namespace: string): Html | '' {
   if (kinds.length === 0) return '';
   return html`<p class="note">
@@ -171,7 +171,7 @@ function describeAvailability({ available, ready, state }: ResourceSummary): str
   return state === 'Degraded' ? 'Unavailable.' : 'Not available.';
 }
 
-/** Returns the resource's summary with its state rewound to just after the transition `history[seq]`. */
+/** Returns the resource's summary with the state that it had just after the transition `history[seq]`. */
 function summaryAfter(
   summary: ResourceSummary,
   history: ReturnType<typeof getTransitionHistory>,

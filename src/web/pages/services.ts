@@ -35,8 +35,8 @@ export function renderOwnedResourcesSection(
   const members = stages.flatMap((stage) => stage.members);
   if (members.length === 0) return '';
   const { phase, release, rollback, services } = cr.status ?? {};
-  // Detect an upgrade by a service whose release differs from the control plane's `status.release`. During an upgrade,
-  // that field names several releases and so matches no single service.
+  // An upgrade is in progress if any service's release differs from the control plane's `status.release`. During an
+  // upgrade, that field lists several releases, so it matches no single service.
   const isUpgrading =
     services?.some((service) => service.release !== undefined && service.release !== release) === true;
   const releases = new Map(isUpgrading ? services?.map((service) => [service.name, service.release]) : []);
@@ -101,8 +101,8 @@ function renderServiceCard(
 }
 
 /**
- * Renders the badge for a stage (the services that one provisioning step creates). It shows their worst health and how
- * many are Ready.
+ * Renders the badge for the services that one provisioning step creates. The badge shows the worst health among them
+ * and how many are Ready.
  */
 function renderStageBadge({ members }: OwnedResourceStage): Html {
   const healths = members.flatMap((member) => healthOf(member) ?? []);

@@ -84,7 +84,10 @@ function describeSpans(spans: readonly AvailabilitySpan[], startMs: number, now:
   return `Unavailable for ${formatDuration(total)} ${within}${down.length === 1 ? '' : ` (${down.length} outages)`}.`;
 }
 
-/** Returns a sentence that summarizes the downtime of `cr` in the period that its timeline shows. */
+/**
+ * Returns a sentence that summarizes the downtime of `cr`. The sentence covers the same period as the availability
+ * timeline.
+ */
 export function describeDowntime(cr: KubeObject, now: number, others: readonly KubeObject[] = []): string {
   const startMs = getTimelineStartMs([cr, ...others], now);
   return describeSpans(

@@ -26,8 +26,8 @@ const publicSpec = (publicEndpoints: unknown): object => ({ endpoints: { public:
 const publicPath = (path: string): string => `endpoints.public.${path}`;
 
 /**
- * Returns the path of a field of `endpoints.public`, and a function that builds a valid spec around a value of that
- * field.
+ * Locates a field under `endpoints.public`. Returns the field's path and `toSpec`, which puts a given value into an
+ * otherwise valid spec.
  */
 const nestedField = (path: string, base: object = viaGateway) => ({
   path: publicPath(path),

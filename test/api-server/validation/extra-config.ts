@@ -114,7 +114,8 @@ export function extraConfigCases(file: string, ...otherFiles: readonly string[])
 }
 
 /**
- * Returns the expected error for a forbidden config option: the CEL rule that lists `key`, alone or as `section/key`.
+ * Returns the expected error for a forbidden config option. The error comes from the CEL rule that lists `key` or
+ * `section/key`.
  */
 function ruleAgainst(key: string): ExpectedValidationError {
   return celRuleMatching(new RegExp(`^!\\(.*[ /]${key}[ |)]`));
@@ -131,8 +132,8 @@ interface ForbiddenOption {
 }
 
 /**
- * Config options that `extraConfig` must reject, with one or two examples of each category.
- * test/config-escaping/options.txt shows for every option whether it is allowed.
+ * Config options that `extraConfig` must reject, with one or two examples per category. For the full list of allowed
+ * and forbidden options, see test/config-escaping/options.txt.
  */
 const forbiddenOptions: readonly ForbiddenOption[] = [
   { section: 'database', key: 'connection' },

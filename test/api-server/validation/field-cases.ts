@@ -48,7 +48,7 @@ export interface FieldValidationCases {
   readonly unsupportedPaths?: readonly string[];
 }
 
-/** The path of a field, with a function that builds a spec in which the field has a given value. */
+/** Locates a field in a spec. `toSpec` builds a spec that sets the field to a given value. */
 interface FieldLocation {
   readonly path: string;
   readonly toSpec: (value: unknown) => object;

@@ -74,7 +74,7 @@ const invalidTokenLifetime = (section: string, key: string, value: string): Inva
   expectedError: celRuleMatching("'allow_expired_window'"),
 });
 
-/** Returns the cases for an enum of which this version supports only the first value. */
+/** Returns the test cases for an enum field. This operator version supports only the first of `values`. */
 function onlyFirstValueSupported(name: string, values: readonly string[]): FieldValidationCases {
   const expectedError = celRuleMatching(`self.${name} == '${values[0]}'`);
   return withInvalidCases(
@@ -83,7 +83,10 @@ function onlyFirstValueSupported(name: string, values: readonly string[]): Field
   );
 }
 
-/** Returns the cases for the fields of a server that runs as a cluster if `clusterFlag` is true. */
+/**
+ * Returns the test cases for the spec fields of a server. `clusterFlag` names the field that turns the server into a
+ * cluster.
+ */
 function clusterableServerFields(clusterFlag: string): Readonly<Record<string, FieldValidationCases>> {
   return {
     replicas: {

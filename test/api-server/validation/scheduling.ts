@@ -80,8 +80,8 @@ export const nodeSelectorCases: FieldValidationCases = withValidValues(
 );
 
 /**
- * Returns the path of a toleration field, and a function that builds a spec with a valid toleration around a value of
- * that field.
+ * Locates a toleration field. Returns the field's path and `toSpec`, which puts a given value into an otherwise valid
+ * toleration.
  */
 const tolerationField = (name: string, rest: object = {}) => ({
   path: `tolerations[0].${name}`,

@@ -27,9 +27,7 @@ export interface FieldConstraints {
   readonly path: string;
   /** True for a scalar, a list or a map. False for an object with fixed properties. */
   readonly isValueField: boolean;
-  /**
-   * For each OpenAPI constraint of the field, part of the error message with which the API server reports a violation.
-   */
+  /** Fragments of the API server's error messages, one for each OpenAPI constraint on the field. */
   readonly errorMessages: readonly string[];
   readonly rules: readonly CelRule[];
 }
@@ -81,8 +79,8 @@ function walk(schema: OpenApiSchema, path: string): FieldConstraints[] {
 const NO_CONSTRAINTS = { isValueField: false, rules: [] };
 
 /**
- * Returns part of the API server's error message for each OpenAPI constraint in a schema. `pattern` constraints are
- * omitted, because each has an equivalent CEL rule.
+ * Returns a fragment of the API server's error message for each OpenAPI constraint. Omits `pattern` constraints,
+ * because each has an equivalent CEL rule.
  */
 function errorMessagesOf(schema: OpenApiSchema): string[] {
   const { type, minimum, maximum, maxLength, maxItems, maxProperties } = schema;

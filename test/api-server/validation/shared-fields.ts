@@ -265,8 +265,8 @@ const imageCases: FieldValidationCases = withInvalidCases(
 );
 
 /**
- * Returns the test cases for an `image` field from which the operator derives the names of several images. `base` is
- * the name of one of those images.
+ * Returns the test cases for an `image` field that determines several images. `base` is the name of one of those
+ * images.
  */
 export function multiImageFieldCases(base: string): FieldValidationCases {
   const expectedError = celRuleMatching(`(^|/)${base}(`);

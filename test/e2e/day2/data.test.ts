@@ -51,7 +51,7 @@ describe('Control plane data', () => {
     ).toEqual(servicesWithDatabase.map(() => 'DataReplaced'));
     expect(await getStalledReason('mariadb', `${controlPlaneName}-mariadb`)).toBe('DataReplaced');
     await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready=false', 60);
-    // Request a reconcile of each service, to check that it does not create empty databases on the replacement volume.
+    // Request a reconcile of each service. No service may create empty databases on the replacement volume.
     for (const service of servicesWithDatabase)
       await setOperatorAnnotation(`${service}/${controlPlaneName}-${service}`, `reconcile-at=${lostAt}`);
     await waitForCondition(controlPlaneNamespace, `pod/${controlPlaneName}-mariadb-0`, 'Ready', 60);

@@ -20,7 +20,7 @@ import { patchControlPlaneSpec } from '../support/control-plane.ts';
 import { setOperatorAnnotation, deployControlPlaneWithTraffic, tagKollaImages, listUids } from './harness.ts';
 
 const glanceChecks = ['glance', 'image download'] as const;
-/** Maps each service that has a database to the API checks that may fail while the service is down. */
+/** For each service with a database, the API checks that may fail while that service is down. */
 const checksByService: Readonly<Record<string, readonly ApiCheckName[]>> = {
   keystone: readOnlyApiChecks,
   glance: glanceChecks,
@@ -213,7 +213,7 @@ describe('Day-2 operations on a control plane', () => {
 });
 
 /**
- * Returns one scenario for each rotatable credential, with the Jobs that run again and the API checks that may fail.
+ * Returns one rotation scenario per credential. Each lists the Jobs that run again and the API checks that may fail.
  */
 function rotationScenarios(): (Disruption & { onLeader?: boolean })[] {
   const passwords = Object.entries(checksByService).flatMap(([service, mayFail]) => [

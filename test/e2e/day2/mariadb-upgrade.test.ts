@@ -99,8 +99,8 @@ it('does not start the old version on upgraded data when the image is reverted d
     ((await getObject(galeraNamespace, 'mariadb', 'm'))?.['status'] as { cause?: { reason: string } } | undefined)
       ?.cause;
 
-  // Stall the rollout after Pod m-2 has been upgraded: replace the version file of Pod m-1 with a named pipe, which
-  // blocks its start script.
+  // Stall the rollout after Pod m-2 is upgraded. A named pipe replaces the version file of Pod m-1 and blocks that
+  // Pod's start script.
   const versionFile = '/var/lib/mysql/server-version';
   const inMember = (script: string) => kubectl(['exec', '-n', galeraNamespace, 'm-1', '--', 'sh', '-ec', script]);
   await inMember(`rm -f ${versionFile}; mkfifo ${versionFile}`);

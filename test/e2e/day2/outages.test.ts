@@ -25,7 +25,7 @@ useDeploymentFixture([controlPlaneNamespace], deployControlPlaneWithTraffic);
 it('keeps all Service endpoints while the database is frozen for 29 seconds, and reports the outage', async () => {
   const before = await countReadyEndpoints(controlPlaneNamespace);
   const database = (await getRunningContainerId(controlPlaneNamespace, `${controlPlaneName}-mariadb-0`)) ?? '';
-  // Freeze the database for 29 seconds, an outage that the readiness probes of the APIs are designed to tolerate.
+  // Freeze the database for 29 seconds. The APIs' readiness probes are designed to tolerate an outage of that length.
   const thawAt = Date.now() + 29_000;
   freezeContainer(database);
   try {
@@ -99,8 +99,8 @@ it('recovers without a container restart when the cache, the broker and all data
     change: () => killComponentPods(...Object.keys(checksAffectedByWorkload.stores)),
     mayFail: readOnlyApiChecks,
   });
-  // Accept either the StatefulSet or the Pod as the recorded cause of the outage. The Pod is named only if its
-  // replacement is already running when the outage is recorded.
+  // Accept either the StatefulSet or the Pod as the cause of the outage. The operator records the Pod only if the
+  // replacement Pod is already running.
   await expectOutageInHistory(
     `RabbitMQ/${controlPlaneName}-rabbitmq`,
     `(StatefulSet|Pod)/${controlPlaneName}-rabbitmq`,

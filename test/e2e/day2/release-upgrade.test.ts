@@ -14,9 +14,9 @@ import { patchControlPlaneSpec } from '../support/control-plane.ts';
 import { deployControlPlaneWithTraffic } from './harness.ts';
 
 /**
- * Upgrades a control plane release by release under continuous requests, and rolls the first upgrade back once. The
- * longest path is `RELEASES=2025.1,2025.2,2026.1,2026.2`. By default, the test upgrades from the default release to the
- * next one.
+ * Upgrades a control plane one release at a time, under continuous requests. The first upgrade is also rolled back
+ * once. By default, the test upgrades from the default release to the next one. The longest path is
+ * `RELEASES=2025.1,2025.2,2026.1,2026.2`.
  */
 
 const [initialRelease = '', ...upgradePath] = process.env['RELEASES']?.split(',') ?? [
@@ -45,8 +45,8 @@ const [, secondRelease = ''] = [initialRelease, ...upgradePath];
 const servicesBeforeNova = services.slice(0, -1);
 
 /**
- * Changes the OpenStack release of the control plane, waits until the services have switched to it in the given order,
- * and then verifies the control plane.
+ * Changes the OpenStack release of the control plane. Waits until the services have switched in the given order, then
+ * verifies the control plane.
  */
 async function changeRelease(
   from: string,

@@ -161,7 +161,7 @@ async function findObjectsUsingImage(image: string): Promise<string[]> {
     .map(({ kind, metadata }) => `${kind}/${metadata.name}`);
 }
 
-/** Returns the Pods that have a Pulled Event for the image, except the client Pods of the test. */
+/** Returns the Pods that pulled the image, according to their Events. Excludes the test's client Pods. */
 async function findPodsThatPulled(image: string): Promise<string[]> {
   const events = (await listObjects(namespace, 'events')) as unknown as {
     reason: string;

@@ -33,8 +33,8 @@ const domain = 'tls.example.org';
 let gatewayCaFile: string;
 
 /**
- * Uses one control plane with two Pods per API, under continuous requests from inside the cluster and through a
- * Gateway.
+ * These tests share one control plane with two Pods per API. It receives continuous requests, both from inside the
+ * cluster and through a Gateway.
  */
 describe('API TLS', () => {
   beforeAll(async () => {

@@ -12,14 +12,14 @@ import {
   controlPlaneName,
 } from '../support/minimal-control-plane.ts';
 
-/** A port of one of the control plane's Services, with the kind that owns the Pods behind it. */
+/** A port of a control plane Service. `kind` is the kind of custom resource that owns the Service's Pods. */
 interface ServicePort {
   readonly address: string;
   readonly kind: string;
   readonly port: number;
 }
 
-/** For each kind of custom resource, a workload from whose Pod the test opens connections. */
+/** One client workload for each kind of custom resource. The test opens connections from that workload's Pod. */
 const clientWorkloads = {
   MariaDB: 'statefulset/cloud-mariadb',
   RabbitMQ: 'statefulset/cloud-rabbitmq',

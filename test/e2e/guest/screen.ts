@@ -1,7 +1,9 @@
 import { on } from 'node:events';
 import { text } from 'node:stream/consumers';
 
-/** Opens the console whose URL is on standard input, as noVNC does (RFC 6143), and prints the screen size and name. */
+/**
+ * Reads a console URL from standard input and connects to it as noVNC does (RFC 6143). Prints the screen size and name.
+ */
 
 const page = new URL((await text(process.stdin)).trim());
 if (!(await (await fetch(page)).text()).includes('noVNC')) throw new Error('the URL does not serve the noVNC page');

@@ -54,8 +54,8 @@ beforeAll(async () => {
 afterAll(tearDownHaControlPlane);
 
 /**
- * Identifies a certificate to rotate: the type of its custom resource, the suffix of that resource's name, and the
- * certificate's name in the rotation request.
+ * Identifies a certificate to rotate. `type` and `service` are the custom resource's type and name suffix. `target`
+ * names the certificate in the rotation request.
  */
 type RotationTarget = readonly [type: string, service: string, target: string];
 
@@ -96,8 +96,8 @@ async function expectRenewalWithoutOutage(description: string, targets: readonly
   expect(failovers.length).toBeGreaterThanOrEqual(3);
   const unexpectedFailures = results.filter(({ ok, at, durationMs, service }) => {
     const overlaps = (from: number, to: number): boolean => at + durationMs >= from && at <= to;
-    // The `server` check, which creates an instance, may fail while Glance's only Pod is down, because Nova needs the
-    // image.
+    // The `server` check may fail while Glance's only Pod is down. The check creates an instance, and Nova needs the
+    // image for that.
     const needsGlance = service === 'server' && glance !== undefined && overlaps(glance.from, glance.to);
     const isFailover = failovers.some((time) => overlaps(time, time + failoverWindowSeconds * 1000));
     return !ok && !singleReplicaChecks.includes(service) && !needsGlance && !isFailover;

@@ -5,16 +5,16 @@ import { clusteredSpecByKind } from '../../support/clustered-specs.ts';
 import { installOperator, createRestrictedNamespace, runSqlAsRoot } from '../support/cluster.ts';
 import { applyObject, getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
 
-/** Galera, RabbitMQ and OVN clusters on one node renew the certificates with which their members authenticate each other. */
+/**
+ * Tests certificate renewal for Galera, RabbitMQ and OVN clusters on one node. The cluster members use these
+ * certificates to authenticate each other.
+ */
 
 const namespace = 'cluster-certificates';
 
 const exec = (pod: string, ...command: string[]) => kubectl(['exec', '-n', namespace, pod, '--', ...command]);
 
-/**
- * The clusters under test. Each `connected` function returns how many cluster members one member is connected to,
- * including itself.
- */
+/** The clusters under test. Each `connected` function counts one member and the peers that it is connected to. */
 const clusters = [
   {
     kind: 'MariaDB',
@@ -66,8 +66,8 @@ describe.concurrent.each(clusters)('$kind', ({ kind, name, set, connected }) => 
   }
 
   /**
-   * Waits until the resource is Ready, its leaf certificate differs from `before`, and its members trust only the
-   * current CA.
+   * Waits until the resource is Ready with a leaf certificate other than `before`. All cluster members must trust only
+   * the current CA.
    */
   async function waitForConvergence(step: string, before: string): Promise<void> {
     const start = Date.now();

@@ -11,8 +11,8 @@ import { deployHaControlPlane, singleReplicaChecks, tearDownHaControlPlane } fro
 
 /** Tests the least-privilege credentials of the services, on an HA control plane under continuous requests. */
 
-// Use a request timeout of 60 seconds. Responses are slow while the Pods of the whole control plane are replaced on two
-// CPU cores.
+// Use a request timeout of 60 seconds. The test replaces all control plane Pods on two CPU cores, which slows
+// responses.
 beforeAll(() => deployHaControlPlane(60, { leastPrivilege: true }));
 afterAll(tearDownHaControlPlane);
 

@@ -53,8 +53,8 @@ async function restartWithOneMember(expected: string): Promise<void> {
 
 it('keeps the newest rows when it is scaled 3, 0, 1 and member 0 is out of date', async () => {
   const outdated = await getMemberChecksum('m-0');
-  // Keep member 0 down: suspend its Galera agent, which would restart MariaDB, and then kill MariaDB. The container
-  // restarts only after its liveness probe has failed for 100 s.
+  // Keep Galera member 0 down. Suspend its agent first, so that the agent cannot restart MariaDB, and then kill
+  // MariaDB. The container restarts only after its liveness probe has failed for 100 s.
   await signalFirstMember('-STOP', '-x', 'python3');
   await signalFirstMember('-KILL', '-x', 'mariadbd');
   await waitFor('a write without member 0', 60, () =>

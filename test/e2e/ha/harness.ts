@@ -36,8 +36,8 @@ export const workerNodeNumbers = [2, 3, 4];
 /** API checks that depend on a single Pod. They fail until that Pod is replaced. */
 export const singleReplicaChecks: readonly ApiCheckName[] = ['glance', 'image download'];
 /**
- * The duration of two Nova timeouts: the wait for an RPC response, and the period in which Nova keeps scheduling
- * instances to a lost compute service.
+ * How long Nova waits for an RPC response. Nova also keeps scheduling instances to a lost compute service for this
+ * long.
  */
 const rpcTimeoutSeconds = 60;
 /** How many seconds requests may keep failing after a process is lost. */
@@ -116,8 +116,8 @@ export interface HaFault {
 }
 
 /**
- * Injects the faults one at a time, and waits for recovery after each. Asserts that no request fails if it starts more
- * than `windowSeconds` after a fault, that no Job runs again, and that each Galera member has the same rows as before.
+ * Injects the faults one at a time and waits for recovery after each. Requests may fail only if they start within
+ * `windowSeconds` of a fault. No Job may run again, and each Galera member must keep its rows.
  */
 export async function expectFaultsTolerated(windowSeconds: number, faults: readonly HaFault[]): Promise<void> {
   const before = await readPersistentState();
@@ -147,8 +147,8 @@ export async function expectFaultsTolerated(windowSeconds: number, faults: reado
     const outagesByCheck = findApiOutages(results, start, times[index + 1]?.start);
     for (const [service, { lastFailureAt }] of outagesByCheck) {
       const allowedSeconds = service === 'server' ? Math.max(windowSeconds, rpcTimeoutSeconds) : windowSeconds;
-      // For the `server` check, which creates an instance, count the allowed failure period from Glance's recovery.
-      // Nova cannot create an instance without the image.
+      // The `server` check creates an instance, which needs an image from Glance. Its allowed failure period therefore
+      // starts when Glance recovers.
       const from = service === 'server' ? Math.max(outagesByCheck.get('glance')?.to ?? 0, injectedAt) : start;
       if (lastFailureAt - from > allowedSeconds * 1000 && !singleReplicaChecks.includes(service))
         longOutages.push(`${description}: ${service}`);
@@ -164,8 +164,8 @@ export async function expectFaultsTolerated(windowSeconds: number, faults: reado
   }
   expect.soft(longOutages).toEqual([]);
   expect(results.filter(({ error }) => error?.endsWith(lostNetworksError))).toEqual([]);
-  // No Job may have run again, except those that create RabbitMQ users. They must run again when RabbitMQ gets a new
-  // volume.
+  // Check that no Job ran again. Jobs that create RabbitMQ users are exempt, because they must run again when RabbitMQ
+  // gets a new volume.
   expect(
     findChangedJobs(before.jobs, (await readPersistentState()).jobs).filter((job) => !job.includes('-broker-user-')),
   ).toEqual([]);
@@ -205,8 +205,8 @@ export function killContainerProcesses(container: string): void {
 }
 
 /**
- * Formats each outage with the start of its first and last failed request, in seconds after `start`, and its failure
- * count.
+ * Formats each outage with its failure count and the start times of its first and last failed requests. Times are in
+ * seconds after `start`.
  */
 export function formatOutages(outagesByCheck: ReadonlyMap<ApiCheckName, ApiOutage>, start: number): string {
   return [...outagesByCheck]

@@ -72,9 +72,9 @@ it('stays available when two nodes can reach each other but not the API server',
       execFileSync('iptables', [operation, 'INPUT', '-s', from, '-j', 'DROP']);
   };
   const description = 'node2 and node3 cannot reach the API server';
-  // Sets the replica count of the Placement, Neutron and Nova APIs. Each API needs a replica on the one worker node
-  // that stays connected, because Kubernetes removes the Pods of the two disconnected nodes from every Service. This
-  // test must run before other faults reschedule any Pods.
+  // Sets the replica count of the Placement, Neutron and Nova APIs. Kubernetes removes the Pods of the two disconnected
+  // nodes from every Service. Each API therefore needs a replica on the third worker node. This test must run before
+  // other faults reschedule any Pods.
   const scale = async (replicas: number): Promise<void> => {
     const apis = {
       placement: { replicas },
@@ -134,8 +134,8 @@ it.each(clusters)('gives each member of %s a new volume with all data after it l
       description: `volume of ${member} lost`,
       canAffectMariaDB: member.includes('mariadb'),
       inject: async () => {
-        // Before the first member of each cluster loses its volume, run the node join script to wipe the volumes that
-        // earlier faults released.
+        // Wipe the volumes that earlier faults released. The node join script does this once per cluster, before member
+        // 0 loses its volume.
         if (member.endsWith('-0')) runNodeJoinScript(...workerNodeNumbers);
         await kubectl(['delete', '-n', controlPlaneNamespace, `pvc/data-${member}`, '--wait=false']);
         await kubectl(['delete', '-n', controlPlaneNamespace, `pod/${member}`, kubectlTimeoutFlag(60)]);
@@ -185,8 +185,8 @@ it('stays available while each node is drained', async () => {
   // Use a request timeout of 60 seconds. Each drain restarts a third of the control plane on two CPU cores, which makes
   // responses slow.
   await restartTraffic(60);
-  // Requests may fail briefly even during a graceful drain, because database sessions are dropped when the MariaDB
-  // member that receives the writes stops.
+  // Requests may fail briefly even during a graceful drain. One MariaDB member receives all writes, and its database
+  // sessions are dropped when it stops.
   await expectFaultsTolerated(failoverWindowSeconds, workerNodeNumbers.map(drain));
 });
 

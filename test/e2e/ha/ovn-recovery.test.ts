@@ -1,5 +1,5 @@
 /**
- * Tests that OVN clients recover when their database's Raft cluster is replaced by a new cluster with a lower log
+ * Tests that OVN clients recover after their database's Raft cluster is replaced. The new cluster has a lower log
  * index.
  */
 import { expect, it } from 'vitest';
@@ -102,8 +102,8 @@ function ctl(database: Database, ...args: readonly string[]): Promise<string> {
 }
 
 /**
- * Raises the Raft log index of a database by committing 300 transactions. A replacement cluster then cannot reach the
- * index that the clients last saw before the test ends.
+ * Raises a database's Raft log index by committing 300 transactions. The index of a replacement cluster then stays
+ * lower for the rest of the test.
  */
 function raiseLogIndex(database: Database): Promise<string> {
   const table = `${database.toUpperCase()}_Global`;

@@ -48,8 +48,8 @@ it('scales down to one member of each cluster', () =>
 it('scales up again with the previous volumes', () => expectSafeScaling('1 → 3', 3, () => applyControlPlane(haSpec)));
 
 /**
- * Applies a scaling change. Asserts that no Job runs again, that no acknowledged write is lost, and that all Galera
- * members have the same data.
+ * Applies a scaling change. No Job may run again, and no acknowledged write may be lost. All Galera members must end
+ * with the same data.
  */
 async function expectSafeScaling(
   description: string,

@@ -119,8 +119,8 @@ function waitForOperatorRollout(): Promise<string> {
 }
 
 /**
- * Returns all objects in the cluster, except terminating objects and types that Kubernetes continually creates and
- * deletes.
+ * Returns all objects in the cluster. Skips terminating objects, and short-lived types that Kubernetes creates and
+ * deletes continually.
  */
 async function listAllObjects(): Promise<Set<string>> {
   const types = (await kubectl(['api-resources', '--verbs=list', '-o', 'name'])).trim().split('\n');

@@ -233,7 +233,7 @@ describe('Keystone with MariaDB and Memcached', () => {
     );
     const queued = await send('GET /v3 HTTP/1.0\r\n\r\n');
     await kubectl(['delete', 'pod', '-n', namespace, pod?.metadata.name ?? '', '--wait=false']);
-    // Send the request body slowly, so that it occupies Keystone's only worker for longer than the fixed delay of the
+    // Send the request body slowly, to occupy Keystone's only worker. The request must outlast the fixed delay of the
     // preStop hook.
     for (let sent = 0; sent < length; sent++) await sleep(500).then(() => slow.socket.write(' '));
 

@@ -24,8 +24,8 @@ export interface ChrootProcess {
 }
 
 /**
- * A chroot with the file system of the container images of an OpenStack release. It runs commands as a Pod would,
- * without Kubernetes.
+ * A chroot that contains the container image files of one OpenStack release. It runs commands as a Pod would, without
+ * Kubernetes.
  */
 export class ImageChroot {
   readonly #mountProcess: ChildProcess;

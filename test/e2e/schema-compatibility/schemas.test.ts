@@ -14,8 +14,8 @@ const kinds = sortByUpgradeOrder(Object.values(services)).flatMap(({ type, servi
 );
 
 /**
- * The OpenStack releases whose supported rollbacks are tested. Defaults to all releases. To restrict them, set a list
- * such as `RELEASES=2026.1,2026.2`.
+ * The OpenStack releases to test rollbacks for. Defaults to all releases. To select some, set a list such as
+ * `RELEASES=2026.1,2026.2`.
  */
 const selectedReleases = process.env['RELEASES']?.split(',') ?? Object.keys(supportedReleases);
 const pairs = Object.entries(supportedReleases)
@@ -95,7 +95,9 @@ async function withApiRunning(
   }
 }
 
-/** Recreates the service's databases empty. Returns the configuration files that point the service to them. */
+/**
+ * Drops and recreates the service's databases. Returns configuration files that connect the service to those databases.
+ */
 async function resetDatabases(service: SchemaTestService): Promise<[file: string, text: string][]> {
   const statements = service.databases.map(
     (name) => `DROP DATABASE IF EXISTS ${name}; CREATE DATABASE ${name} CHARACTER SET utf8mb3;`,

@@ -30,13 +30,13 @@ export interface SchemaTestService {
   /** Commands that run once, after the initial schema is created. */
   readonly bootstrap?: readonly (readonly string[])[];
   /**
-   * Set if the service refuses to start after a newer release has registered itself in the database. For such a
-   * service, the test uses the newer release only to migrate the schema, not to write data.
+   * Set if the service refuses to start once a newer release has registered in the database. The test then uses the
+   * newer release only to migrate the schema.
    */
   readonly checksServiceVersions?: true;
   /** Writes test data: creates one OpenStack resource of each tested type, all with the given name. */
   readonly write: (request: SendApiRequest, name: string, run: (script: string) => Promise<string>) => Promise<void>;
-  /** Reads the test data back. Returns each name passed to `write` whose resources all exist and are intact. */
+  /** Reads back the test data that `write` created. Returns a name only if all resources with that name are intact. */
   readonly read: (request: SendApiRequest) => Promise<readonly string[]>;
 }
 
@@ -248,8 +248,7 @@ const nova: SchemaTestService = {
     '/etc/nova/nova.conf':
       `[DEFAULT]\ntransport_url = fake://\n[oslo_concurrency]\nlock_path = /tmp\n` +
       `[database]\nconnection = ${url('nova')}\n[api_database]\nconnection = ${url('nova_api')}\n`,
-    // Configure a request pipeline that trusts the identity headers without authentication, so that Nova runs without
-    // Keystone.
+    // Let Nova run without Keystone. This request pipeline trusts the identity headers and skips authentication.
     '/etc/nova/api-paste.ini':
       '[composite:osapi_compute]\nuse = call:nova.api.openstack.urlmap:urlmap_factory\n/v2.1: open\n' +
       '[pipeline:open]\npipeline = id faults who compute\n' +
@@ -285,10 +284,7 @@ const nova: SchemaTestService = {
   },
 };
 
-/**
- * Returns a Python script that creates the database records of an instance and its compute service, as nova-conductor
- * would.
- */
+/** Returns a Python script that adds an instance and its compute service to the database, as nova-conductor would. */
 const createInstanceScript = (name: string): string => `
 from nova import config, context, objects
 objects.register_all()

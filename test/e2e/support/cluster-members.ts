@@ -12,7 +12,7 @@ function isReady(status: unknown): boolean {
 }
 
 /**
- * Waits until the resource (`kind/name`) is Ready for its current generation and has exactly `count` Pods, all of them
+ * Waits until the resource (`kind/name`) is Ready for its current generation. It must have exactly `count` Pods, all
  * ready.
  */
 export async function waitForReadyMembers(

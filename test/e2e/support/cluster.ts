@@ -47,7 +47,7 @@ export async function uninstallOperator(): Promise<void> {
 }
 
 /**
- * Allows privileged Pods in the namespace by adding `--allow-privileged` to the operator and labeling the namespace.
+ * Allows privileged Pods in the namespace. Adds the `--allow-privileged` flag to the operator and labels the namespace.
  */
 export async function allowPrivilegedPods(namespace: string): Promise<void> {
   const deployment = ['-n', operatorNamespace, 'deployment/openstack-operator'];
@@ -87,8 +87,8 @@ export function listManagedResources(namespace: string): Promise<KubeObject[]> {
 }
 
 /**
- * Returns the resourceVersion, by `Kind/name`, of each Keystone, MariaDB and Memcached and of each object that the
- * operator manages in the namespace.
+ * Maps `Kind/name` to resourceVersion for objects in the namespace. Covers each Keystone, MariaDB and Memcached, and
+ * every object that the operator manages.
  */
 export async function getResourceVersions(namespace: string): Promise<Record<string, string | undefined>> {
   const all = [
@@ -110,8 +110,8 @@ export async function listJobRuns(namespace: string): Promise<{ name: string; ui
 }
 
 /**
- * Returns the sorted names of all Jobs that were started in the namespace. A Job that ran twice appears twice. The runs
- * are read from the Events that record Pod creation.
+ * Returns the sorted names of all Jobs that started in the namespace, based on Pod creation Events. A Job that ran
+ * twice appears twice.
  */
 export async function listStartedJobNames(namespace: string): Promise<string[]> {
   const events = (await listObjects(namespace, 'events')) as (KubeObject & {
@@ -130,7 +130,7 @@ export async function readSecretData(namespace: string, name: string): Promise<R
   return Object.fromEntries(Object.entries(data).map(([key, value]) => [key, Buffer.from(value, 'base64').toString()]));
 }
 
-/** Waits until a Pod that is not in `excluded` holds the leader Lease, and returns its name. */
+/** Waits until a Pod holds the leader Lease, and returns the Pod's name. Pods in `excluded` do not count. */
 export function waitForLeaderPod(...excluded: readonly string[]): Promise<string> {
   return waitFor(`a leader${excluded.length === 0 ? '' : ` other than ${excluded.join(' and ')}`}`, 60, async () => {
     const lease = await getObject(operatorNamespace, 'lease', 'openstack-operator');
@@ -204,7 +204,9 @@ export async function countSuccessfulReconciles(pod: string, kind: string): Prom
   );
 }
 
-/** Maps each state in the resource's transition history to the seconds between `start` and reaching that state. */
+/**
+ * Returns how many seconds after `start` the resource reached each state. The times come from its transition history.
+ */
 export async function getSecondsToEachState(
   namespace: string,
   resource: string,

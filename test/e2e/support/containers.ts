@@ -4,8 +4,8 @@ import { getRunningContainerId, runContainerdCli } from './cluster.ts';
 import { getObject, kubectl, listObjects } from './kubectl.ts';
 
 /**
- * Freezes the container's process with SIGSTOP, so that requests hang and connections stay open. It does not use
- * containerd's pause command, because probes do not run in a paused container.
+ * Freezes the container's process with SIGSTOP. Requests then hang, and connections stay open. containerd's pause
+ * command is unsuitable, because probes do not run in a paused container.
  */
 export function freezeContainer(container: string): void {
   runContainerdCli('task', 'kill', '--signal', 'SIGSTOP', container);

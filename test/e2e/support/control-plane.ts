@@ -9,7 +9,10 @@ import {
   controlPlaneName,
 } from './minimal-control-plane.ts';
 
-/** Installs the operator, applies the minimal control plane or the given spec, and waits until it is Ready. */
+/**
+ * Installs the operator, applies a control plane and waits until the control plane is Ready. `spec` defaults to the
+ * minimal spec.
+ */
 export async function deployControlPlane(spec?: object): Promise<void> {
   await ensureOperator();
   await createRestrictedNamespace(controlPlaneNamespace);

@@ -17,7 +17,7 @@ import { controlPlaneNamespace, runAdminScript, controlPlaneName } from './minim
  */
 const gracePeriodSeconds = 5;
 
-/** A fault or a day-2 change to apply to a running control plane, with the impact that it is allowed to have. */
+/** A fault or a day-2 change for a running control plane. It also defines the allowed impact. */
 export interface Disruption {
   /** A short label for the report. */
   readonly description: string;
@@ -28,8 +28,8 @@ export interface Disruption {
   /** The exact set of Jobs that must run again, without the control plane's name prefix. */
   readonly reruns?: readonly string[];
   /**
-   * Matches the parts of the database contents that the disruption may change. The comparison of the data before and
-   * after ignores them.
+   * Matches database content that the disruption may change. The test ignores this content when it compares the data
+   * before and after.
    */
   readonly ignoredData?: RegExp;
   /** Maximum time until everything is Ready again. */
@@ -44,8 +44,8 @@ interface PersistentState {
 }
 
 /**
- * Maps each workload to the API checks that may fail while its only Pod is down. A key such as `ovnnetwork northd`
- * consists of the application name and the component.
+ * For each workload, the API checks that may fail while the workload's only Pod is down. Each key is an application
+ * name and a component, such as `ovnnetwork northd`.
  */
 export const checksAffectedByWorkload = {
   daemons: {
@@ -77,8 +77,8 @@ export const checksAffectedByWorkload = {
 const reportRows: string[] = [];
 
 /**
- * Applies a disruption under continuous requests and waits for recovery. Asserts that only the allowed checks failed,
- * that only the expected Jobs ran again, and that the persistent data is unchanged.
+ * Applies a disruption under continuous requests and waits for recovery. Only the allowed API checks may fail, and only
+ * the expected Jobs may run again. The persistent data must not change.
  */
 export async function expectRecoveryFrom({
   description,
@@ -113,7 +113,9 @@ export async function expectRecoveryFrom({
   expect((await listJobRuns(controlPlaneNamespace)).filter(({ pods }) => pods > 1)).toEqual([]);
 }
 
-/** Returns one line for each disruption so far, with its recovery time and the outage duration of each API check. */
+/**
+ * Returns one report line per disruption so far. Each line gives the recovery time and how long each API check failed.
+ */
 export function formatDisruptionReport(): string {
   return reportRows.join('\n');
 }
@@ -158,8 +160,8 @@ export async function ensureTestImage(tls?: { readonly mode: 'Required' }): Prom
 }
 
 /**
- * Requests the rotation of a generated credential, such as the `db-password` of `keystone`, and waits until its Secret
- * changes.
+ * Requests the rotation of a generated credential and waits until its Secret changes. An example is Keystone's
+ * `db-password`.
  */
 export async function rotateSecretAndWait(
   type: string,
@@ -257,7 +259,7 @@ export async function waitForStableReady(timeoutSeconds: number): Promise<number
   }
 }
 
-/** Returns the sorted names of the Jobs that were added, removed or recreated between two maps of Job UIDs. */
+/** Compares two maps of Job UIDs. Returns the sorted names of the added, removed and recreated Jobs. */
 export function findChangedJobs(
   before: Readonly<Record<string, string>>,
   after: Readonly<Record<string, string>>,

@@ -8,8 +8,8 @@ import { readClusterInfo, waitFor } from './kubectl.ts';
 const registry = '127.0.0.1:5005';
 
 /**
- * Text replacements that make the documented commands runnable in a test. They select a local registry without
- * authentication and a temporary `bin` directory, and skip the confirmation prompt.
+ * Text replacements that let a test run the documented commands. They substitute a local, unauthenticated registry and
+ * a temporary `bin` directory. They also skip the confirmation prompt.
  */
 const substitutions = (bin: string): readonly (readonly [string, string])[] => [
   ['sudo skopeo login registry.site && sudo helm registry login registry.site', 'true'],
@@ -19,8 +19,8 @@ const substitutions = (bin: string): readonly (readonly [string, string])[] => [
 ];
 
 /**
- * Returns wrapper scripts, by name, for documented commands that this host lacks or has in another location. The Helm
- * wrapper adds `--plain-http`, because the test registry has no TLS.
+ * Returns wrapper scripts by command name. They stand in for documented commands that are missing or installed
+ * elsewhere on this host. The Helm wrapper adds `--plain-http`, because the test registry has no TLS.
  */
 const wrapperScripts = (): Readonly<Record<string, string>> => ({
   kubectl: `exec ${join(readClusterInfo().bin, 'kubectl')} "$@"`,
@@ -60,7 +60,7 @@ export function commandsUnderHeadings(page: string, ...headings: readonly string
   });
 }
 
-/** The commands that build the operator and install it with Helm, together with the kubectl plugin. */
+/** The documented commands that build the operator, install it with Helm, and install the kubectl plugin. */
 export const helmInstallCommands = (): string[] =>
   commandsUnderHeadings(
     'docs/installation/install.md',
@@ -70,12 +70,9 @@ export const helmInstallCommands = (): string[] =>
     'Verify the installation',
   );
 
-/** A shell in a fresh copy of the repository, which runs documented commands as a new user would. */
+/** A shell that runs documented commands as a new user would. It works in a fresh copy of the repository. */
 export interface DocsShell {
-  /**
-   * Runs a command in bash and resolves to its output. Rejects if the exit code is neither 0 nor one of
-   * `allowedExitCodes`.
-   */
+  /** Runs a command in bash and resolves to its output. Rejects unless the exit code is 0 or in `allowedExitCodes`. */
   readonly run: (line: string, ...allowedExitCodes: readonly number[]) => Promise<string>;
   readonly close: () => void;
 }

@@ -13,9 +13,9 @@ export interface DeploymentFixture {
 /**
  * Shares an expensive deployment between the tests of a file. Call it once, at the top level of the file.
  *
- * `deploy` runs before the first test. After a failed test, the fixture prints the state of `namespaces`, replaces the
- * cluster and runs `deploy` again, so one failure does not cause others. If `deploy` itself fails, all remaining tests
- * fail immediately with its error.
+ * `deploy` runs before the first test. After a failed test, the fixture prints the state of `namespaces`. It then
+ * replaces the cluster and runs `deploy` again, so that one failure does not cause others. If `deploy` fails, all
+ * remaining tests fail immediately with its error.
  */
 export function useDeploymentFixture(namespaces: readonly string[], deploy: () => Promise<unknown>): DeploymentFixture {
   let deployment: Promise<unknown> | undefined;

@@ -11,8 +11,8 @@ export const galeraNamespace = 'galera';
 export const galeraMemberPods = [0, 1, 2].map((ordinal) => `m-${ordinal}`);
 
 /**
- * The statistics that the write load script `writes.py` prints as JSON. `acknowledged` counts committed rows, and
- * `longestPauseSeconds` is the longest pause between commits.
+ * The JSON statistics from `writes.py`, the script that continuously inserts rows. `acknowledged` counts committed
+ * rows. `longestPauseSeconds` is the longest pause between commits.
  */
 interface WriteLoadStats {
   readonly acknowledged: number;
@@ -136,8 +136,8 @@ export function applyMariaDB(spec: object): Promise<string> {
 }
 
 /**
- * Waits until `kubectl openstack why` names the Galera member and shows a given message of its agent. `status` is the
- * name of the constant in galera_agent.py that holds the message.
+ * Waits until `kubectl openstack why` names the Galera member and shows the expected message from the member's agent.
+ * `status` names the message constant in galera_agent.py.
  */
 export async function waitForGaleraAgentStatus(member: string, status: string): Promise<void> {
   const agent = readFileSync('src/machines/kinds/mariadb/scripts/galera_agent.py', 'utf8');

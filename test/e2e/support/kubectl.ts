@@ -77,8 +77,8 @@ export function applyObject(object: object): Promise<string> {
 }
 
 /**
- * The factor by which test timeouts are multiplied. Tests state their timeouts for an idle host, but a busy host can
- * give the Pods as little as a tenth of the CPU time.
+ * Multiplies all test timeouts. The timeouts assume an idle host, but on a busy host the Pods may get only a tenth of
+ * the CPU time.
  */
 const timeoutMultiplier = 4;
 

@@ -9,7 +9,10 @@ export const controlPlaneNamespace = 'control-plane';
 export const controlPlaneName = 'cloud';
 export const controlPlaneRef = `openstackcontrolplane/${controlPlaneName}`;
 
-/** The plural resource type and the name suffix of each service of the control plane, in deployment order. */
+/**
+ * The services of the control plane, in deployment order. Each entry holds the plural resource type and the name
+ * suffix.
+ */
 export const controlPlaneServices = [
   ['mariadbs', 'mariadb'],
   ['rabbitmqs', 'rabbitmq'],
@@ -64,7 +67,7 @@ export async function runAdminScript(script: string, tls?: { readonly mode: 'Req
   return text.trim().split('\n');
 }
 
-/** The result that `kubectl openstack verify` reports for each of its steps when all succeed. */
+/** The expected results of a successful `kubectl openstack verify`, one per step. */
 export const expectedVerifyResults = ['token', 'image', 'network', 'server', 'clean'].map((step) => `${step} ok`);
 
 /** Runs `kubectl openstack verify` and returns `STEP ok` or `STEP failed` for each step. */
@@ -108,7 +111,7 @@ export async function rerunJobPod(job: string): Promise<PodRunResult> {
   return runPodToCompletion({ apiVersion: 'v1', kind: 'Pod', metadata, spec: spec?.template.spec ?? {} } as KubeObject);
 }
 
-/** Returns one line for each service, with the seconds from `start` until it reached each state. */
+/** Returns one line per service. It shows how many seconds after `start` the service reached each state. */
 export async function formatStateTimeline(start: number): Promise<string> {
   const rows = await Promise.all(
     controlPlaneServices.map(async ([type, suffix]) => {

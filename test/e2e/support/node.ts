@@ -14,8 +14,8 @@ export function buildOperatorImage(checkout: string): void {
 }
 
 /**
- * Starts this host as the node of an empty cluster, with the test images of the given OpenStack releases.
- * Cached binaries and images are reused. Needs root. Throws if the node does not start.
+ * Starts an empty cluster with this host as its node. The node has the test images of the given OpenStack releases.
+ * Reuses cached binaries and images. Needs root. Throws if the node does not start.
  */
 export function startNode(releases: readonly string[]): void {
   stopNode();

@@ -10,10 +10,13 @@ const types = [
   'jobs',
 ];
 
-/** Returns the custom resources that are not Ready and the unfinished rollouts and Jobs, as `Kind/name`. */
+/**
+ * Lists everything that is not ready, as `Kind/name`: unready custom resources, unfinished rollouts and unfinished
+ * Jobs.
+ */
 export async function listUnreadyResources(): Promise<string[]> {
-  // List only the control planes first, and the other objects only once those are Ready. This saves CPU time, because
-  // this function is polled often on the host that also runs the services.
+  // List the other objects only once the control planes are Ready. This saves CPU time: tests poll this function often,
+  // and the services run on the same host.
   const controlPlanes = await listObjects(controlPlaneNamespace, 'openstackcontrolplanes');
   const objects = controlPlanes.every(isSettled)
     ? await listObjects(controlPlaneNamespace, types.join(','))

@@ -3,7 +3,7 @@ import type { V1PodSpec } from '@kubernetes/client-node';
 import { applyObject, getObject, kubectl, waitFor } from './kubectl.ts';
 import { openStackClientPod } from './openstack.ts';
 
-/** The names of the read-only API checks that the traffic generator `requests.py` runs continuously. */
+/** The names of the read-only API checks. The traffic generator `requests.py` runs them continuously. */
 export const readOnlyApiChecks = [
   'login',
   'keystone',
@@ -36,7 +36,9 @@ type ProbeOutputLine = Omit<ApiCheckResult, 'at' | 'durationMs'> & {
   readonly durationSeconds: number;
 };
 
-/** The period in which an API check failed, from the start of the first failed request to the end of the last one. */
+/**
+ * The period in which an API check failed. It runs from the start of the first failed request to the end of the last.
+ */
 export interface ApiOutage {
   readonly from: number;
   readonly to: number;
@@ -50,20 +52,20 @@ const pod = 'requests';
 const program = readFileSync(new URL('requests.py', import.meta.url), 'utf8');
 
 /**
- * Part of the error that the traffic generator `requests.py` reports if a network has disappeared after Neutron
- * confirmed its creation.
+ * Part of an error message from the traffic generator `requests.py`. The error means that Neutron confirmed a new
+ * network, which later disappeared.
  */
 export const lostNetworksError = 'created networks are missing';
-// Check that `requests.py` contains the text of `lostNetworksError`. Tests assert that this error does not occur, so
-// they would always pass if its wording changed.
+// Check that `requests.py` still uses the wording in `lostNetworksError`. Tests assert that this error is absent, so a
+// changed wording would make them always pass.
 if (!program.includes(lostNetworksError)) throw new Error(`requests.py does not report "${lostNetworksError}"`);
 
 /**
- * Starts a Pod that sends requests to every API until it is deleted, and waits until all APIs respond. A running Pod is
- * reused.
+ * Starts a Pod that continuously sends requests to every API, and waits until all APIs respond. Reuses the Pod if it is
+ * running.
  *
- * `writes` also enables the mutating checks. `timeoutSeconds` is the timeout of each request, and its default is high
- * because slow responses on a busy host are not an outage. `caBundle` holds the trusted CA certificates in PEM format.
+ * `writes` adds the checks that create resources. `timeoutSeconds` limits each request. Its default is high, because a
+ * slow response on a busy host is not an outage. `caBundle` holds the trusted CA certificates in PEM format.
  */
 export async function startTrafficGenerator(
   namespace: string,
@@ -104,7 +106,7 @@ export async function stopTrafficGenerator(namespace: string): Promise<void> {
 }
 
 /**
- * Waits until each read-only check has passed three times in a row, counting only requests that started after `since`.
+ * Waits until each read-only API check has passed three times in a row. Only requests that started after `since` count.
  */
 export async function waitForApisResponding(namespace: string, since: number, seconds: number): Promise<void> {
   let waiting: readonly ApiCheckName[] = readOnlyApiChecks;

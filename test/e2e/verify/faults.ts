@@ -124,7 +124,7 @@ function setGlanceEndpoint(url: string): Promise<string[]> {
   );
 }
 
-/** Returns the directory on this host that holds the images of the Glance volume. */
+/** Returns the host directory where the Glance volume stores its images. */
 async function getGlanceImageDir(): Promise<string> {
   const [claim] = await listObjects(
     controlPlaneNamespace,

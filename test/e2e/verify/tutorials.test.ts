@@ -32,8 +32,8 @@ it('the documented commands install, verify, use, diagnose, repair and delete a 
   const start = Date.now();
   for (const command of commands) {
     if (command.includes(' why ')) {
-      // Retry `kubectl openstack why` until it names the missing image, which happens only after a Job has started.
-      // Exit codes 1 and 2 are expected, because the resource is not Ready.
+      // Retry `kubectl openstack why` until it names the missing image. It can do so only after a Job has started. Exit
+      // codes 1 and 2 are expected, because the resource is not Ready.
       await waitFor(
         'why to name the image',
         60,

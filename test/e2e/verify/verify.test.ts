@@ -89,8 +89,8 @@ describe('kubectl openstack verify', () => {
       return phase !== 'Running';
     });
     await running.exited;
-    // List the OpenStack resources to find those that `kubectl openstack verify` created. Their names have the same
-    // suffix as the name of the verify Pod.
+    // Find the OpenStack resources that `kubectl openstack verify` created. They share their name suffix with the
+    // verify Pod.
     const all = await runAdminScript(
       'for each in server image network port flavor; do openstack $each list -f value -c Name; done; echo end',
     );

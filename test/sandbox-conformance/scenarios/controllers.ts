@@ -2,8 +2,8 @@ import { get, MERGE_PATCH, patch, post, remove, type ConformanceSuite, type Resp
 import { appsApiPath, coreApiPath, buildKubeObject, serviceObject } from './fixtures.ts';
 
 /**
- * Omits managedFields and resourceVersion from the comparison. Unlike real controllers, the simulated controllers do
- * not each write under their own field manager name.
+ * Omits managedFields and resourceVersion from the comparison. Each real controller has its own field manager name, but
+ * the simulated controllers do not.
  */
 const withoutWriteMetadata: ResponseProjection = {
   name: 'the content',

@@ -22,7 +22,7 @@ const anyControlPlane = /^control plane/;
 
 /**
  * Deliberate operator bugs that the `clouds` simulation scenarios must detect. They affect the control plane and the
- * kinds that the `services` scenarios do not test.
+ * kinds outside the `services` scenarios.
  */
 export const injectedCloudBugs: readonly InjectedBug[] = [
   {

@@ -7,7 +7,9 @@ import { getPath } from '../invariant-context.ts';
 
 const statefulSetIds = ['server', 'nb-db', 'sb-db'];
 
-/** Deliberate operator bugs that the simulation scenarios for Galera, RabbitMQ and Raft clusters must detect. */
+/**
+ * Deliberate operator bugs in the handling of Galera, RabbitMQ and Raft clusters. The simulation must detect each one.
+ */
 export const injectedClusterBugs: readonly InjectedBug[] = [
   {
     name: 'two members are replaced concurrently',
@@ -94,7 +96,9 @@ function withReadiness({ status, ...pod }: KubeObject, ready: boolean): KubeObje
   return { ...pod, status: { ...(status as object), containerStatuses } };
 }
 
-/** Changes the Pods that the operator reads from its cache when it observes a cluster's StatefulSet. */
+/**
+ * Returns a bug injection that alters the operator's cached view of a StatefulSet's Pods. `change` transforms each Pod.
+ */
 function transformCachedPods(change: (pod: KubeObject) => KubeObject): BugInjection {
   return injectIntoRenderContext(statefulSetIds, (scope) => ({
     ...scope,

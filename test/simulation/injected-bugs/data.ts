@@ -25,8 +25,8 @@ export const injectedDataSafetyBugs: readonly InjectedBug[] = [
         ...client,
         replace: async (type, object, options) => {
           if (options?.subresource !== 'status') return client.replace(type, object, options);
-          // Delays the status write by 3 s, so that a spec change can arrive while it is in flight. Status writes are
-          // too rare for that to happen often by chance.
+          // Delays the status write by 3 s, so that a spec change can arrive during the write. Without the delay, this
+          // race is too rare.
           await new Promise<void>((resolve) => void clock.after(3_000, resolve));
           const newest = await client.get(type, object.metadata);
           if (newest.metadata.uid !== object.metadata.uid) return client.replace(type, object, options);
@@ -118,8 +118,8 @@ export const injectedDataSafetyBugs: readonly InjectedBug[] = [
 ];
 
 /**
- * Returns a bug injection that applies `change` to every managed resource (the definition of an object that the
- * operator creates) of every kind.
+ * Returns a bug injection that applies `change` to all managed resources of all kinds. A managed resource defines one
+ * object that the operator creates.
  */
 function transformAllResources(change: (resource: ManagedResource<unknown>) => ManagedResource<unknown>): BugInjection {
   return injectIntoKinds((kind) =>
@@ -130,8 +130,8 @@ function transformAllResources(change: (resource: ManagedResource<unknown>) => M
 }
 
 /**
- * Reports a Job as succeeded if the checkpoint (the operator's persisted record of completed Jobs) has a run with the
- * desired inputs. Returns undefined if it has none.
+ * Reports a Job as succeeded if the checkpoint lists a run with the desired inputs. Otherwise returns undefined. The
+ * checkpoint is the operator's persisted record of completed Jobs.
  */
 function observationFromCheckpoint(resource: ManagedResource<unknown>, scope: RenderContext<unknown>) {
   const desiredInputs = parseJobInputs(resource.observe(scope).jobInputs);
@@ -155,8 +155,8 @@ function observationFromCheckpoint(resource: ManagedResource<unknown>, scope: Re
 }
 
 /**
- * Returns a copy of `scope` in which cache reads of the Kubernetes object for `resource` pass through `change`. An
- * object with a controller owner reference is not changed.
+ * Returns a copy of `scope` whose cache returns an altered object. `resource` selects the object, and `change` alters
+ * it. Objects with a controller owner reference stay unchanged.
  */
 function withTransformedObject(
   scope: RenderContext<unknown>,
@@ -197,7 +197,10 @@ function transformReads(createTransform: () => (object: KubeObject) => KubeObjec
   });
 }
 
-/** Makes get requests for custom resources return the last object from the watch instead of the live object. */
+/**
+ * Returns a bug injection that makes `get` return stale custom resources. `get` returns the last watched version
+ * instead of the live object.
+ */
 function serveGetsFromWatch(): BugInjection {
   return injectIntoClient((client: KubeClient) => {
     const last = new Map<string, KubeObject>();

@@ -8,7 +8,10 @@ import { injectedDataSafetyBugs } from './data.ts';
 import { injectedEtcdRestoreBugs } from './etcd-restore.ts';
 import { injectedServiceBugs } from './services.ts';
 
-/** The deliberate operator bugs, by the campaign (group of simulation scenarios) that must detect them. */
+/**
+ * The deliberate operator bugs, keyed by campaign (a group of simulation scenarios). Each campaign must detect its
+ * bugs.
+ */
 export const injectedBugsByCampaign: ReadonlyMap<CampaignName, readonly InjectedBug[]> = new Map([
   ['services', injectedServiceBugs],
   ['data', injectedDataSafetyBugs],

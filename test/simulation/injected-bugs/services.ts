@@ -222,8 +222,8 @@ export function swapKindSteps(kind: KindDefinition, [first = '', second = '']: r
 }
 
 /**
- * Returns a bug injection that applies `change` to the managed resources (definitions of objects that the operator
- * creates) with the given IDs.
+ * Returns a bug injection that applies `change` to the managed resources in `ids`. A managed resource defines one
+ * object that the operator creates.
  */
 export function injectIntoManagedResources(
   ids: readonly string[],
@@ -243,8 +243,8 @@ export function injectIntoManagedResources(
 }
 
 /**
- * Returns a bug injection that alters the state that the operator observes for some of its objects. `ids` selects the
- * objects, and `change` transforms each observation.
+ * Returns a bug injection that makes the operator observe a wrong state for some objects. `ids` selects the objects,
+ * and `change` transforms each observation.
  */
 export function injectIntoObservations(
   ids: readonly string[],
@@ -257,8 +257,8 @@ export function injectIntoObservations(
 }
 
 /**
- * Returns a bug injection that alters the inputs (spec, cache and so on) from which the operator determines the state
- * of some of its objects. `ids` selects the objects.
+ * Returns a bug injection that alters the `RenderContext` (spec, cache and other inputs) for the objects in `ids`. The
+ * operator determines an object's state from that context.
  */
 export function injectIntoRenderContext(
   ids: readonly string[],

@@ -19,8 +19,8 @@ import {
  */
 export function createDataSafetyChecker(ctx: InvariantContext): InvariantChecker {
   /**
-   * The last known data of each generated Secret. An entry outlives a Secret that was wrongly deleted, so that a
-   * replacement with other data is detected.
+   * The last known data of each generated Secret. A wrongly deleted Secret keeps its entry, so that the checker detects
+   * a replacement with different data.
    */
   const secretData = new Map<string, string>();
   const orphaned = new DeletionPropagationTracker('orphan');
@@ -38,8 +38,8 @@ export function createDataSafetyChecker(ctx: InvariantContext): InvariantChecker
     return isRequested || isNamespaceTerminating(ctx, namespace);
   };
   /**
-   * Returns true if the operator may delete a custom resource: it is already gone, or its control plane is being
-   * deleted or no longer specifies it.
+   * Returns true if the operator may delete a custom resource. That is the case if the resource is already gone, its
+   * control plane is being deleted, or the control plane no longer specifies it.
    */
   const canDeleteResource = (object: KubeObject | undefined): boolean => {
     if (object === undefined) return true;
@@ -51,8 +51,8 @@ export function createDataSafetyChecker(ctx: InvariantContext): InvariantChecker
     );
   };
   /**
-   * Returns true for a workload (such as a Deployment) or Service that must keep running, because its custom resource
-   * was deleted with orphan propagation.
+   * Returns true if an orphan deletion left this workload (such as a Deployment) or Service behind. Such an object must
+   * keep running.
    */
   const isOrphanedWorkload = (object: KubeObject): boolean => {
     const { namespace = '', labels = {} } = object.metadata;

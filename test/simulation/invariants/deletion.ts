@@ -88,8 +88,8 @@ export function createDeletionChecker(ctx: InvariantContext): InvariantChecker {
           report(`${formatKindAndName(object)} still existed`);
       }
     }
-    // Skips the check that databases and catalog entries were removed if the namespace is terminating or the deletion
-    // is in the foreground. Clean-up Jobs cannot run in those cases.
+    // Skips the clean-up check for databases and catalog entries. Clean-up Jobs cannot run in a terminating namespace
+    // or during a foreground deletion.
     if (isNamespaceTerminating(ctx, namespace) || foreground.has(namespace, cr.kind, name)) return;
     for (const [providerKind, createJob, removeJob, description] of externalResources) {
       const [providerName] = dependencyNamesOf(ctx, cr, providerKind);

@@ -16,8 +16,8 @@ import {
 } from '../invariant-context.ts';
 
 /**
- * The inputs with which the latest Pod of a Job started. The checker tracks them itself, so that it does not rely on
- * the operator's records or on the Job object.
+ * The inputs of a Job's latest Pod at its start. The checker records them independently of the operator's records and
+ * the Job object.
  */
 interface JobEffect {
   readonly image: string;
@@ -28,8 +28,8 @@ interface JobEffect {
 /** Jobs that migrate the database to the version of their image. */
 const schemaJobIds: readonly string[] = ['db-sync', 'online-migrations'];
 /**
- * Maps each Job that sets a password to the Secret file that contains the password, as `<Secret name suffix>/<key>`.
- * The full Secret name starts with the name of the custom resource.
+ * The password file of each Job that sets a password, keyed by Job ID. Each value is `<suffix>/<key>`. The Secret's
+ * name is the custom resource's name plus the suffix.
  */
 const passwordFileByJobId: Readonly<Record<string, string>> = {
   'db-create': '-config/database.sql',
@@ -37,9 +37,9 @@ const passwordFileByJobId: Readonly<Record<string, string>> = {
 };
 
 /**
- * Checks invariant I15: when a resource reports Ready, the effects of its Jobs (such as the schema version or a
- * password) match the spec, and no Job can still change them. A Job that has started is assumed to have had its full
- * effect, even if it was deleted or its inputs were reverted.
+ * Checks invariant I15: when a resource reports Ready, the effects of its Jobs are final and match the spec. Effects
+ * include the schema version and passwords. Every started Job counts as fully applied, even after a deletion or a
+ * revert.
  */
 export function createJobEffectChecker(ctx: InvariantContext): InvariantChecker {
   const lastEffects = new Map<string, JobEffect>();
@@ -119,8 +119,8 @@ export function createJobEffectChecker(ctx: InvariantContext): InvariantChecker 
   }
 
   /**
-   * Describes a mismatch between the password set in the database and the password in its Secret. It is called only at
-   * the end of a run, because a user can change the Secret while a Ready status is being written.
+   * Describes a mismatch between the database's password and the password in the Secret. This check runs only at the
+   * end of a run, because a Secret edit can race with a Ready status write.
    */
   function findPasswordMismatch(kind: KindDefinition, cr: KubeObject): string | undefined {
     if (!kind.managedResources.some(({ id }) => id === 'db-create')) return undefined;

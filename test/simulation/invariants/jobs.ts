@@ -22,8 +22,8 @@ import {
 } from '../invariant-context.ts';
 
 /**
- * Maps a Job ID to a function that returns the Job's defining input, such as its image. The Job may succeed only once
- * for each combination of that input and database volume.
+ * Functions that return a Job's defining input, such as its image, keyed by Job ID. A Job may succeed only once per
+ * input and database volume.
  */
 const identityByJobId: Readonly<Record<string, (job: KubeObject) => string | undefined>> = {
   'db-sync': firstContainerImage,
@@ -31,18 +31,15 @@ const identityByJobId: Readonly<Record<string, (job: KubeObject) => string | und
   'cell-setup': (job) => getJobEnvValue(job, 'CELL'),
 };
 
-/**
- * Identifies a Job run by its input, which is usually the image, and by `dataId`, the identifier of the database volume
- * that it ran on.
- */
+/** Identifies one run of a Job. `input` is usually the image. `dataId` identifies the database volume of the run. */
 interface RunIdentity {
   readonly input: string;
   readonly dataId: string;
 }
 
 /**
- * For each category of object (database Job, Keystone catalog Job or workload), the dependency kinds that must have
- * been Ready before the object is created. A kind applies only if the object's custom resource depends on it.
+ * The kinds that must have been Ready before the operator creates a database Job, a Keystone catalog Job or a workload.
+ * A kind applies only if the custom resource depends on it.
  */
 const requiredDependencies: Readonly<Record<'database' | 'catalog' | 'workload', readonly string[]>> = {
   database: ['MariaDB'],
@@ -62,16 +59,16 @@ export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
   /** The inputs annotation that the operator set on the last successful run of each Job. */
   const lastSuccessfulInputs = new Map<string, string>();
   /**
-   * The Jobs that may run again although they have succeeded. Either a run with other inputs has started since, or the
-   * operator's record of the success was invalidated.
+   * The succeeded Jobs that may run again. A Job qualifies after a run with different inputs starts, or after its
+   * recorded success is invalidated.
    */
   const invalidatedJobs = new Set<string>();
-  /** Maps the UID of a restored PVC to the UID of the PVC whose data it contains. */
+  /** Maps the UID of a restored PVC to the UID of the original PVC. */
   const restoredVolumes = new Map<string, string>();
   const dataIds = new Map<string, string>();
   /**
-   * For each Job, the sequence number of the last API request that was sent before the Job succeeded. Requests up to
-   * that number can reach the server after the success.
+   * For each succeeded Job, the number of the last API request sent before the success. That request and earlier ones
+   * can reach the server after the success.
    */
   const succeededAt = new Map<string, number>();
   let lastSent = 0;
@@ -109,8 +106,8 @@ export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
   });
 
   /**
-   * Returns the `Kind/name` of each resource that must have been Ready before a Job or workload is created. These come
-   * from `requiredDependencies` and from the provisioning step that creates the object.
+   * Returns the dependencies of a Job or workload, as `Kind/name`. Each must have been Ready before the object is
+   * created. They come from `requiredDependencies` and from the object's provisioning step.
    */
   function dependenciesOf(object: KubeObject): readonly string[] {
     const owner = ownerOf(object);

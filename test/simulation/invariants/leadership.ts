@@ -11,8 +11,9 @@ export function createLeadershipChecker(ctx: InvariantContext): InvariantChecker
   const statusWritesInFlight = new Map<string, SimulatedRequest>();
   let renewedAt = 0;
   const startedAt = ctx.clock.monotonic();
-  // Records the version of the Lease at the start of this checker, which is recreated after an etcd restore. A restored
-  // Lease can name a former leader, so one process may write without being its holder until the Lease is renewed.
+  // Records the Lease's initial resourceVersion. After an etcd restore, the test recreates this checker, and the
+  // restored Lease can name a former leader. Until the Lease is renewed, one process may therefore write without
+  // holding it.
   const { resourceVersion: restoredLeaseVersion } = findLease(ctx)?.metadata ?? {};
   let leaderAfterRestore: string | undefined;
 

@@ -15,7 +15,8 @@ import {
 } from '../invariant-context.ts';
 
 /**
- * The clustered kinds whose replicas remove themselves from the RabbitMQ or Raft cluster before their Pod is deleted.
+ * The kinds whose replicas leave their RabbitMQ or Raft cluster on their own. A replica must leave before its Pod is
+ * deleted.
  */
 const selfLeavingKinds: readonly string[] = ['RabbitMQ', 'OVNNetwork'];
 
@@ -30,15 +31,13 @@ interface Member {
 }
 
 /**
- * Checks invariant I17 for Galera, RabbitMQ and Raft clusters: the operator never makes two members (replicas)
- * unavailable at once, and removes only members that have left the cluster.
+ * Checks invariant I17 for Galera, RabbitMQ and Raft clusters. The operator must never make two members (replicas)
+ * unavailable at once. It may remove a member only after that member has left the cluster.
  */
 export function createClusterMembershipChecker(ctx: InvariantContext): InvariantChecker {
   /** The members that have been ready at least once, by StatefulSet name and ordinal. */
   const membersByStatefulSet = new Map<string, Map<number, Member>>();
-  /**
-   * The last observed cluster size in each StatefulSet, and in each Secret that passes the size to the cluster's Pods.
-   */
+  /** The last observed cluster size, by StatefulSet or Secret. A Secret passes the size to the cluster's Pods. */
   const memberCounts = new Map<string, number>();
   /** Maps each key of `membersByStatefulSet` and `memberCounts` to its custom resource, as `Kind/name`. */
   const owners = new Map<string, string>();
@@ -58,8 +57,8 @@ export function createClusterMembershipChecker(ctx: InvariantContext): Invariant
   }
 
   /**
-   * Describes another cluster member (Pod) that is unavailable and that the operator must have noticed, or returns
-   * undefined. Considers the ordinals below `count`, except `ordinal`.
+   * Describes an unavailable cluster member (Pod), or returns undefined. A member counts only if the operator caused
+   * the outage or had time to observe it. Checks the ordinals below `count`, except `ordinal`.
    */
   function findUnavailableMember(statefulSet: string, count: number, ordinal: number): string | undefined {
     const found = [...(membersByStatefulSet.get(statefulSet) ?? [])].find(
@@ -109,8 +108,8 @@ export function createClusterMembershipChecker(ctx: InvariantContext): Invariant
     memberCounts.set(key, newCount);
     owners.set(key, ownerOf(object));
     if (newCount >= oldCount || newCount === 0) return;
-    // Skips the check if the object is the Secret with the cluster size and its new value is not below the
-    // StatefulSet's replicas. Such an update removes no Pod from the cluster.
+    // Skips the check if the cluster size in a Secret is at least the StatefulSet's replica count. Such an update
+    // removes no Pod from the cluster.
     const { namespace = '' } = object.metadata;
     if (
       object.kind === 'Secret' &&

@@ -14,13 +14,13 @@ const exemptKinds: readonly string[] = ['Event', 'Lease'];
 const operatorNamespaces: readonly string[] = [operatorNamespace, secondOperatorNamespace];
 
 /**
- * Checks invariant I6: the operator creates, changes and deletes only objects that belong to a custom resource in the
- * same namespace.
+ * Checks invariant I6: the operator creates, changes and deletes only its own objects. Each must belong to a custom
+ * resource in the same namespace.
  */
 export function createOwnershipChecker(ctx: InvariantContext): InvariantChecker {
   /**
-   * Maps the UID of each custom resource to its namespace. Deleted resources stay in the map, because a request for an
-   * object can arrive after its owner was deleted.
+   * Maps the UID of each custom resource to its namespace. Deleted resources stay in the map, because requests for
+   * their objects can arrive late.
    */
   const namespaceByUid = new Map<string, string>();
   const names = new Set<string>();

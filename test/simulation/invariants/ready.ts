@@ -28,9 +28,9 @@ const databaseSecretSuffixes = ['-db-password', '-config'];
 const serviceSecretSuffixes = [...databaseSecretSuffixes, '-service-password'];
 
 /**
- * The objects that must exist when a custom resource reports Ready, by kind. Each entry is a type and the suffixes that
- * follow the resource's name. A value that ends in `-` is instead the name prefix of a StatefulSet's PVC. The list is
- * hand-written, so that it is independent of the code under test.
+ * The objects that must exist when a custom resource reports Ready, by kind. Each entry lists a type and name suffixes.
+ * A value that ends in `-` is a name prefix instead, and identifies a StatefulSet's PVC. The list is hand-written to
+ * stay independent of the code under test.
  */
 const requiredObjectsByKind: Readonly<Record<string, RequiredObjects>> = {
   Memcached: [
@@ -73,7 +73,7 @@ const requiredObjectsByKind: Readonly<Record<string, RequiredObjects>> = {
   ],
 };
 
-/** The values that `availability: HA` sets on components that specify no replica count. */
+/** The defaults for `availability: HA`. They apply to components without a replica count. */
 const haDefaults: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
   MariaDB: { galeraEnabled: true, replicas: 3 },
   RabbitMQ: { clusterEnabled: true, replicas: 3 },
@@ -93,12 +93,12 @@ const schemaJobIds: readonly string[] = ['db-sync', 'online-migrations'];
 /** Jobs that run only after a release upgrade, the removal of a compute node or the loss of OVN's data. */
 const conditionalJobIds: readonly string[] = ['compute-versions', 'db-contract', 'deregister-hosts', 'ovn-sync'];
 
-/** Records the history of a run to verify that a resource that reports Ready really is ready. */
+/** Verifies the Ready status of a resource against the recorded history of the run. */
 export interface ReadinessVerifier {
   recordJobSuccess(job: KubeObject): void;
   /**
-   * Clears the history of a resource that was deleted with its data, so that a new resource with the same name starts
-   * fresh.
+   * Clears the history of a resource after the resource and its data are deleted. A new resource with the same name
+   * then starts fresh.
    */
   clearHistory(cr: KubeObject): void;
   /** Records that the resource reported Ready at its current generation. */
@@ -115,16 +115,16 @@ export interface ReadinessVerifier {
 
 export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifier {
   const succeededJobs = new Map<string, KubeObject[]>();
-  /** Maps each Nova resource to the compute hosts that are mapped to its cell. */
+  /** The compute hosts in the cell of each Nova resource. */
   const mappedHosts = new Map<string, Set<string>>();
   const readyGenerations = new Set<string>();
-  /** Maps each Pod UID to the contents of its Secret files at the time that it started. */
+  /** The contents of each Pod's Secret files when the Pod started, keyed by Pod UID. */
   const filesAtStart = new Map<string, ReadonlyMap<string, string>>();
   let podDisruptedAt = -Infinity;
   /** The time of each user edit that the operator has not yet reverted, by `Kind/name`. */
   const editedAt = new Map<string, number>();
-  // Returns true if a user edited the object so recently that the operator may not have observed the edit. A Ready
-  // status is tolerated during that time, because its write can already be in flight.
+  // Returns true if the operator may not have observed a recent user edit of the object. A Ready status is tolerated
+  // during that time, because the status write can already be in flight.
   const mayBeUnobserved = (name: string): boolean =>
     ctx.clock.now() < (editedAt.get(name) ?? -Infinity) + maxObservationDelayMs;
   const generationKeyOf = ({ metadata: { uid, generation } }: KubeObject): string => `${uid}@${generation}`;
@@ -186,8 +186,8 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
       );
       if (field !== undefined)
         return `${formatKindAndName(managed)} does not match the field ${field} in the control plane spec`;
-      // Requires only that the component was Ready at some time at its current generation. It may be unready now,
-      // because the operator's cache can be slightly stale.
+      // Requires that the component has been Ready at least once at its current generation. It may be unready now,
+      // because the operator's cache can lag.
       if (!readyGenerations.has(generationKeyOf(managed)))
         return `${formatKindAndName(managed)} was never Ready at its generation`;
     }

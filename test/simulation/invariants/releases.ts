@@ -12,8 +12,8 @@ import {
 const upgradeOrder = controlPlanePhases.slice(1).flat();
 
 /**
- * Checks invariant I18: the services of a control plane are upgraded one at a time. They are rolled back in reverse
- * order, except that an unready service can be rolled back immediately.
+ * Checks invariant I18: the services of a control plane are upgraded one at a time. A rollback uses the reverse order,
+ * but an unready service can roll back immediately.
  */
 export function createUpgradeOrderChecker(ctx: InvariantContext): InvariantChecker {
   const releaseByUid = new Map<string, unknown>();

@@ -14,10 +14,7 @@ const workloadKinds: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSe
 
 /** Checks the part of invariant I3 that covers rollouts: Pods do not restart if their configuration is unchanged. */
 export function createRolloutChecker(ctx: InvariantContext): InvariantChecker {
-  /**
-   * Maps the UID of each workload (such as a Deployment) to the data that its Secrets had when its Pod template last
-   * changed.
-   */
+  /** The Secret data of each workload (such as a Deployment) at its last Pod template change, keyed by workload UID. */
   const secretDataByUid = new Map<string, readonly unknown[]>();
   /** Every combination of workload UID and configuration digest seen so far. */
   const seenDigests = new Set<string>();
@@ -35,8 +32,8 @@ export function createRolloutChecker(ctx: InvariantContext): InvariantChecker {
       const { uid = '' } = object.metadata;
       const secretData = secretsOf(ctx, object);
       const digest = `${uid} ${String(getPath(after, 'metadata', 'annotations', Annotation.config))}`;
-      // Allows a rollout back to an earlier configuration in scenarios that revert changes. A delayed Pod template
-      // update can arrive after the Secret was reverted, and the operator must then revert the template.
+      // Allows a rollout to an earlier configuration in scenarios that revert changes. A delayed Pod template update
+      // can arrive after the Secret is reverted. The operator must then revert the template too.
       const isReverted = ctx.ignoreGenerations && seenDigests.has(digest);
       seenDigests.add(digest);
       const isSame = isDeepStrictEqual(secretDataByUid.get(uid), secretData) && !ctx.isUserWrite();

@@ -7,8 +7,8 @@ import {
 } from '../invariant-context.ts';
 
 /**
- * Checks I9: no Secret value, in plain or encoded form, appears in the log or in a write other than the data of a
- * Secret.
+ * Checks invariant I9: the operator writes secret values only to the data of Secrets. They must not appear in the log
+ * or in any other write, even in encoded form.
  */
 export function createSecretLeakChecker(ctx: InvariantContext, log: readonly string[]): InvariantChecker {
   const secrets = new Map<string, string>();

@@ -101,16 +101,16 @@ function conditionsOf(object: KubeObject): readonly StatusCondition[] {
 }
 
 /**
- * Returns true if two state paths are equal or one is a substate of the other. Substates must match because a
- * transition to a parent state, such as Deleting, enters its initial substate.
+ * Returns true if two state paths are equal or one contains the other. Nested states count because a transition to a
+ * parent state, such as Deleting, enters a substate.
  */
 function isSameOrNested(state: string, outer: string): boolean {
   return state === outer || state.startsWith(`${outer}.`) || outer.startsWith(`${state}.`);
 }
 
 /**
- * Returns true if both states are Ready or Degraded. The transition history in the status can omit changes between
- * these two states. Lasting outages are recorded in `status.outages` instead.
+ * Returns true if each of the two states is Ready or Degraded. The status history can omit transitions between Ready
+ * and Degraded. `status.outages` records lasting outages instead.
  */
 function areReadyOrDegraded(left: string, right: string): boolean {
   return [left, right].every((state) => state === 'Ready' || state === 'Degraded');

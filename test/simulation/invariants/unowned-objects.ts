@@ -8,11 +8,11 @@ import {
 } from '../invariant-context.ts';
 
 /**
- * Checks invariant I16: the operator neither uses nor modifies an object that it does not own, whatever its labels and
- * annotations. The only exception is an object whose adoption a user has requested.
+ * Checks invariant I16: the operator uses and modifies only objects that it owns. Matching labels and annotations are
+ * not enough. An object is exempt if a user has requested its adoption.
  */
 export function createUnownedObjectChecker(ctx: InvariantContext): InvariantChecker {
-  /** Maps each base64 value that a user wrote to the Secret that contains it. */
+  /** The Secrets that users wrote, keyed by each of their base64 values. */
   const secretsByValue = new Map<string, KubeObject>();
 
   const isUnowned = (object: KubeObject | undefined): boolean =>

@@ -13,9 +13,9 @@ export interface DataConsumer {
 }
 
 /**
- * Lists the possible consumers of Secrets and PVCs in a namespace: its custom resources and all unfinished workloads
- * and Pods, including those that the operator does not manage. To be safe, any string in a spec that equals the name of
- * an object counts as a reference.
+ * Lists everything in a namespace that may use a Secret or PVC: custom resources, unfinished workloads and unfinished
+ * Pods. The list is not limited to operator-managed objects. To be safe, an object counts as used if any string in a
+ * spec equals its name.
  */
 export async function listDataConsumers(
   client: KubeClient,

@@ -87,8 +87,8 @@ async function listOrDelete(context: CommandContext, flags: Flags): Promise<numb
 }
 
 /**
- * Asks for confirmation, then deletes the retained Secrets and PVCs that are not in use. It lists them again after the
- * prompt, because a custom resource created in the meantime may have adopted them.
+ * Prompts for confirmation, then deletes the unused retained Secrets and PVCs. The list is refreshed after the prompt,
+ * because a new custom resource may have adopted some of them.
  */
 async function deleteRetainedObjects(
   context: CommandContext,
@@ -149,8 +149,8 @@ async function listRetainedObjects({ client, cli, namespace }: CommandContext): 
       ),
     ),
   );
-  // Group the objects by their former owner. The Secrets and PVCs of one owner are only useful together, so the whole
-  // group counts as in use if any of its objects is.
+  // Group the objects by their former owner, because one owner's Secrets and PVCs are only useful together. If one
+  // object is in use, its whole group counts as in use.
   const groupKey = (object: KubeObject): string => {
     const owner = getAnnotatedOwner(object);
     return owner === undefined ? uidOf(object) : `${object.metadata.namespace}/${owner}`;

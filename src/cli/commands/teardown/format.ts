@@ -10,7 +10,7 @@ import type { TeardownGroup } from './order.ts';
 import { formatTable } from '../../format.ts';
 import { getOperatorNamespace } from '../../operator-health.ts';
 
-/** Formats a table of the objects that are deleted and retained for each resource, according to its deletion policy. */
+/** Formats a table that shows which objects each resource's deletion policy deletes or retains. */
 export function formatTeardownPlan(
   groups: readonly TeardownGroup[],
   ownerless: readonly KubeObject[] | undefined,
@@ -40,7 +40,8 @@ export function formatTeardownPlan(
 }
 
 /**
- * Warns about services with the policy `Retain` whose databases are lost because their MariaDB has the policy `Delete`.
+ * Warns if a service will lose its database despite the deletion policy `Retain`. This happens when its MariaDB has the
+ * policy `Delete`.
  */
 function formatDatabaseLossWarning(entries: readonly ResourceEntry[]): string {
   const lines = entries.flatMap((server) => {

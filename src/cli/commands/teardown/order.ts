@@ -18,8 +18,8 @@ export function groupByRootResource(entries: readonly ResourceEntry[]): Teardown
 }
 
 /**
- * Returns the groups of custom resources that can be deleted now, because no other group depends on them. If a
- * dependency cycle leaves no such group, returns all groups.
+ * Returns the groups of custom resources that no other group depends on. These can be deleted now. If a dependency
+ * cycle blocks every group, returns all groups.
  */
 export function selectDeletableGroups(groups: readonly TeardownGroup[]): readonly TeardownGroup[] {
   const unreferenced = groups.filter(

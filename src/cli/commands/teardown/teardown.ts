@@ -57,8 +57,8 @@ async function tearDown(context: CommandContext, { yes, timeout }: Flags): Promi
 }
 
 /**
- * Deletes the resources in dependency order and prints each status change. Resolves to the resources that still exist
- * at the timeout, or to an empty list if all were deleted.
+ * Deletes the resources in dependency order and prints each status change. Resolves to the resources that remain at the
+ * timeout, if any.
  */
 async function deleteInOrder(
   context: CommandContext,
@@ -70,7 +70,7 @@ async function deleteInOrder(
   const deadline = cli.clock.monotonic() + timeoutMs;
   let previous = confirmed;
   for (let current = confirmed; ;) {
-    // Resources that were created after the prompt are not deleted, because the user did not confirm them.
+    // Delete only the resources that the user confirmed. This excludes resources created after the prompt.
     const groups = groupByRootResource(current);
     const pending = groups.filter(({ root }) => confirmedUids.has(root.cr.metadata.uid));
     if (pending.length === 0) return [];

@@ -30,8 +30,8 @@ function caSecretVolumeSource(keystone: string) {
 }
 
 /**
- * Returns the spec of a run-once Pod whose `OS_*` environment variables authenticate it as the admin user. The Pod
- * complies with the Pod Security level `restricted`.
+ * Returns the spec of a run-once Pod with the admin credentials in its `OS_*` environment variables. The Pod complies
+ * with the Pod Security level `restricted`.
  */
 export function adminClientPodSpec(
   { keystone, namespace, region = 'RegionOne', password, tls }: AdminCredentials,

@@ -67,8 +67,8 @@ interface StepResult {
 }
 
 /**
- * Maps each smoke test step to the OpenStack service that it exercises, by catalog type. That service's log explains a
- * failure of the step.
+ * Maps each smoke test step to the catalog type of the OpenStack service under test. If the step fails, that service's
+ * log explains why.
  */
 const catalogTypeByStep: Readonly<Record<string, string>> = {
   token: 'identity',
@@ -133,8 +133,8 @@ async function verify(context: CommandContext, { output: format, timeout: timeou
 }
 
 /**
- * Returns the command that prints the log of the OpenStack service that a failed smoke test step exercises. Returns ''
- * if the step has no service.
+ * Returns a hint for a failed smoke test step: the command that prints the OpenStack service's log. Returns '' if the
+ * step has no service.
  */
 function describeFailedStep({ step }: StepResult, all: readonly ResourceEntry[], namespace: string): string {
   const service = listServices(all).find(({ catalogType }) => catalogType === catalogTypeByStep[step]);
@@ -159,7 +159,7 @@ async function reportStartBlocker({ cli, client }: CommandContext, job: KubeObje
   return blocker;
 }
 
-/** How long to wait for the first result before checking why the Pod has not started. */
+/** If the smoke test reports no result within this time, the command checks why its Pod has not started. */
 const podStartGraceMs = 10_000;
 
 /** Returns the reason why the Job's Pod cannot be created or started, if one is known. */
@@ -203,7 +203,8 @@ function buildVerifyJob(
   const { containers, imagePullSecrets, nodeSelector, tolerations } = apiDeployment.spec?.template.spec ?? {};
   const password = keystoneAdminPasswordRef(keystone, spec);
   const scriptInput = {
-    // A time in Unix seconds. The script deletes the test resources left over from smoke tests that started before it.
+    // The cleanup cutoff, in Unix seconds. The script deletes leftover resources from smoke tests that started before
+    // this time.
     cleanupBefore: cleanupCutoffMs / 1000,
     password: `Secret/${password.secret}`,
     services: listServices(all).map(({ catalogType }) => catalogType),

@@ -54,8 +54,8 @@ export function stepIncomplete(step: string): Guard {
 }
 
 /**
- * Returns a guard for a transition of a workflow, such as an upgrade. The guard only reads the result that was computed
- * under `name` when the cluster was observed.
+ * Returns a guard for a transition in a workflow, such as an upgrade. The guard computes nothing itself. It reads the
+ * result named `name` from the machine input.
  */
 export function workflowGuard(workflow: string, name: string): Guard {
   return {
@@ -68,9 +68,9 @@ export function workflowGuard(workflow: string, name: string): Guard {
 }
 
 /**
- * Returns the guard that resets a workflow from `state` to its initial state. It follows the satisfied transitions from
- * both states, and is satisfied if the two paths end in different states. The workflow's resulting state therefore
- * depends only on the cluster and not on the stored state.
+ * Returns the guard that resets a workflow from `state` to its initial state. The guard follows the enabled transitions
+ * twice: from `state` and from the initial state. It is satisfied if the two paths end in different states. The outcome
+ * therefore depends only on the cluster, not on the stored state.
  */
 export function stateNoLongerApplies({ name, states }: Workflow<never>, state: string): Guard {
   const [initial = ''] = Object.keys(states);
@@ -134,8 +134,8 @@ function stepGuard(name: string, step: string, isExpected: boolean): Guard {
         path,
         value: status.progress,
         expected: isExpected ? 'done' : 'not done',
-        // If the step is done but unhealthy, its message describes only the current problem. Add a prefix that states
-        // that the step did complete.
+        // Add a prefix if the step is done but unhealthy. The step's own message describes only the current problem,
+        // not the earlier completion.
         message:
           isDone && !status.healthy
             ? `Step ${step} completed earlier but is unhealthy now (${status.message})`

@@ -12,7 +12,7 @@ export const stepProgressValues = [
   'blocked',
 ] as const satisfies StepProgress[];
 
-/** The aggregated status of a step's managed resources, with the object that determines it. */
+/** The combined status of a step's Kubernetes objects. It also names the object that determines the status. */
 export interface StepStatus {
   readonly progress: StepProgress;
   /** False if the step is not done, or if it is done but one of its resources is currently unhealthy. */
@@ -43,8 +43,8 @@ export const deletionSteps = ['Unreferenced', 'Stopped', 'CleanedUp', 'Removed']
 export type DeletionStep = (typeof deletionSteps)[number];
 
 /**
- * The observed cluster state on which a state machine bases its transitions. It is computed once each time the machine
- * is evaluated.
+ * The observed cluster state that drives a state machine's transitions. It is computed once per evaluation of the
+ * machine.
  */
 export interface MachineInput {
   readonly lifecycle: LifecyclePhase;
@@ -84,9 +84,9 @@ const severityOrder = ['failed', 'lost', 'blocked', 'progressing', 'absent', 're
 /**
  * Combines the observed states of a reconcile step's objects into one step status.
  *
- * The step is done when all objects that it must wait for are complete. The object in the worst state provides the
- * reason and message. `dependencyStatus` describes the first dependency that is not Ready. Such a dependency blocks an
- * incomplete step and makes a completed step unhealthy.
+ * The step is done when all required objects are complete. The object in the worst state provides the reason and
+ * message. `dependencyStatus` describes the first unready dependency. That dependency blocks an incomplete step, and
+ * makes a completed step unhealthy.
  */
 export function aggregateStep(
   observations: readonly Observation[],
@@ -152,8 +152,8 @@ function statusDetails(observation: Observation): Omit<StepStatus, 'progress' | 
     reason,
     message,
     involvedObject,
-    // Omit `since` for an available resource, because it then holds the time at which the resource became available and
-    // not the start of a problem.
+    // Omit `since` for an available resource. In that case, `since` marks the start of availability, not the start of a
+    // problem.
     ...(since === undefined || observation.available === true ? {} : { since }),
     ...(observation.stalled === true ? { stalled: true } : {}),
     ...(observation.warning === true || observation.health === 'failed' ? { warning: true } : {}),

@@ -27,9 +27,9 @@ import { deletionSteps, type DeletionStep, type MachineInput } from './machine-i
 import { PROVISIONING } from './state-value.ts';
 
 /**
- * Describes a side effect that a state invokes as an XState actor. The operator runs the actor in each reconcile that
- * has work for it. `verb` selects the actor logic in `src/effects/actors.ts`. `resource` is the ID of the managed
- * object or the deletion step that it works on.
+ * A side effect that a state invokes as an XState actor. The actor runs in each reconcile that has work for it. `verb`
+ * selects the actor logic in `src/effects/actors.ts`. `resource` is the ID of the target: a managed object or a
+ * deletion step.
  */
 export type MachineEffect =
   | { readonly verb: ManagedResourceVerb | 'remove'; readonly resource: string }
@@ -115,8 +115,8 @@ export function buildWorkflowMachine(workflow: Workflow<never>): CompiledMachine
 }
 
 /**
- * Placeholder logic for every actor, because XState warns about an invoked actor that has none. It fails if it runs,
- * which means that the real logic was not supplied with `provide`.
+ * Placeholder logic for every actor, because XState warns about actors without logic. `provide` must replace the
+ * placeholder, which fails if it runs.
  */
 const unbound = fromPromise(() =>
   Promise.reject(new Error('An actor of the state machine has no logic. Bind its logic with machine.provide()')),
@@ -185,8 +185,8 @@ function compile(id: string, version: number, regions: Readonly<Record<string, S
 }
 
 /**
- * Builds the provisioning region of a kind's machine, in which the reconcile steps form a chain of states between
- * Pending and Ready.
+ * Builds the provisioning region of a kind's machine. The reconcile steps form a chain of states between Pending and
+ * Ready.
  *
  * - Pending → SecretsReady → … → Ready ⇄ Degraded
  * - Paused ⇄ Pending
@@ -236,9 +236,9 @@ function provisioningRegion(kind: KindDefinition): State {
 }
 
 /**
- * Returns the state names and transitions for a sequence of steps. Each step has a forward transition for when it is
- * complete and a backward transition for when it is not. Each state gets the backward transitions of all steps up to
- * it, so the resulting state does not depend on where the machine started.
+ * Returns the state names and transitions for a sequence of steps. A complete step moves the machine forward, and an
+ * incomplete step moves it back. Each state checks its own step and all earlier steps. The final state therefore does
+ * not depend on the starting state.
  */
 function stepChain(first: string, steps: readonly string[], guardName: (step: string) => string | undefined) {
   const names = [first, ...steps];
@@ -287,8 +287,8 @@ function deletingState(): State {
 }
 
 /**
- * Returns the actors to invoke in the state where the first `doneCount` reconcile steps are done. They reconcile the
- * objects of the done steps, of the next step, and of any subsequent step whose `order` lets it start early.
+ * Returns the actors to invoke once the first `doneCount` reconcile steps are done. The actors cover the done steps and
+ * the next step. They also cover any later step whose `order` allows an early start.
  */
 function resourceEffects({ stepNames, plan }: KindDefinition, doneCount: number): MachineEffect[] {
   const canStartEarly = (order: ReconcileStep<unknown>['order'] = 'sequential'): boolean =>
@@ -299,8 +299,8 @@ function resourceEffects({ stepNames, plan }: KindDefinition, doneCount: number)
 }
 
 /**
- * Builds the state machine region of a workflow, such as an upgrade. Every state except the initial one gets a guarded
- * transition back to the initial state, which is checked before its other transitions.
+ * Builds the state machine region of a workflow, such as an upgrade. Every non-initial state gets a guarded transition
+ * back to the initial state. The machine checks that transition first.
  */
 function workflowRegion(workflow: Workflow<never>): State {
   const [initial = ''] = Object.keys(workflow.states);

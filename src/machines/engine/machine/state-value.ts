@@ -8,8 +8,8 @@ export const PROVISIONING = 'Provisioning';
 export type MachineValue = Readonly<Record<string, string | Readonly<Record<string, string>>>>;
 
 /**
- * The stored state of a resource's machine, with the version of the machine's definition (the kind's plan) that
- * produced it.
+ * The stored state of a resource's machine. `version` identifies the machine definition (the kind's plan) that produced
+ * the state.
  */
 export interface PersistedState {
   readonly version: number;
@@ -23,8 +23,8 @@ export function toMachineValue(state: string, base: MachineValue = {}): MachineV
 }
 
 /**
- * Returns the value to store in the status. A nested state is written as a dotted path, such as `Deleting.Stopped`,
- * because a CRD schema cannot describe a field that is either a string or an object.
+ * Returns the state value to store in the status. A nested state becomes a dotted path, such as `Deleting.Stopped`. The
+ * reason is that a CRD field cannot accept both strings and objects.
  */
 export function toStoredValue(state: string, base: MachineValue = {}): MachineValue {
   return { ...base, [PROVISIONING]: state };

@@ -5,14 +5,14 @@ export const blockerCategories = ['Wait', 'Dependency', 'Retry', 'UserAction'] a
 export type BlockerCategory = (typeof blockerCategories)[number];
 
 /**
- * The condition reasons that mean a resource is waiting for another custom resource: a dependency, one that still
- * refers to it, or one nested in it.
+ * These condition reasons mean that a resource waits for another custom resource. The other resource is a dependency, a
+ * dependent or a nested resource.
  */
 const dependencyReasons = new Set(['DependencyNotReady', 'StillReferenced', 'NotReady']);
 
 /**
- * Returns the value of `status.cause.needs` for the problem that blocks a resource: whether it needs time, a
- * dependency, a retry or user action.
+ * Classifies the problem that blocks a resource, for `status.cause.needs`. A problem needs time, a dependency, a retry
+ * or user action.
  */
 export function classifyBlocker({ reason, stalled, warning }: Blocker): BlockerCategory {
   if (reason === 'StillReferenced' && stalled === true) return 'UserAction';

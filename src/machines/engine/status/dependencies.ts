@@ -9,8 +9,8 @@ export interface ServiceAvailability {
   readonly message: string;
   readonly involvedObject?: { readonly kind: string; readonly name: string };
   /**
-   * The time at which `available` last changed, in milliseconds since the epoch. It is taken from the objects'
-   * timestamps, and is undefined if several Pods serve the requests.
+   * The time at which `available` last changed, in milliseconds since the epoch. It comes from the objects' timestamps.
+   * Undefined if several Pods serve the requests.
    */
   readonly since?: number;
   readonly interruptedAt?: number;
@@ -38,8 +38,8 @@ export function dependencyNotReady(dependency: ResolvedDependency): StepStatus |
   if ((ready.observedGeneration ?? 0) < generation) return blocked(`${objectName} is being updated`);
   if (ready.status === 'True') return undefined;
   const since = Date.parse(ready.lastTransitionTime ?? '');
-  // For a Degraded dependency, use a fixed message instead of quoting its own. Its message changes often, and each
-  // change would cause a status write in every dependent resource.
+  // Use a fixed message for a Degraded dependency. The dependency's own message changes often, and quoting it would
+  // rewrite the status of every dependent resource each time.
   if (status.state === 'Degraded')
     return blocked(`${objectName} is ${status.cause?.reason === 'RollingOut' ? 'being updated' : 'Degraded'}`, since);
   return blocked(`${objectName} is not Ready: ${ready.message ?? 'no reason given'}`, since);

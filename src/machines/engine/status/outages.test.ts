@@ -7,8 +7,8 @@ const time = (seconds: number): string => new Date(start + seconds * 1000).toISO
 const involvedObject = { kind: 'Pod', name: 'p' };
 
 /**
- * Builds the `OutageInput` for a reconcile `at` seconds into the test. `down` is the number of seconds for which the
- * resource has been Degraded, or undefined if it is not Degraded.
+ * Builds the `OutageInput` for one reconcile. `at` is the elapsed test time, and `down` is how long the resource has
+ * been Degraded, both in seconds. `down` is undefined if the resource is not Degraded.
  */
 function outageInput(at: number, down: number | undefined, overrides: Partial<OutageInput> = {}): OutageInput {
   const isDown = down !== undefined;

@@ -23,16 +23,16 @@ export interface OutageInput {
 
 const maxOutages = 20;
 /**
- * The minimum duration of an interruption that is recorded as an outage. The second, longer value applies while the
- * service keeps serving requests, which gives a replacement Pod time to start.
+ * An interruption must last this long to count as an outage. The longer limit applies while the service keeps serving
+ * requests, so that a replacement Pod has time to start.
  */
 const [minOutageMs, minOutageWhileAvailableMs] = [10_000, 60_000];
-/** An outage that the same object causes again within this time is merged into the previous entry. */
+/** If the same object causes another outage within this time, the two outages share one entry. */
 const mergeWindowMs = 600_000;
 
 /**
- * Returns the time at which a Degraded resource is to be recorded as having an outage, in milliseconds since the epoch.
- * Returns undefined if the degradation is intentional or an outage is already open.
+ * Returns the time at which a resource's Degraded state starts to count as an outage, in milliseconds since the epoch.
+ * Returns undefined if the state is intentional or an outage is already open.
  */
 export function outageRecordingTime(outages: readonly Outage[], input: OutageInput): number | undefined {
   const { isDegraded, blocker, availability, since, now } = input;
@@ -62,7 +62,7 @@ export function updateOutages(recorded: readonly Outage[], input: OutageInput): 
   return recordAt === undefined || recordAt > now ? recorded : startOutage(recorded, input);
 }
 
-/** Returns true if the service is available and is not Ready only because of a requested rollout. */
+/** Returns true if the service is available and a requested rollout is all that keeps it from being Ready. */
 function isPlanned({ availability, blocker }: OutageInput): boolean {
   return availability.available && blocker?.rollingOut === true && blocker.podsLost !== true;
 }
@@ -139,9 +139,11 @@ function outageCause({ blocker, self }: OutageInput): Pick<Outage, 'kind' | 'nam
 }
 
 /**
- * Returns the start time of an outage. If the service became unavailable some time after it became Degraded, that later
- * time is the start. In other cases the start is the failing object's own timestamp, or the time at which the resource
- * became Degraded if that timestamp is missing or implausible.
+ * Returns the start time of an outage. The first rule that applies wins:
+ *
+ * - If the service became unavailable after it became Degraded, use the time of unavailability.
+ * - If the failing object has a plausible timestamp, use that timestamp.
+ * - Use the time at which the resource became Degraded.
  */
 function outageStartTime({ blocker, availability, previousAvailableSince }: OutageInput, since: string): number {
   const observedAt = Date.parse(since);

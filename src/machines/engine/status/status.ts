@@ -25,8 +25,8 @@ export interface ActionFailure {
 }
 
 /**
- * Converts the error of a failed action to the status of a failed provisioning step, so that the custom resource counts
- * as unhealthy.
+ * Converts an action's error into the status of a failed provisioning step. The custom resource then counts as
+ * unhealthy.
  */
 export function failureToStepStatus({ reason, message, terminal }: ActionFailure): StepStatus {
   return { progress: 'failed', healthy: false, reason, message, warning: true, ...(terminal ? { stalled: true } : {}) };
@@ -93,7 +93,10 @@ export function buildStatus(
   };
 }
 
-/** Returns the fields of `status.machine` that exist only while the resource is serving or is retrying a Job. */
+/**
+ * Returns the temporary fields of `status.machine`. `servingSince` exists while the resource serves requests.
+ * `attempts` and `retryAt` exist while a Job is being retried.
+ */
 function servingAndRetryFields({ availability: { available, since }, attempts, requeueAt }: ObservedState) {
   const isRetrying = Object.keys(attempts).length > 0;
   return {
@@ -111,8 +114,8 @@ export function isOutageTransition({ from, to }: Pick<TransitionRecord, 'from' |
 }
 
 /**
- * Returns the time at which a Degraded resource is to be recorded as having an outage, in milliseconds since the epoch.
- * Returns undefined if the degradation is intentional or an outage is already open.
+ * Returns the time at which a resource's Degraded state starts to count as an outage, in milliseconds since the epoch.
+ * Returns undefined if the state is intentional or an outage is already open.
  */
 export function nextOutageCheckTime(
   kind: KindDefinition,
@@ -257,8 +260,8 @@ function buildConditions(
 }
 
 /**
- * Builds the status condition of one provisioning step. The first incomplete step reports why it is incomplete. A step
- * after it that has not started reports which step it is waiting for.
+ * Builds the status condition of one provisioning step. The first incomplete step reports why it is incomplete. Later
+ * steps that have not started name the step that blocks them.
  */
 function stepCondition(kind: KindDefinition, name: string, observed: ObservedState): ConditionInput {
   const step = observed.machineInput.steps[name];
@@ -284,8 +287,8 @@ function stepCondition(kind: KindDefinition, name: string, observed: ObservedSta
 }
 
 /**
- * Builds a status history entry for each transition that the machine took. Each entry's cause is taken from the
- * observed input that the transition's guard evaluated.
+ * Builds a status history entry for each state transition. The entry's cause comes from the input of the transition's
+ * guard.
  */
 export function buildTransitionRecords(
   kind: KindDefinition,

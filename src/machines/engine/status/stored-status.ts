@@ -13,14 +13,14 @@ export interface MachineStatus extends PersistedState {
   readonly servingSince?: string;
   readonly checkpoint: Checkpoint;
   /**
-   * The operator's signature over the deployed images that are listed in `checkpoint.completed`. It proves that no
-   * other client wrote them.
+   * The operator's signature over the deployed images in `checkpoint.completed`. It proves that the operator wrote
+   * those entries.
    */
   readonly signature?: string;
   readonly history: readonly TransitionRecord[];
 }
 
-/** Maps a resource ID to the serialized inputs of its Job and the number of failed runs with those inputs. */
+/** Maps a resource ID to its Job's serialized inputs and failure count. Only runs with those inputs count. */
 export type FailedJobAttempts = Readonly<Record<string, { readonly key: string; readonly failures: number }>>;
 
 /** A period in which a previously Ready custom resource was not Ready. */
@@ -51,10 +51,7 @@ export interface TransitionRecord {
    */
   readonly workflow?: string;
   readonly reason: string;
-  /**
-   * The trigger of the reconcile in which this transition happened. Omitted if the entry was reconstructed from an
-   * outage record.
-   */
+  /** The trigger of the reconcile that took this transition. Omitted if the entry was rebuilt from an outage record. */
   readonly trigger?: ReconcileTrigger;
 }
 
@@ -91,8 +88,8 @@ export interface CustomResourceStatus {
 }
 
 /**
- * A custom resource as the API server stores it. The spec has not been validated, and the cache drops the large fields
- * of an oversized spec, so every field is optional.
+ * A custom resource as the API server stores it. Every field is optional, because the spec is unvalidated and the cache
+ * drops the large fields of an oversized spec.
  */
 export interface StoredResource<Spec = unknown, Status = unknown> extends KubeObject {
   spec?: CommonSpec & Partial<Spec>;
@@ -114,8 +111,8 @@ export interface NotReadyCause {
 }
 
 /**
- * Returns the checkpoint (the operator's record of completed work) that is stored in the status, or undefined if the
- * resource has no valid status.
+ * Reads the checkpoint (the record of completed work) from the resource's status. Returns undefined if the status is
+ * missing or invalid.
  */
 export function readStatusCheckpoint(cr: KubeObject): Checkpoint | undefined {
   const stored = readStoredStatus(cr);

@@ -20,9 +20,13 @@ import {
 } from './tls-migration.ts';
 
 /**
- * Configures TLS between a Gateway and the APIs. An HTTPRoute first lists the TLS port with weight 0, because a Gateway
- * reports the status of a BackendTLSPolicy only for ports that a route references. Traffic moves to that port only
- * after the policy is accepted, because a Gateway that does not support the policy would fail all requests.
+ * Configures TLS between a Gateway and the APIs, in two stages.
+ *
+ * First, the HTTPRoute lists the TLS port with weight 0. A Gateway reports on a BackendTLSPolicy only if a route
+ * references the port.
+ *
+ * Then traffic moves to the TLS port, once the Gateway has accepted the policy. A Gateway without support for the
+ * policy would fail all requests.
  */
 
 /** Returns the `[port, weight]` pairs for the backends of an API's HTTPRoute. */
@@ -36,8 +40,8 @@ export function routeBackendWeights(
   const policy = scope.lookup.get(BackendTLSPolicy, policyRef(scope, api));
   const shouldUseTlsPort =
     getTlsSpec(live).tls?.mode === 'Required' ||
-    // A route that already uses the TLS port keeps it. If backend TLS is disabled, it switches back only after the API
-    // is Ready and its plain HTTP port is open again.
+    // A route stays on the TLS port once it has switched. If backend TLS is disabled, the route switches back after the
+    // API is Ready and has reopened its HTTP port.
     (findTlsRoute(scope, api) !== undefined && (isBackendTlsEnabled(scope) || !isReadyAtCurrentGeneration(live))) ||
     (isBackendTlsEnabled(scope) && policy !== undefined && assessPolicyHealth(policy).health === 'ready');
   if (shouldUseTlsPort) return [[tlsPort(port), 1]];
@@ -47,8 +51,8 @@ export function routeBackendWeights(
 /** Returns true if external traffic still reaches any API through its plain HTTP port. */
 export function needsPlainHttpPorts(scope: RenderContext<ControlPlaneTlsSpec>, apis: readonly PublicApi[]): boolean {
   if (scope.cr.spec.endpoints?.public !== undefined && !isBackendTlsEnabled(scope)) return true;
-  // Returns true if an object that exposes an API connects to its plain HTTP port. This can include an HTTPRoute from
-  // an earlier spec, because such a route is no longer updated.
+  // Returns true if the HTTPRoute, Ingress or Service connects to the API's plain HTTP port. An HTTPRoute from an
+  // earlier spec may do so, because the operator no longer updates it.
   const usesPlainPort = ({ method, api, live, isDesired }: ExposureSlot): boolean =>
     method !== gatewayExposureMethod || (!isDesired && !usesTlsPort(live, api));
   if (apis.some((api) => listAllExposureSlots(scope, api).some(usesPlainPort))) return true;

@@ -24,14 +24,17 @@ export interface ControlPlaneComponent<Spec> {
   readonly spec: (scope: RenderContext<Spec>) => object | undefined;
   /** Returns the `deletionPolicy` that applies to the component when the control plane itself is deleted. */
   readonly deletionPolicy: (scope: RenderContext<Spec>) => string | undefined;
-  /** Returns a message that explains the delay if the control plane is postponing a change to this component's spec. */
+  /**
+   * Returns a message while the control plane postpones a change to this component's spec. The message explains the
+   * delay.
+   */
   readonly holdReason?: (scope: RenderContext<Spec>) => string | undefined;
 }
 
 /**
- * Declares a component's custom resource as an object that the control plane manages. The component counts as completed
- * once it has been Ready at its current generation. It stays completed during a later outage, so that the provisioning
- * steps that depend on it are not reset.
+ * Declares a component's custom resource as a managed resource of the control plane. The component counts as completed
+ * once it has been Ready at its current generation. A later outage does not undo that, so dependent provisioning steps
+ * are not reset.
  */
 export function componentResource<Spec>(component: ControlPlaneComponent<Spec>): ManagedResource<Spec> {
   const managed = serverSideAppliedResource<Spec>({
@@ -55,8 +58,8 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
     ...conditional,
     isDesired: (scope) => component.spec(scope) !== undefined,
     deletionPolicy: component.deletionPolicy,
-    // Observes the component. If it is disabled, also clears its entries in the checkpoint (the record of completed
-    // work), so that it starts as a new component when it is enabled again.
+    // Observes the component. A disabled component loses its entries in the checkpoint (the record of completed work).
+    // It therefore starts as a new component when it is enabled again.
     observe: (scope) => {
       const observed = conditional.observe(scope);
       const key = releaseKey(component.id);
@@ -148,8 +151,8 @@ function assessComponentHealth<Spec>(
     since: notReady.since,
     ...(isStalled ? { stalled: true } : {}),
     ...(needsAttention ? { warning: true } : {}),
-    // Report a component that is available but not Ready as a planned rollout. The exception is a component with an
-    // ongoing outage, which must count as an outage of the control plane too.
+    // Report a planned rollout if the component is available but not Ready. Skip this if the component has an ongoing
+    // outage, because the control plane must record that outage too.
     ...(available && !hasOpenOutage ? { rollingOut: true } : {}),
   };
 }

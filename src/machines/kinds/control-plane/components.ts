@@ -137,8 +137,8 @@ function needsRabbitMQ(spec: ControlPlaneSpec, services: readonly OpenStackServi
 }
 
 /**
- * Returns the reason why a service must not move to the target release yet, or undefined if nothing blocks it. A
- * service whose section sets its own `release` or `image` is not part of the upgrade order.
+ * Returns why a service must wait before it moves to the target release, or undefined if it can move now. The upgrade
+ * order excludes services that set their own `release` or `image`.
  */
 function findUpgradeHold(scope: Scope, services: readonly OpenStackServiceKind[], id: string): UpgradeHold | undefined {
   const following = services.filter(({ service }) => {
@@ -161,8 +161,8 @@ function releaseFields(
   { kind, id }: ComponentSection,
 ): ImageSpec {
   const release = currentComponentRelease(scope, { kind, id });
-  // A component that does not exist is created at its last known release, which matches its existing data. A new
-  // component gets the target release.
+  // Recreate a missing component at its last known release, which matches its existing data. A new component gets the
+  // target release.
   if (getComponent(scope, kind, id) === undefined) return { release: release ?? targetRelease(scope) };
   if (isOpenStackService(kind))
     return { release: findUpgradeHold(scope, services, id)?.currentRelease ?? targetRelease(scope) };

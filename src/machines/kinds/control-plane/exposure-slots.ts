@@ -7,8 +7,8 @@ import { filterExposedApis, type PublicApi, type PublicEndpointsSpec } from './p
 import type { ControlPlaneTlsSpec } from './tls-migration.ts';
 
 /**
- * A slot stands for one desired or existing object that exposes an API, such as an HTTPRoute or an Ingress. While a new
- * object replaces an old one, the API has a slot for each.
+ * A slot represents one HTTPRoute, Ingress or Service that exposes an API. The object may be desired, existing or both.
+ * During a replacement, the old and the new object each have a slot.
  */
 export interface ExposureSlot {
   readonly method: ExposureMethod;
@@ -23,16 +23,16 @@ export interface ExposureSlot {
 }
 
 /**
- * Returns the value of the `exposure` annotation. It records the endpoint settings that an object was created for, and
- * that cannot be changed in place.
+ * Returns the value of the `exposure` annotation, which records an object's original endpoint settings. These settings
+ * cannot be changed in place.
  */
 export function exposureIdentity(method: ExposureMethod, desired: PublicEndpointsSpec): string {
   return JSON.stringify(method.identity(desired));
 }
 
 /**
- * Lists the objects (slots) that expose an API through one method, such as Ingress. The list has the desired object, if
- * the spec enables the method, and any objects left from earlier specs.
+ * Lists the objects (slots) that expose an API through one method, such as Ingress. The list includes objects left from
+ * earlier specs. It includes the desired object if the spec enables the method.
  */
 export function listExposureSlots(
   scope: RenderContext<ControlPlaneTlsSpec>,

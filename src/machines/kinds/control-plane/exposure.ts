@@ -15,8 +15,8 @@ export interface ExposureMethod {
   /** The suffix of the names of this method's objects. */
   readonly suffix?: string;
   /**
-   * Returns the endpoint settings that cannot be changed on an existing object without interrupting its clients. If
-   * they change, the operator creates a replacement next to the old object.
+   * Returns the endpoint settings that are fixed for an object's lifetime, because editing them would interrupt
+   * clients. For new settings, the operator creates a replacement next to the old object.
    */
   readonly identity: (desired: PublicEndpointsSpec) => readonly unknown[];
   readonly annotations?: (desired: PublicEndpointsSpec, api: string) => Readonly<Record<string, string>> | undefined;

@@ -32,8 +32,7 @@ it('switches the components of a running control plane to HA in order, and stops
   expect(machine()?.history).toContainEqual(
     expect.objectContaining({ from: 'HARollout.SwitchingMariaDB', to: 'HARollout.SwitchingRabbitMQ' }),
   );
-  // The expected restart order omits Neutron, which restarts as soon as the new OVN addresses exist instead of waiting
-  // for its turn.
+  // The expected restart order omits Neutron. Neutron restarts out of turn, as soon as the new OVN addresses exist.
   const order = 'mariadb rabbitmq ovn keystone glance placement nova memcached';
   expect(
     restartedComponents()

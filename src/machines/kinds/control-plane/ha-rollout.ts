@@ -90,13 +90,13 @@ export const haRolloutOrder = (services: readonly OpenStackServiceKind[]): HaRol
     pendingOverrides: () => ({ northboundDBReplicas: 1, southboundDBReplicas: 1 }),
   },
   ...Object.fromEntries(services.map((service) => [service.type.kind, apiStep(haReplicasOf(service))])),
-  // Memcached switches to HA last. A service that has not switched yet would not use a replaced Memcached Pod for five
+  // Memcached switches to HA last, because a service in non-HA mode would ignore the replacement Memcached Pod for five
   // minutes.
   Memcached: {
     haOverrides: (configured) => ({
       tolerations: [...(configured.tolerations ?? []), ...missingTolerations(configured)],
-      // Raise the CPU request so that Memcached restarts quickly. With the default request, it took 23 s to start while
-      // the other Pods from a drained node were starting.
+      // Raise the CPU request so that Memcached restarts quickly. With the default request, startup took 23 s while
+      // other Pods from a drained node competed for CPU.
       resources: configured.resources ?? { requests: { cpu: '200m' } },
     }),
     pendingOverrides: () => ({}),
@@ -118,8 +118,8 @@ const switchedGuard = (kind: string): string => `${kind} is HA and Ready`;
  * Defines the workflow that switches a control plane to high availability: Idle → PinningServices → SwitchingMariaDB →
  * … → SwitchingMemcached.
  *
- * Existing components switch one at a time, each after all earlier ones have switched and are Ready. Switching all of
- * them together caused an outage of several minutes. A new component, or one that has already switched, does not wait.
+ * Existing components switch one at a time, because switching them together caused an outage of several minutes. Each
+ * waits until all earlier components have switched and are Ready. New and already switched components do not wait.
  */
 export function defineHaRollout(
   order: HaRolloutOrder,

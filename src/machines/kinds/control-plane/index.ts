@@ -69,9 +69,8 @@ const statusSchema = z.object({
 });
 
 /**
- * Returns the provisioning step for one deployment phase of the control plane (Infrastructure, Identity or
- * CoreServices). Once the step has created a component, it keeps reconciling that component regardless of which phase
- * is active.
+ * Returns the provisioning step for one deployment phase: Infrastructure, Identity or CoreServices. After the step
+ * creates a component, it keeps reconciling that component in every phase.
  */
 function phaseStep(
   completeWhen: string,

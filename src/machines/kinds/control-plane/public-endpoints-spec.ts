@@ -32,8 +32,8 @@ const gateway = z.strictObject({
 });
 
 /**
- * The annotations that make cert-manager create a Certificate for the hosts of an Ingress, through its ingress-shim
- * controller.
+ * Each of these Ingress annotations makes cert-manager's ingress-shim controller create a Certificate for the Ingress
+ * hosts.
  */
 const issuerAnnotations = ['cert-manager.io/cluster-issuer', 'cert-manager.io/issuer', 'kubernetes.io/tls-acme'];
 
@@ -195,7 +195,7 @@ export function publicEndpointsSchema(services: readonly OpenStackServiceKind[])
     );
 }
 
-/** Returns the CEL rule on the control plane spec that requires a hostname for an enabled optional service. */
+/** Returns a CEL rule for the control plane spec: if the optional service is enabled, it must have a hostname. */
 export function optionalApiHostnameRule(name: string): CelValidationRule {
   const hasHostname = `has(self.domains) || (${hasLoadBalancer} && !${routesByHost}) || (has(self.hosts) && '${name}' in self.hosts)`;
   return {

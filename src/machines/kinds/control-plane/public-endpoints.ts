@@ -130,15 +130,15 @@ function obsoleteEndpointResource(slot: ExposureSlot): ManagedResource<ControlPl
 }
 
 /**
- * Returns true if the old objects that expose an API can be deleted: all desired objects are ready, and the Keystone
- * catalog has the desired URL.
+ * Returns true if an API's old HTTPRoutes, Ingresses and Services can be deleted. Their replacements must be ready, and
+ * the Keystone catalog must have the desired URL.
  */
 function isReplaced(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): boolean {
   const desired = listAllExposureSlots(scope, api).filter(({ isDesired }) => isDesired);
   if (desired.some((slot) => checkSlot(scope, slot) !== undefined)) return false;
   const resource = getApiResource(scope, api);
-  // Keep the old endpoint if the API's custom resource is missing but has been Ready before, because that resource is
-  // being recreated.
+  // Keep the old endpoint while the API's custom resource is being recreated. That is the case if the resource is
+  // missing but was Ready before.
   if (resource === undefined) return scope.checkpoint.completed[api.componentId] === undefined;
   const url = selectPublicUrl(scope, api);
   if (urlInSpec(resource, api) !== url) return false;
@@ -154,15 +154,13 @@ function isReplaced(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): 
   );
 }
 
-/** Returns the inputs of the last successful Job that wrote the catalog entry of a resource. */
+/** Returns the inputs of the last successful Job that registered the resource in the Keystone catalog. */
 function lastCatalogJobInputs(resource: KubeObject | undefined) {
   const jobs = (resource && readStatusCheckpoint(resource))?.jobs ?? {};
   return jobs['endpoint-create'] ?? jobs['bootstrap'];
 }
 
-/**
- * Returns why the HTTPRoute, Ingress or Service that `slot` describes cannot serve requests, or undefined if it can.
- */
+/** Returns why an HTTPRoute, Ingress or Service (`slot`) cannot serve requests, or undefined if it can. */
 function checkSlot(scope: RenderContext<ControlPlaneTlsSpec>, slot: ExposureSlot): EndpointNotReady | undefined {
   const { method, api, live } = slot;
   const desired = desiredPublicEndpoints(scope);
@@ -185,8 +183,8 @@ function checkCertificate(scope: RenderContext<ControlPlaneTlsSpec>, slot: Expos
 }
 
 /**
- * Reports an Ingress or Service as not ready while the API's plain HTTP port, to which it connects, is closed. That
- * port is closed if TLS is enabled and only a Gateway has been exposing the APIs.
+ * Reports an Ingress or Service as not ready while its backend, the API's plain HTTP port, is closed. The port is
+ * closed if TLS is enabled and a Gateway was the only exposure method so far.
  */
 function checkPlainPort(
   scope: RenderContext<ControlPlaneTlsSpec>,
@@ -225,10 +223,7 @@ function buildExposureBackend(scope: RenderContext<ControlPlaneTlsSpec>, slot: E
   };
 }
 
-/**
- * Returns the public URLs of an API that clients may use: the one in the Keystone catalog, and the one that is about to
- * be written to it.
- */
+/** Returns the public URLs that clients may use for an API: the current Keystone catalog URL and the upcoming one. */
 function publishedUrls(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): readonly URL[] {
   const resource = getApiResource(scope, api);
   const inCatalog = api.field === 'publicEndpoint' ? lastCatalogJobInputs(resource)?.['public'] : undefined;
@@ -240,10 +235,7 @@ function desiredSecret(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi
   return scheme === 'http' ? undefined : (ingress?.secretName ?? managedResourceName(scope, `${api.id}-tls`));
 }
 
-/**
- * Returns the name of the TLS Secret that an API's Ingress needs in order to be ready, or undefined if none is
- * required.
- */
+/** Returns the name of the TLS Secret that the API's Ingress requires, or undefined if it requires none. */
 function requiredSecret(scope: RenderContext<ControlPlaneTlsSpec>, { method, api }: ExposureSlot): string | undefined {
   const isRequired =
     method === ingressExposureMethod && desiredPublicEndpoints(scope).ingress?.waitForCertificate !== false;
@@ -262,9 +254,9 @@ export function publicEndpointSpecFields(
 }
 
 /**
- * Returns the URL to publish for an API, such as `https://glance.cloud.example.org`. The current URL is kept while any
- * enabled exposure method serves it, so that adding a method does not affect clients. A new URL is published only after
- * its endpoint is ready.
+ * Returns the URL to publish for an API, such as `https://glance.cloud.example.org`. The current URL stays while any
+ * enabled exposure method serves it. Adding a method therefore does not affect clients. A new URL is published only
+ * after its endpoint is ready.
  */
 function selectPublicUrl(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): string | undefined {
   const slots = listAllExposureSlots(scope, api).filter(({ isDesired }) => isDesired);

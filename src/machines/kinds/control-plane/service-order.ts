@@ -2,8 +2,8 @@ import { identityCatalogType } from '../../openstack/identity.ts';
 import type { OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
 
 /**
- * Returns the services in upgrade order: each after its dependencies and its `upgradeAfter` kinds. Services without
- * rollback support come as late as possible, so that they do not prevent the rollback of others.
+ * Returns the services in upgrade order. Each service follows its dependencies and its `upgradeAfter` kinds. Services
+ * without rollback support come as late as possible, so that the others can still roll back.
  *
  * @throws Error if the constraints form a cycle.
  */
@@ -19,8 +19,8 @@ export function sortByUpgradeOrder(services: readonly OpenStackServiceKind[]): r
 }
 
 /**
- * Sorts the services so that each comes before the services that it calls. A service caches the catalog URLs from its
- * authentication, so it must restart before a port that it calls is closed.
+ * Sorts the services so that callers come before the services they call. A caller caches catalog URLs when it
+ * authenticates, so it must restart before the called port closes.
  *
  * @throws Error if services call each other in a cycle.
  */

@@ -92,8 +92,8 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
 const inheritedFields = ['publicEndpoint', 'consoleEndpoint', 'networkPolicy', 'leastPrivilege', 'availability', 'tls'];
 
 /**
- * Returns the schema of a component's section in the control plane spec. It is the component's own spec schema without
- * the fields that the control plane sets, and without the CEL rules that refer to them.
+ * Returns the schema of a component's section in the control plane spec. It starts from the component's own spec
+ * schema. Fields that the control plane sets are removed, along with their CEL rules.
  */
 function sectionSchema(
   { kind, isOptional }: ComponentSection,
@@ -124,8 +124,8 @@ function sectionSchema(
 }
 
 /**
- * Returns `field` as an optional field with no default and with the given description. Returns it unchanged if
- * `description` is undefined.
+ * Makes `field` optional, removes its default and sets its description. Returns `field` unchanged if `description` is
+ * undefined.
  */
 function withoutDefault(field: z.ZodType, description: string | undefined): z.ZodType {
   if (description === undefined) return field;
@@ -140,8 +140,8 @@ const ovnReplicasDescription =
   'Number of Pods that run the OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.';
 
 /**
- * Returns the descriptions of the component fields that have no default in the control plane spec, because the control
- * plane chooses their value.
+ * Returns descriptions for the component fields whose value the control plane chooses. These fields have no schema
+ * default.
  */
 const describeFieldsWithoutDefault = (services: readonly OpenStackServiceKind[]) => ({
   deletionPolicy:

@@ -43,8 +43,8 @@ const readSecretKey = (secret: string, key: string): string =>
   atob((cloud.get(Builtin.Secret, secret)?.['data'] as Record<string, string> | undefined)?.[key] ?? '');
 
 /**
- * Waits until all APIs are Ready in the TLS mode `targetMode`. Returns, in order, each mode that all APIs were in at
- * the same time during the wait.
+ * Waits until all APIs are Ready in the TLS mode `targetMode`. Returns the modes that all APIs shared along the way, in
+ * order.
  */
 async function waitForMode(targetMode: string): Promise<string[]> {
   const seen: string[] = [];
@@ -128,8 +128,8 @@ async function writeSecret(name: string, texts: Readonly<Record<string, string>>
 const caSecretData = ({ certificate, key }: CertificateAuthority) => ({ 'tls.crt': certificate, 'tls.key': key });
 
 /**
- * Waits until the given CA is the only trusted one, and checks that every Pod trusts every API throughout the wait.
- * Each Pod is assumed to use the Secret contents from the time of its creation.
+ * Waits until the given CA is the only trusted one. Meanwhile, checks that every Pod trusts every API. The check
+ * assumes that a Pod reads its Secrets only when it is created.
  */
 async function waitForCARollover({ certificate }: CertificateAuthority): Promise<void> {
   const podsByUid = new Map<string | undefined, { pod: string; trusts: string; issuerCA: string }>();
@@ -164,8 +164,8 @@ describe('a user-provided CA', () => {
     await waitForCARollover(first);
     await writeSecret('mine', caSecretData(second));
     await waitForCARollover(second);
-    // Remove the TLS settings from the spec. The migration back to plain HTTP must complete, although it needs the CA
-    // that the spec no longer names.
+    // Remove the TLS settings from the spec. The migration back to plain HTTP still needs the removed CA, and must
+    // complete anyway.
     await cloud.apply('OpenStackControlPlane', 'c', minimalSpec);
     await waitForMode('none');
   });

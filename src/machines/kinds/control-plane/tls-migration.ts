@@ -75,12 +75,11 @@ function issuerSpecOf({ issuerRef: issuer, caSecretName: secret }: IssuerSpec): 
 }
 
 /**
- * Returns the CA bundles that an API must trust while the CA is being replaced. All services trust the new CA before it
- * signs any certificate, and trust the old CA until no API uses it. Each of these phases starts after all APIs are
- * Ready:
+ * Returns the CA bundles that an API must trust during a CA replacement. All services trust the new CA before it signs
+ * a certificate. They trust the old CA while any API uses it. Each phase starts after all APIs are Ready:
  *
  * - First, the new CA is added as `nextCABundle`.
- * - Next, it moves to `caBundle`, next to the old CA.
+ * - Next, the new CA joins the old one in `caBundle`.
  * - Last, the old CA is removed from `caBundle`.
  */
 function planTrustBundles(apis: readonly KubeObject[], currentBundle: string | undefined) {
@@ -106,9 +105,12 @@ type TlsMode = (typeof tlsModes)[number] | undefined;
 const modeSequence: readonly TlsMode[] = [undefined, ...tlsModes];
 
 /**
- * Returns the next TLS mode of one API on the way to `targetMode`. All APIs first serve both HTTP and HTTPS
- * (`Optional`), then call each other over HTTPS (`Preferred`), and then close their HTTP ports one at a time
- * (`Required`). Disabling TLS reverses the order.
+ * Returns the next TLS mode of one API on the way to `targetMode`. Enabling TLS passes through these modes, and
+ * disabling it reverses the order:
+ *
+ * - `Optional`: the APIs serve both HTTP and HTTPS.
+ * - `Preferred`: the APIs call each other over HTTPS.
+ * - `Required`: the APIs close their HTTP ports, one at a time.
  *
  * Each transition starts after all APIs are Ready in the previous mode. A new control plane starts directly in
  * `targetMode`.
@@ -124,8 +126,8 @@ export function nextTlsMode(apis: LiveApis, id: string, targetMode: TlsMode): Tl
   const liveApi = apis[id];
   if (liveApi === undefined || currentIndexes.length === 0)
     return currentIndexes.length === 0 ? targetMode : modeSequence[target > lowest ? highest : lowest];
-  // Count the APIs that have TLS enabled but never received a certificate. Such an API cannot become Ready and has no
-  // TLS clients, so TLS can be disabled without waiting for it.
+  // Count the APIs that have TLS enabled but never received a certificate. They cannot become Ready and have no TLS
+  // clients. The operator therefore does not wait for them when it disables TLS.
   const withoutCertificateCount = Object.values(apis).filter(
     (api) => modeIndexOf(api) > 0 && getCertificateStatus(api) === undefined,
   ).length;

@@ -9,12 +9,11 @@ export interface UpgradeHold {
 }
 
 /**
- * Returns a hold if a service must wait before it moves to `targetRelease`, or undefined if it can proceed. Services
- * upgrade sequentially, each after the previous ones are Ready at the target release, so a failure affects only one
- * service.
+ * Returns why a service must wait before it moves to `targetRelease`, or undefined if it can proceed. Services upgrade
+ * one at a time, so a failure affects only one. Each waits until the previous services are Ready at the target release.
  *
- * A rollback uses the reverse order, except that an unhealthy service rolls back immediately. A new service, or one
- * that is already at the target release, is never held.
+ * A rollback uses the reverse order, but an unhealthy service rolls back immediately. A service never waits if it is
+ * new or already at the target release.
  */
 export function upgradeGate(
   targetRelease: string,

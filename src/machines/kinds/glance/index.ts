@@ -34,8 +34,8 @@ const glanceStatusScript = asset(import.meta.url, 'scripts/glance_status.py');
 /**
  * Returns the command that runs `glance-status`.
  *
- * In Glance 33.0.0 (2026.2), `glance-status` always exits with code 255, because it reads the option `enabled_backends`
- * without importing the module that registers it. All checks run if that module is imported first.
+ * In Glance 33.0.0 (2026.2), `glance-status` always exits with code 255, because it reads the unregistered option
+ * `enabled_backends`. The workaround first imports the module that registers the option.
  */
 function glanceStatusCommand(release: string): readonly string[] {
   if (release !== '2026.2') return [kollaVenvBinary('glance-status')];
@@ -61,9 +61,8 @@ export const glance = defineOpenStackService({
         message: 'cephPoolName must not be set, because Ceph storage is not supported yet',
       },
       {
-        // Allow at most one replica, as `storageType: pvc` (the only supported type) requires. The rule must not
-        // mention `storageType`, because the control plane's schema drops every rule that refers to a field that the
-        // control plane sets.
+        // Allow at most one replica, because the only storage type (`pvc`) requires it. The rule must not mention
+        // `storageType`. The control plane sets that field, so its schema would drop the rule.
         rule: '!has(self.replicas) || self.replicas <= 1',
         message: 'replicas must be 0 or 1, because only one Glance Pod can write to the image volume',
       },

@@ -243,15 +243,14 @@ function keyMounts(scope: RenderContext<Spec>): ContainerMount[] {
 }
 
 /**
- * Returns how many Fernet keys Keystone must keep so that every token can be decrypted for its whole lifetime: one key
- * for each rotation within that lifetime, plus two.
+ * Returns how many Fernet keys Keystone must keep to decrypt a token for its whole lifetime. The count is the number of
+ * rotations in that lifetime, plus two.
  */
 export function requiredFernetKeyCount(spec: Pick<Spec, 'extraConfig' | 'fernetKeyRotationInterval'>): number {
   const tokenOptions = spec.extraConfig.filter(({ section }) => section.toLowerCase() === 'token');
   const seconds = Object.entries(defaultTokenLifetimeSeconds).map(([name, defaultSeconds]) => {
     const overrides = tokenOptions.filter(({ key }) => key === name).map(({ value = 0 }) => Number(value));
-    // Use at least the default token lifetime, because tokens that were issued before a user shortened the lifetime can
-    // still be in use.
+    // Use at least the default token lifetime. If a user shortens the lifetime, older tokens can still be in use.
     return Math.max(defaultSeconds, ...overrides);
   });
   const totalSeconds = seconds.reduce((sum, value) => sum + value);

@@ -116,8 +116,8 @@ describe('Fernet key retention', () => {
     'keeps $keys keys at a rotation interval of $hours h, which covers a token lifetime of three days',
     ({ hours, keys }) => {
       expect(requiredFernetKeyCount({ fernetKeyRotationInterval: hours, extraConfig: [] })).toBe(keys);
-      // The keys must cover the 72 hours for which a token can be used. Each key covers one rotation interval, and the
-      // staged and the primary key do not count.
+      // The keys must cover a token's 72-hour lifetime. Each key covers one rotation interval. Two keys, the staged and
+      // the primary, do not count.
       expect((keys - 2) * hours).toBeGreaterThanOrEqual(72);
     },
   );

@@ -5,9 +5,9 @@ import { asset } from '../../engine/asset.ts';
 const rootPasswordScript = asset(import.meta.url, 'scripts/root_password.sh');
 
 /**
- * The database account that probes, the Galera agent, state transfers (SST) and backups use inside a MariaDB Pod. It
- * has no password, so a password rotation cannot lock them out (ADR 33). The `unix_socket` plugin requires it to have
- * the name of the operating system user, which is `mysql` in Kolla's images.
+ * The local database account in a MariaDB Pod. It is used by probes, the Galera agent, state transfers (SST) and
+ * backups. It has no password, so a password rotation cannot lock them out (ADR 33). The `unix_socket` plugin requires
+ * the name to match the operating system user, which is `mysql` in Kolla's images.
  */
 export const mariadbSocketUser = 'mysql';
 

@@ -3,7 +3,9 @@ import { Annotation } from '../../engine/annotations.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 
-/** The spec field that sets how old the last backup may be, in hours, before the `BackedUp` condition expires. */
+/**
+ * The spec field for the maximum age of the last backup, in hours. After that time, the `BackedUp` condition expires.
+ */
 export const backupMaxAgeHoursField = z
   .int()
   .min(1)

@@ -40,10 +40,7 @@ export function isGaleraEnabled(spec: GaleraSpec): boolean {
   return spec.galeraEnabled;
 }
 
-/**
- * The options of the MariaDB StatefulSet. The declarations of the StatefulSet, its PVCs and the member count Secret all
- * use them.
- */
+/** The options of the MariaDB StatefulSet. Its PVCs and the member count Secret use the same options. */
 export const mariadbStatefulSetOptions = { id: 'server', suffix: '', replicas: (cr: GaleraSpec) => cr.replicas };
 
 const certificateDirectory = '/etc/mariadb-transport';
@@ -52,8 +49,8 @@ const agentPort = 4569;
 const clusteringDisabled = { ...unneeded, message: 'Galera clustering is disabled' };
 
 /**
- * Returns the file that passes the `discard-cluster-data` annotation, whose value is a Galera cluster UUID, to the
- * agent in each MariaDB Pod.
+ * Returns a file with the value of the `discard-cluster-data` annotation, a Galera cluster UUID. The agent in each
+ * MariaDB Pod reads this file.
  */
 function discardFile({ cr }: GaleraScope): FileTemplates {
   return { discard: [cr.metadata.annotations?.[Annotation.discardClusterData] ?? ''] };
@@ -134,15 +131,15 @@ export const galeraProxyResources: readonly ManagedResource<GaleraSpec>[] = [
 ];
 
 /**
- * Returns which Pods the MariaDB Service selects: the database server or the Galera proxies. When Galera is enabled on
- * an existing server, the Service keeps selecting the server until the first proxy is ready.
+ * Returns which Pods the MariaDB Service selects: the database server or the Galera proxies. A server that converts to
+ * Galera stays selected until the first proxy is ready.
  */
 export function selectMariadbServiceTarget(scope: GaleraScope): string {
   if (!isGaleraEnabled(scope.cr.spec)) return mariadbStatefulSetOptions.id;
   const { namespace, name } = scope;
   const live = scope.lookup.get(Builtin.Service, { namespace, name });
-  // A Service that does not exist yet selects the proxies from the start, because it has no clients to interrupt.
-  // Selecting the database Pods would send writes to all of them.
+  // A new Service selects the proxies from the start, because it has no clients to interrupt. Selecting the database
+  // Pods would send writes to all of them.
   if (live === undefined) return 'proxy';
   const { selector } = live.spec ?? {};
   const proxyDeployment = scope.lookup.get(Builtin.Deployment, {
@@ -163,7 +160,7 @@ export function galeraConfigSections(): IniSections {
     // Disable Galera's automatic recovery of the last saved cluster membership. Instead, the agents in the Pods choose
     // the bootstrap member by comparing data positions.
     'pc.recovery': 'false',
-    // The time after which an unresponsive Galera member is suspected to have failed. All writes stall for this long
+    // Galera suspects that a member has failed after this much time without a response. All writes stall for this long
     // when a member fails.
     'evs.suspect_timeout': 'PT3S',
     'evs.inactive_timeout': 'PT10S',
@@ -200,8 +197,8 @@ export const galeraAgentFiles: FileTemplates = {
 export function galeraMemberContainer(standalone: ServerContainer, scope: GaleraScope): ServerContainer {
   const [status, liveness] = [shellCommand(statusProbeScript), shellCommand(livenessProbeScript)];
   const statusAndDisk = shellCommand(statusProbeScript + diskSpaceProbeScript, '/var/lib/mysql');
-  // The timeout of the startup and readiness probes. It must exceed the 300 seconds for which their script can wait for
-  // a new status message.
+  // The timeout of the startup and readiness probes. It must exceed 300 seconds, because the probe script can wait that
+  // long for a new status message.
   const timeoutSeconds = 600;
   return {
     ...standalone,
@@ -218,8 +215,8 @@ export function galeraMemberContainer(standalone: ServerContainer, scope: Galera
 }
 
 /**
- * Returns the number of HAProxy Pods: one per Galera member, up to three. With three, one remains in the Service's
- * endpoints even if two nodes lose their connection to the API server.
+ * Returns the number of HAProxy Pods: one per Galera member, up to three. With three Pods, the Service keeps an
+ * endpoint even if two nodes lose contact with the API server.
  */
 function proxyReplicas(cr: GaleraSpec): number {
   return isGaleraEnabled(cr) ? Math.min(cr.replicas, 3) : 0;
@@ -236,8 +233,8 @@ function proxyHttpProbe(path: string): V1Probe {
 /**
  * Returns the HAProxy configuration. These settings hide a failover from clients:
  *
- * - `retries` and `redispatch` retry a failed connection. HAProxy treats a restarted member as up from the time its
- * name resolves until its first health check, even if it is not listening yet.
+ * - `retries` and `redispatch` retry a failed connection. A restarted member may not be listening yet, but HAProxy
+ * treats it as up until the first health check.
  * - `tcp-request` holds a new connection for up to three seconds while no member is the writer.
  */
 function proxyFiles(scope: GaleraScope): FileTemplates {

@@ -166,9 +166,9 @@ export const mariadb = defineKind(
 );
 
 /**
- * Returns `status.dataID`, which identifies the volumes that hold the databases. Services compare it with the ID that
- * they stored earlier to detect replaced data. It always describes the current volumes, even before an administrator
- * has accepted a replacement.
+ * Returns `status.dataID`, which identifies the volumes that hold the databases. Services store this ID and treat a
+ * change as replaced data. The ID always describes the current volumes, even before an administrator accepts a
+ * replacement.
  */
 function dataIDStatus(scope: RenderContext<Spec>): { dataID?: string } {
   const identity = isGaleraEnabled(scope.cr.spec) ? getReplicatedDataID(scope, server.volumes) : undefined;

@@ -45,9 +45,9 @@ const fields = {
       celValidations(
         { rule: `self.matches(r'${bridgeNamePattern.source}')`, message: bridgeNameMessage },
         {
-          // Require the prefix `br-`, and reject the `br-` names that OVN and Docker use. A bridge with the name of a
-          // node interface, such as cni0 or docker0, could be created first and prevent the node from creating that
-          // interface.
+          // Require the prefix `br-`, and reject the `br-` names that OVN and Docker use. The prefix rules out node
+          // interface names such as cni0 or docker0. A bridge with such a name could prevent the node from creating its
+          // own interface.
           rule: `!self.matches(r'${bridgeNamePattern.source}') || self.matches('^br-') && !self.matches('^br-(int|tun|[0-9a-f]{12})$')`,
           message:
             'externalBridge must start with br- and must not be br-int, br-tun or br- followed by 12 hexadecimal digits, so that the bridge name cannot conflict with a network interface on the node. Use a name such as br-ex',
@@ -81,8 +81,8 @@ const fields = {
 type Spec = ServiceSpec<typeof fields>;
 
 /**
- * The metadata agent is updated after the server, so it never runs a release that the schema migration has rejected or
- * not reached yet.
+ * Update the metadata agent after the server. The agent then runs a release only after the schema migration for that
+ * release has succeeded.
  */
 const inUpgradeOrder = orderWorkloadUpgrades<Spec>([{ ids: ['server'] }, { ids: ['metadata-agent'] }], 'same');
 
@@ -233,8 +233,8 @@ function neutronSections(scope: RenderContext<Spec>): IniSections {
       notify_nova_on_port_status_changes: true,
       notify_nova_on_port_data_changes: true,
     },
-    // Neutron authenticates to Nova and Placement as its own service user, so it does not depend on their Keystone
-    // users having been created.
+    // Neutron authenticates to Nova and Placement as its own service user. It therefore works even before their
+    // Keystone users exist.
     nova: clientOptions,
     placement: clientOptions,
     cache: cacheConfigSection(scope),

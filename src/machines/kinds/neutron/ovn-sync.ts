@@ -8,9 +8,9 @@ import type { ContainerOptions } from '../../resources/pod-spec.ts';
 const syncJobId = 'ovn-sync';
 
 /**
- * Returns the Job `-ovn-sync`, which repairs the OVN northbound database from Neutron's database after either of them
- * was replaced. On the first deployment there is nothing to repair. The operator then only records the identifiers of
- * both databases, without running the Job.
+ * Returns the Job `-ovn-sync`, which repairs the OVN northbound database from Neutron's database. The Job runs when
+ * either database is replaced. On the first deployment, the operator skips the Job and only records the identifiers of
+ * both databases.
  */
 export function ovnDatabaseSyncJob<Spec>(
   buildContainer: (scope: RenderContext<Spec>) => ContainerOptions,
@@ -44,9 +44,8 @@ export function ovnDatabaseSyncJob<Spec>(
 }
 
 /**
- * Returns the inputs of the OVN sync Job: the identifiers of Neutron's database and of the OVN northbound volume. If
- * the OVNNetwork reports no identifier, the one from the previous run is reused, so that the Job does not run again
- * needlessly.
+ * Returns the inputs of the OVN sync Job: the identifiers of Neutron's database and the OVN northbound volume. If the
+ * OVNNetwork reports no identifier, the previous one is reused to avoid a needless rerun.
  */
 function syncJobInputs<Spec>(scope: RenderContext<Spec>, database: string): JobInputs {
   const { dataID } = scope.dependency('network').object?.status ?? {};
@@ -55,8 +54,8 @@ function syncJobInputs<Spec>(scope: RenderContext<Spec>, database: string): JobI
 }
 
 /**
- * Returns the update to the checkpoint (the record of completed Jobs) for when an administrator accepts replaced
- * MariaDB data. The update also reruns the OVN sync Job, because OVN still holds the networks of the previous database.
+ * Handles an administrator's acceptance of replaced MariaDB data. Returns an update to the checkpoint (the record of
+ * completed Jobs). The update also reruns the OVN sync Job, because OVN still holds the previous database's networks.
  */
 export function resyncOvnOnDataAccepted<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
   const patch = checkpointPatchForAcceptedData(scope);

@@ -151,10 +151,7 @@ describe('libvirt compute node', () => {
 
 describe('host discovery Job', () => {
   const cellCheckpoint = { jobOutputs: { 'cell-setup': 'cell' } };
-  /**
-   * The operator's record of completed work (checkpoint) after the compute DaemonSet has rolled out to every labeled
-   * node.
-   */
+  /** The checkpoint (the record of completed work) of a Nova whose compute DaemonSet has fully rolled out. */
   const rolledOutCheckpoint = {
     ...cellCheckpoint,
     completed: { 'compute-node': renderPodSpec({}).containers[0]?.image },
@@ -203,8 +200,8 @@ describe('node that is relabeled for another cloud', () => {
   const computeIdPath = (shell: ShellScriptRunner): string => shell.path('nova/compute_id');
 
   /**
-   * Creates a simulated node with a compute ID and the given instances. It does not yet have the marker file that names
-   * the cloud that it belongs to.
+   * Creates a simulated node with a compute ID and the given instances. The node has no marker file yet to identify its
+   * cloud.
    */
   function createNode(...instanceIds: readonly string[]): ShellScriptRunner {
     const shell = new ShellScriptRunner({ install: '' });

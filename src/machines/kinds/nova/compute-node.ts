@@ -97,8 +97,8 @@ export function listNodesWithComputePod<Spec>(scope: RenderContext<Spec>): strin
 }
 
 /**
- * Returns true if the Pod cache has a compute Pod, either ready or on an unreachable node, for every node that the
- * DaemonSet selects. The check is needed because the Pod cache can lag behind the DaemonSet's status.
+ * Returns true if the cache has a compute Pod for every node that the DaemonSet selects. Each Pod must be ready or on
+ * an unreachable node. The check is needed because the Pod cache can lag behind the DaemonSet's status.
  */
 export function hasComputePodOnEveryNode<Spec>(scope: RenderContext<Spec>): boolean {
   const liveDaemonSet = scope.lookup.get(Builtin.DaemonSet, {

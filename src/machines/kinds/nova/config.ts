@@ -60,19 +60,19 @@ export function novaUwsgiFileName(id: 'api' | 'metadata'): string {
 }
 
 /**
- * Returns the option that gives Nova a fixed Neutron URL instead of the one in the Keystone catalog.
+ * Returns the option that gives Nova a fixed Neutron URL, bypassing the Keystone catalog.
  *
- * Neutron, Cinder, Cyborg and Manila determine which host devices and mounts a compute node attaches to an instance. If
- * Nova took their URLs from the catalog, any user who can edit the catalog could access the devices of all nodes.
+ * Neutron, Cinder, Cyborg and Manila control which host devices and mounts an instance gets. If their URLs came from
+ * the catalog, anyone who can edit it could access the devices of all nodes.
  */
 function pinnedNeutronEndpoint<Spec extends NovaConfigSpec>(scope: RenderContext<Spec>): IniSections[string] {
   return { endpoint_override: neutronApiUrl(dependencyApiRef(scope, 'network')) };
 }
 
 /**
- * Returns options that point Nova at an unreachable URL for Cinder, Cyborg and Manila, which the operator does not
- * deploy. These services control which host devices an instance gets, so Nova must not use URLs that a user adds to the
- * catalog. The Cinder URL needs a path, because Nova reads the API version from it.
+ * Returns options that give Nova an unreachable URL for Cinder, Cyborg and Manila. The operator does not deploy these
+ * services. They control which host devices an instance gets, so Nova must ignore their catalog entries. The Cinder URL
+ * needs a path, because Nova reads the API version from it.
  */
 function disabledServiceSections(): IniSections {
   const unreachableUrl = 'http://127.0.0.1:9';
@@ -102,8 +102,8 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
   const neutronOptions = { ...authOptions, ...internalInterface, ...pinnedNeutronEndpoint(scope) };
   const sharedSections: IniSections = {
     service_user: { ...authOptions, send_service_user_token: true },
-    // Nova authenticates to other services as its own service user, so it does not depend on their Keystone users
-    // having been created.
+    // Nova authenticates to other services as its own service user. It therefore works even before their Keystone users
+    // exist.
     placement: { ...authOptions, ...internalInterface },
     glance: {
       region_name: getKeystoneRegion(scope),

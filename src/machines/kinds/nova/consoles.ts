@@ -116,8 +116,8 @@ export function proxyVncConfigSection(spec: VncConsoleSpec): IniSections[string]
 /**
  * Returns the environment variable that enables VNC in nova-compute.
  *
- * A variable takes effect only when the whole Pod is replaced. With an option in the configuration file, a restarted
- * nova-compute container could enable VNC while the old libvirt container still served consoles without authentication.
+ * A variable takes effect only when the whole Pod is replaced. A configuration option would take effect when
+ * nova-compute alone restarts. The old libvirt container would then serve consoles without authentication.
  */
 export function computeVncEnv(spec: VncConsoleSpec): Readonly<Record<string, string>> {
   return hasVncConsoles(spec) ? { OS_VNC__ENABLED: 'true' } : {};

@@ -22,8 +22,7 @@ const registeredMarkerPath = '/dev/shm/chassis-registered';
 const fakeChassisScript = asset(import.meta.url, 'scripts/fake_chassis.py');
 
 /**
- * Returns the connection details of the OVNNetwork in which Nova's fake-driver compute hosts register. It is the
- * OVNNetwork that Nova's Neutron dependency refers to.
+ * Returns the connection details of Neutron's OVNNetwork. Nova's fake-driver compute hosts register in that network.
  */
 function findOvnNetwork<Spec>(scope: RenderContext<Spec>): OvnConnectionInfo | undefined {
   const neutron: ResolvedDependency<OvnClientSpec> = scope.dependency('network');
@@ -34,9 +33,9 @@ function findOvnNetwork<Spec>(scope: RenderContext<Spec>): OvnConnectionInfo | u
 }
 
 /**
- * Blocks updates of Nova's configuration while the OVNNetwork exists but reports no southbound address, for example
- * after a restore that omitted statuses. A configuration rendered in that state would lack the OVN client certificate
- * of the fake compute hosts.
+ * Blocks updates of Nova's configuration while the OVNNetwork reports no southbound address. That happens after a
+ * restore without statuses, for example. The configuration would lack the OVN client certificate of the fake compute
+ * hosts.
  */
 export function southboundAddressBlocker<Spec>(scope: RenderContext<Spec>): UndeterminedState | undefined {
   const network = findOvnNetwork(scope);

@@ -66,8 +66,8 @@ class NovaHarness {
   }
 
   /**
-   * Executes the Job's actions until none is pending, and completes the Job if `terminationMessage` is given. Returns
-   * the `HOSTS` value of the created Job, or undefined if no Job was created.
+   * Executes all pending actions of the Job. Completes the Job if `terminationMessage` is given. Returns the created
+   * Job's `HOSTS` value, or undefined if no Job was created.
    */
   runJob(id: string, nodes: ComputeNodes, terminationMessage?: string): string | undefined {
     let hosts: string | undefined;

@@ -22,8 +22,8 @@ interface ComputeHostJobOptions<Spec> {
   /** Returns the hosts that have a Pod in any state, or are expected to get one. */
   readonly presentHosts: (scope: RenderContext<Spec>) => readonly string[];
   /**
-   * Returns true if every expected compute Pod is ready. A host without a Pod is treated as permanently removed only
-   * while this is true.
+   * Returns true if every expected compute Pod is ready. Only then does a host without a Pod count as permanently
+   * removed.
    */
   readonly isComplete: (scope: RenderContext<Spec>) => boolean;
   /** The workload that runs the compute Pods. */
@@ -68,16 +68,13 @@ function getCellUuid<Spec>(scope: RenderContext<Spec>): string {
 }
 
 /**
- * Which compute hosts are mapped to the Nova cell or deregistered, according to the operator's record of completed Jobs
- * (the checkpoint).
+ * Lists which compute hosts are mapped to the Nova cell and which are deregistered. The source is the checkpoint (the
+ * record of completed Jobs).
  */
 interface HostMappingState {
   /** The hosts that the last `-discover-hosts` Job mapped to the Nova cell. */
   readonly mapped: readonly string[];
-  /**
-   * The hosts for which a deregistration Job has started since the last host discovery. The Job may not have deleted
-   * all of them from Nova.
-   */
+  /** The hosts whose deregistration has started since the last host discovery. Some of them may still exist in Nova. */
   readonly deregistrationRequested: readonly string[];
   /** The hosts in `deregistrationRequested` that Nova has definitely deleted. */
   readonly deregistered: readonly string[];
@@ -87,8 +84,8 @@ interface HostMappingState {
    */
   readonly retained: ReadonlyMap<string, string>;
   /**
-   * A counter in the inputs of the discovery Job. It increases when a discovery follows a deregistration, which makes
-   * the Job run again even if the host list is unchanged.
+   * A counter in the discovery Job's inputs. It increases when a discovery follows a deregistration. The increase
+   * reruns the Job even if the host list is unchanged.
    */
   readonly round: number;
   /** The inputs of the last deregistration Job, or undefined if none has started in the current `round`. */
@@ -129,8 +126,8 @@ function buildJobInputs(cell: string, hosts: readonly string[], round: number): 
 }
 
 /**
- * Returns the inputs of the Job that maps compute hosts to the cell. They change, and rerun the Job, only if a desired
- * host is unmapped or its deregistration has started. Removing a host therefore does not rerun the Job.
+ * Returns the inputs of the Job that maps compute hosts to the cell. Changed inputs rerun the Job. They change only if
+ * a desired host is unmapped or its deregistration has started. Removing a host does not change them.
  */
 function discoveryJobInputs<Spec>(scope: RenderContext<Spec>, desiredHosts: readonly string[]): JobInputs {
   const cell = getCellUuid(scope);
@@ -149,8 +146,8 @@ function discoveryJobInputs<Spec>(scope: RenderContext<Spec>, desiredHosts: read
  * Returns the Job `-deregister-hosts`, which removes permanently deleted compute hosts from Nova's service list, the
  * cell and Placement. The Job does not block readiness.
  *
- * The operator records the hosts before it creates the Job. If one of them returns, it is therefore mapped to the cell
- * again, whether or not the Job succeeded.
+ * The operator records the hosts before it creates the Job. A returning host is therefore mapped to the cell again,
+ * even if the Job failed.
  */
 function deregistrationJob<Spec>(
   options: ComputeHostJobOptions<Spec>,
@@ -166,8 +163,8 @@ function deregistrationJob<Spec>(
     after: discoveryJob,
     inputs: (scope) => {
       const { retained, round, lastDeregistration } = readHostMappingState(scope);
-      // Include the retry annotation in the Job inputs while some hosts could not be deregistered. An administrator can
-      // then rerun the Job after moving the instances off those hosts.
+      // Include the retry annotation in the Job inputs if a previous run left some hosts registered. An administrator
+      // can then move the instances off those hosts and rerun the Job.
       const canRetry = lastDeregistration === undefined || retained.size > 0;
       const retry = canRetry ? scope.cr.metadata.annotations?.[Annotation.retry] : lastDeregistration['retry'];
       return {

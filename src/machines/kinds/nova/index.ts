@@ -403,8 +403,8 @@ function rpcServerContainer(
 
 function rpcServerDeployment(id: 'conductor' | 'scheduler'): ManagedResource<Spec> {
   return controlServiceDeployment(id, (scope) => {
-    // Use a fixed host name. With the Pod name, each rollout would leave another permanently down entry in Nova's
-    // service list.
+    // Use a fixed host name instead of the Pod name. Pod names change, so each rollout would leave a dead entry in
+    // Nova's service list.
     const env = { OS_DEFAULT__HOST: managedResourceName(scope, id) };
     return { ...rpcServerContainer(scope, id, serviceMounts(scope), env), requests: { memory: '256Mi' } };
   });

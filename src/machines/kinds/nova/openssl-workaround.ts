@@ -16,15 +16,15 @@ interface WorkaroundContainerOptions {
   readonly env: Readonly<Record<string, string>>;
   readonly mounts: readonly ContainerMount[];
   /**
-   * The files for Kolla's entrypoint to copy into place. A container that starts through that entrypoint uses them
-   * instead of `mounts`.
+   * The files that Kolla's entrypoint copies into place. Containers with that entrypoint use these files instead of
+   * `mounts`.
    */
   readonly files: readonly KollaFile[];
 }
 
 /**
- * Returns the environment and files that make each Python process of a service load `sitecustomize.py`, which clears
- * OpenSSL's error queue before each TLS read and write.
+ * Returns the environment and files that load `sitecustomize.py` into each Python process of a service. That module
+ * clears OpenSSL's error queue before each TLS read and write.
  */
 export function opensslErrorWorkaround<Spec>(scope: RenderContext<Spec>, service: string): WorkaroundContainerOptions {
   const directory = `/etc/${service}`;

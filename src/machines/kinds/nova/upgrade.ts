@@ -38,16 +38,14 @@ function isUpgrading<Spec extends ImageSpec>(scope: RenderContext<Spec>): boolea
 }
 
 /**
- * Returns an environment variable whose only purpose is to restart Nova's control services after all compute services
- * are upgraded. The restart makes them stop using the older RPC version.
+ * Returns an environment variable that changes once all compute services are upgraded. The change restarts Nova's
+ * control services, so they stop using the older RPC version.
  */
 export function rpcPinEnv<Spec extends ImageSpec>(scope: RenderContext<Spec>): Record<string, string> {
   return { COMPUTE_RELEASE: computeRelease(scope) };
 }
 
-/**
- * Wraps `workload` so that, during a release upgrade, it is updated only after all `predecessors` run the new release.
- */
+/** Wraps `workload` to delay its release upgrade until all `predecessors` run the new release. */
 export function withUpgradeHeldUntil<Spec extends ImageSpec>(
   predecessors: readonly ManagedResource<Spec>[],
   workload: ManagedResource<Spec>,
@@ -66,8 +64,8 @@ export function withUpgradeHeldUntil<Spec extends ImageSpec>(
 }
 
 /**
- * Wraps `workload` so that the operator records a new release in its checkpoint (the persisted record of progress)
- * before it updates the workload to that release.
+ * Wraps `workload` so that the operator records each new release before it updates the workload. The release is stored
+ * in the checkpoint (the persisted record of progress).
  */
 export function withReleaseRecorded<Spec extends ImageSpec>(workload: ManagedResource<Spec>): ManagedResource<Spec> {
   return {
@@ -204,8 +202,8 @@ export function onlineDataMigrationResources<Spec extends ImageSpec & DatabaseSp
 }
 
 /**
- * Removes the pending action from an observation if `blocker`, the object that the Job must wait for, is set. The
- * health becomes `absent`, the least severe value, so that the status reports the blocking object instead.
+ * Removes a Job's pending action from an observation while the Job waits for the object `blocker`. The health becomes
+ * `absent`, the least severe value. The status therefore reports `blocker` instead of the Job.
  */
 function withholdActionIfBlocked(
   observation: Observation,

@@ -84,8 +84,8 @@ const nodeResources = ovnNodeAgentResources<Spec>({
 /**
  * Updates the OVN workloads in OVN's rolling upgrade order:
  * https://docs.ovn.org/en/latest/intro/install/ovn-upgrades.html. A rollback uses the reverse order, so ovn-controller
- * is always at least as new as ovn-northd. Open vSwitch and unavailable databases do not wait for their turn, because
- * ovn-controller cannot become ready without them.
+ * is always at least as new as ovn-northd. Open vSwitch and any unavailable database are updated immediately, because
+ * ovn-controller needs them to become ready.
  */
 const inUpgradeOrder = orderWorkloadUpgrades<Spec>(
   [
@@ -301,11 +301,11 @@ function memberServices({ id, port, replicas }: OvnDatabaseServer): ManagedResou
 }
 
 /**
- * Returns the connection string of a database, such as `ssl:10.96.0.7:6641`. For a cluster, the member addresses are
- * separated by commas.
+ * Returns the connection string of a database, such as `ssl:10.96.0.7:6641`. For a cluster, commas separate the member
+ * addresses.
  *
- * Returns undefined until every member Service has a cluster IP and is owned by this resource. A Service left by an
- * earlier resource of the same name does not count.
+ * Returns undefined until every member Service has a cluster IP and belongs to this OVNNetwork. Services of a deleted
+ * OVNNetwork with the same name do not count.
  */
 function databaseAddresses(scope: RenderContext<Spec>, { id, port, replicas }: OvnDatabaseServer): string | undefined {
   const { spec } = scope.cr;

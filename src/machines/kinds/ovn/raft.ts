@@ -41,8 +41,8 @@ export function raftMemberContainer<Spec>(
     // Stop the server with `ovs-appctl exit`, which makes a Raft leader transfer its leadership first. On SIGTERM it
     // would exit immediately, and clients would back off until a new leader is elected.
     preStop: ['sh', '-c', 'ovs-appctl --timeout=5 -t "/run/ovn/$DB_FILE_PREFIX"_db.ctl exit || true'],
-    // Reserve CPU so that the server can send its Raft heartbeat every second, even while replacement Pods from a
-    // failed node are starting on its node.
+    // Reserve CPU so that the server can send its Raft heartbeat every second. After a node failure, it competes for
+    // CPU with starting replacement Pods.
     requests: { ...minimalResourceRequests, cpu: '100m' },
   };
 }

@@ -65,7 +65,7 @@ async function deploy(spec: object): Promise<void> {
 }
 
 /**
- * Records the upgrade order. For each component, it lists the components that were fully upgraded when its first Pod of
+ * Records the upgrade order. Maps each component to the components that finished upgrading before its first Pod of
  * `release` was created.
  */
 function recordOrder(release: string, names = components): Record<string, string[]> {

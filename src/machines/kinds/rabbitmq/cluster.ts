@@ -20,10 +20,7 @@ export function isRabbitmqClustered(spec: RabbitmqClusterSpec): boolean {
   return spec.clusterEnabled;
 }
 
-/**
- * The options of the RabbitMQ StatefulSet. The declarations of the StatefulSet, its PVCs and the member count Secret
- * all use them.
- */
+/** The options of the RabbitMQ StatefulSet. Its PVCs and the member count Secret use the same options. */
 export const rabbitmqStatefulSetOptions = {
   id: 'server',
   suffix: '',
@@ -45,9 +42,9 @@ export const rabbitmqClusterSecrets: readonly ManagedResource<RabbitmqClusterSpe
 ];
 
 /**
- * The PodDisruptionBudget of a RabbitMQ cluster, and one headless Service per member. Each Service is named after its
- * Pod, so that the Pod name resolves and can remain the RabbitMQ node name. RabbitMQ stores that name in its data, so
- * it must not change when a standalone server becomes a cluster member.
+ * The PodDisruptionBudget of a RabbitMQ cluster, and one headless Service per member. Each Service has its Pod's name,
+ * which makes that name resolvable as a RabbitMQ node name. RabbitMQ stores the node name in its data, so a standalone
+ * server must keep it when joining a cluster.
  */
 export const rabbitmqMemberResources: readonly ManagedResource<RabbitmqClusterSpec>[] = [
   resourcePerName<RabbitmqClusterSpec>({

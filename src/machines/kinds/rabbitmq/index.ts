@@ -189,8 +189,8 @@ const amqpTlsOptions = [
 ];
 
 /**
- * The options of the management API's TLS listener. It stays enabled without `leastPrivilege`, because Jobs use it to
- * remove the per-service users after that setting is turned off.
+ * The options of the management API's TLS listener. The listener stays enabled after `leastPrivilege` is turned off,
+ * because Jobs need it to remove the per-service users.
  */
 const managementTlsOptions = amqpTlsOptions.map((line) =>
   line.startsWith('listeners')

@@ -27,9 +27,8 @@ export const applicationCredential: RotatableCredential<LeastPrivilegeSpec> = {
   issuerInputs: (scope) => {
     const keystone = scope.dependency('identity').name;
     const { jobs, jobOutputs } = scope.checkpoint;
-    // Include the inputs of the `endpoint-create` Job, so that the credential is created again after each run of that
-    // Job. The Job can remove a role from the user, and Keystone then deletes all of the user's application
-    // credentials.
+    // Include the `endpoint-create` Job's inputs, so that each run of that Job recreates the credential. The Job can
+    // remove a role from the user, and Keystone then deletes all of the user's application credentials.
     const { password: login = '', ...endpointInputs } = jobs['endpoint-create'] ?? {};
     if (hasKeystoneUser(scope, keystone))
       return { ...endpointInputs, login, data: jobOutputs['endpoint-create'] ?? '' };
@@ -67,8 +66,8 @@ export const applicationCredential: RotatableCredential<LeastPrivilegeSpec> = {
 };
 
 /**
- * Returns true if the last recorded run of the `endpoint-create` Job created the service user in this Keystone with the
- * current password.
+ * Returns true if the service user exists in this Keystone with the current password. The result is based on the last
+ * recorded `endpoint-create` Job.
  */
 function hasKeystoneUser(scope: RenderContext<LeastPrivilegeSpec>, keystone: string): boolean {
   const lastRun = scope.checkpoint.jobs['endpoint-create'];

@@ -17,16 +17,16 @@ export function mayCredentialExist<Spec>(scope: RenderContext<Spec>, id: string)
 }
 
 /**
- * Returns the inputs of the Job that removes a disabled credential. They include `metadata.generation`, so that the Job
- * runs again if the credential is re-enabled and then disabled a second time.
+ * Returns the inputs of the Job that removes a disabled credential. They include `metadata.generation`, so the Job runs
+ * again each time the credential is disabled.
  */
 export function credentialRemovalInputs<Spec>({ cr: { metadata } }: RenderContext<Spec>): JobInputs {
   return { removal: `${metadata.uid}/${metadata.generation}` };
 }
 
 /**
- * Returns the next action for the Secret of a disabled credential, or an update to the operator's record of it (the
- * checkpoint). The Secret is deleted after the removal Job has completed.
+ * Deletes a disabled credential's Secret once the removal Job has completed. Returns the delete action or an update to
+ * the checkpoint (the record of completed Jobs).
  */
 export function observeRemovedCredentialSecret<Spec>(
   scope: RenderContext<Spec>,

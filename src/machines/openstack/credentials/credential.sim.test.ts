@@ -115,7 +115,7 @@ describe('disabling leastPrivilege', () => {
       .filter((name) => /-(app-credential|broker-user)$/.test(name))
       .toSorted();
 
-  /** Records the credential Jobs that are created from now on, with the Nova Pods that exist at that time. */
+  /** Records each new credential Job, together with the Nova Pods that exist when the Job is created. */
   function recordJobs() {
     const jobs: { name: string; verb: string | undefined; pods: (string | undefined)[] }[] = [];
     cloud.world.api.store.subscribe(undefined, ({ type, object }) => {

@@ -29,7 +29,10 @@ export interface RotatableCredential<Spec> {
   readonly isEnabled: (spec: Spec) => boolean;
   /** The dependency in which the credential is created: Keystone (`identity`) or RabbitMQ (`messaging`). */
   readonly issuer: 'identity' | 'messaging';
-  /** Returns the reason why the credential cannot be issued until a user changes the configuration, or undefined. */
+  /**
+   * Returns a configuration problem that blocks the credential until a user fixes it. Returns undefined if there is
+   * none.
+   */
   readonly blocker?: (scope: RenderContext<Spec>) => BlockedResult['blocked'] | undefined;
   /**
    * Returns the Job inputs that identify the Keystone or RabbitMQ instance and its stored data. If that data is
@@ -57,8 +60,8 @@ export function credentialTimestamp<Spec>(scope: RenderContext<Spec>, id: string
 }
 
 /**
- * Declares the Secret of a credential. The Secret is generated or rotated only when the grant Job can make the new
- * value valid immediately, because every Pod that starts afterwards uses that value.
+ * Declares the Secret of a credential. Every new Pod uses the Secret's latest value. The operator therefore generates
+ * or rotates the value only when the grant Job can activate it immediately.
  */
 export function credentialSecret<Spec>({
   id,
@@ -90,8 +93,8 @@ export function credentialSecret<Spec>({
 }
 
 /**
- * Prepends to `resources` a `-grant` Job for each credential, which makes the credential valid. Workloads in
- * `resources` are not created or updated until those Jobs have completed.
+ * Returns `resources`, preceded by one `-grant` Job per credential. Each Job makes its credential valid. The operator
+ * waits for these Jobs before it creates or updates the workloads in `resources`.
  */
 export function withGrantJobs<Spec>(
   credentials: readonly RotatableCredential<Spec>[],
@@ -131,8 +134,8 @@ export function revokeJobs<Spec>(
 }
 
 /**
- * Adds to `resources` the Jobs that grant new credentials and revoke old ones. Use this function if all workloads that
- * use the credentials belong to the same provisioning step.
+ * Returns `resources` plus the Jobs that grant new credentials and revoke old ones. Use this function if one
+ * provisioning step contains every workload that needs the credentials.
  */
 export function withCredentialRotation<Spec>(
   credentials: readonly RotatableCredential<Spec>[],

@@ -38,8 +38,8 @@ export function rabbitmqUserCredential(access: BrokerAccess): RotatableCredentia
     },
     issuerInputs: (scope) => {
       const { name, object } = scope.dependency('messaging');
-      // The data ID identifies the volume that holds RabbitMQ's data. If RabbitMQ's status has none, reuse the ID of
-      // the Job's last run, so that the Job does not run again.
+      // The data ID identifies RabbitMQ's data volume. If RabbitMQ's status omits the ID, reuse the ID from the Job's
+      // last run. This prevents a needless rerun.
       const recordedDataID = scope.checkpoint.jobs[`${id}-grant`]?.['data'] ?? '';
       return { broker: name, data: object?.status?.dataID ?? recordedDataID };
     },

@@ -103,7 +103,7 @@ function checkMediaType(contentType: string | undefined): void {
   throw new StatusError('Unsupported', detail, 415, undefined, 'UnsupportedMediaType');
 }
 
-/** Throws unless the body of a custom resource has a `kind` and an `apiVersion` that match the request URL. */
+/** Checks the request body of a custom resource. Throws unless its `kind` and `apiVersion` match the request URL. */
 function checkCustomType(value: JsonObject, requestedType: ResourceType, text: string): void {
   const { kind, apiVersion, metadata } = value as Partial<KubeObject>;
   if (kind === undefined || kind === '') {
@@ -128,13 +128,16 @@ function parseYamlObject(text: string): JsonObject {
   return value;
 }
 
-/** Returns the start of a body as the API server quotes it in errors: as text for a JSON object, otherwise as hex. */
+/**
+ * Returns the start of a request body for an error message. Like the API server, it shows a JSON object as text and any
+ * other body as hex.
+ */
 function excerpt(text: string): string {
   if (text === '') return '<empty>';
   return text.startsWith('{') ? text.slice(0, 1024) : Buffer.from(text).toString('hex').slice(0, 2048);
 }
 
-/** Translates a YAML parse error into the API server's wording, for the cases where that wording is known. */
+/** Formats a YAML parse error. Uses the API server's wording where that wording is known. */
 function formatYamlError(error: unknown, text: string): string {
   const prefix = 'error converting YAML to JSON: yaml:';
   if (!(error instanceof YAMLParseError)) return `error decoding YAML: ${messageOf(error)}`;

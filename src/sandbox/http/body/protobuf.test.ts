@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { decodeProtobufObject } from './protobuf.ts';
 
-/** The constants below are protobuf request bodies that kubectl 1.36 sent, encoded in base64. */
+/** Protobuf request bodies captured from kubectl 1.36, encoded in base64. */
 const deployment =
   'azhzAAoVCgdhcHBzL3YxEgpEZXBsb3ltZW50ErwBCiEKBHplcm8SABoAIgAqADIAOABCAFoLCgNhcHASBHplcm8SiAEIABINCgsKA2FwcBIEemVybxptCh0K' +
   'ABIAGgAiACoAMgA4AEIAWgsKA2FwcBIEemVybxJMEi4KBW5naW54EgVuZ2lueCoAMgoKABAAGFAiACoAQgBqAHIAgAEAiAEAkAEAogEAGgAyAEIASgBSAFgA' +

@@ -69,8 +69,8 @@ function addField(object: Record<string, unknown>, { name, type }: FieldDescript
   } else {
     const value = decodeValue(inner, wireValue);
     if (name === '') Object.assign(object, value);
-    // Drop zero values, because Go encodes an unset field as its zero value. Pointer fields are the exception: their
-    // zero value was set explicitly.
+    // Drop zero values, because Go encodes an unset field as its zero value. Keep the zero value of a pointer field,
+    // because the client set it explicitly.
     else if (value !== null && (type.startsWith('*') || !isZero(value))) object[name] = value;
   }
 }

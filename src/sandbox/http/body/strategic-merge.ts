@@ -87,17 +87,17 @@ function listAt(record: JsonObject, field: string): readonly unknown[] {
 }
 
 /**
- * Returns the field by which a strategic merge patch matches list items. Only the list's first key is used, so ports
- * match by number regardless of protocol.
+ * Returns the merge key, which is the field that identifies a list item in a strategic merge patch. Only the list's
+ * first key counts, so ports match by number regardless of protocol.
  */
 function mergeKeyOf({ keys }: MergeTopology): string | undefined {
   return keys?.[0];
 }
 
 /**
- * Sorts the items of a merged list. Items that the patch mentions keep the patch's order, and the remaining items keep
- * their existing order. The two sequences are interleaved by their position in `live`, the list before the patch. A
- * newly added item goes before the next remaining item.
+ * Sorts the items of a merged list. Patched items keep the patch's order, and unpatched items keep their existing
+ * order. The two groups are interleaved by their positions in `live`, the original list. A new item goes before the
+ * next unpatched item.
  */
 function orderMergedList(
   list: readonly unknown[],

@@ -8,7 +8,7 @@ import {
 } from './models.ts';
 
 /**
- * Builds the shape (field names and Go types) that is used to decode each built-in kind. The data comes from the model
+ * Builds the shape (field names and Go types) of each built-in kind, for decoding. The shapes come from the model
  * classes of `@kubernetes/client-node`.
  */
 export async function loadBuiltInShapes(types: readonly ResourceType[]): Promise<Map<ResourceType, BuiltInTypeShape>> {
@@ -72,16 +72,16 @@ function mapShape(values: BuiltInTypeShape): BuiltInTypeShape {
 }
 
 /**
- * Returns the shape of a field whose JSON type is not checked, such as a quantity, which can be a string or a number.
- * If `type` is a map, only its values are unchecked.
+ * Returns a shape that accepts any JSON type. A quantity needs this shape, because it can be a string or a number. If
+ * `type` is a map, the result is a map with values of any type.
  */
 function untypedShape(type: string): BuiltInTypeShape {
   return type.startsWith('{') ? mapShape(ANY) : ANY;
 }
 
 /**
- * Converts a model name to a Go type name: `V1PodSpec` becomes `v1.PodSpec`. Drops the group prefix that the library
- * adds to names that exist in several groups.
+ * Converts a model name to a Go type name: `V1PodSpec` becomes `v1.PodSpec`. Drops any API group prefix, such as `Core`
+ * in `CoreV1Event`.
  */
 function goTypeName(model: string): string {
   const [, version = '', name = ''] = /^(?:[A-Z][a-z]+)?(V\d[a-z0-9]*)(.*)$/.exec(model) ?? [];
@@ -102,7 +102,7 @@ const BYTES: BuiltInTypeShape = { ...EMPTY, name: '[]uint8', types: ['string'], 
 /** Fields that accept more than one JSON type. */
 const UNTYPED_FIELDS = new Set(['fieldsV1', 'default', 'example']);
 /**
- * Client library models whose content the decoder does not check. CRD schemas (`V1JSONSchemaProps`) are validated
- * separately.
+ * The decoder accepts any content for these models of the client library. CRD schemas (`V1JSONSchemaProps`) are
+ * validated separately.
  */
 const UNTYPED_MODELS = new Set(['V1JSONSchemaProps', 'V1MicroTime', 'RawExtension']);

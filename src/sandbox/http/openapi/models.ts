@@ -25,8 +25,8 @@ function extractModels(library: object): KubernetesClientModels {
 }
 
 /**
- * Returns the name of the model class for a type. The library adds a group prefix to names that exist in several
- * groups, such as `CoreV1Event`.
+ * Returns the name of a type's model class. If several API groups define the kind, the name has a group prefix, as in
+ * `CoreV1Event`.
  */
 export function findClientModelName(
   { group, version, kind }: ResourceType,

@@ -18,8 +18,9 @@ import {
 } from './openapi-schema.ts';
 
 /**
- * Returns the schemas of the given kinds, their lists and all nested types, by schema name. They are derived from the
- * client library's model classes, which have field names and types but no descriptions or required fields.
+ * Returns the schemas of the given kinds, their lists and all nested types, keyed by schema name. The schemas come from
+ * the client library's model classes. Those classes provide field names and types, but no descriptions or required
+ * fields.
  */
 export async function buildBuiltInOpenApiSchemas(types: readonly ResourceType[]): Promise<OpenApiSchemasByName> {
   const models = await loadKubernetesClientModels();

@@ -34,17 +34,14 @@ export async function buildCrdOpenApiSchemas(
 }
 
 /**
- * Returns the OpenAPI schema name of a custom resource type: its group in reverse domain notation, then its version and
- * kind.
+ * Returns the OpenAPI schema name of a custom resource type. The name consists of the reversed group domain, the
+ * version and the kind.
  */
 function schemaNameOf({ group, version, kind }: ResourceType): string {
   return [...group.split('.').reverse(), version, kind].join('.');
 }
 
-/**
- * Converts a node of a CRD schema to the form that the OpenAPI endpoint serves. Kubernetes extensions are expanded into
- * plain OpenAPI.
- */
+/** Converts one node of a CRD schema for the OpenAPI endpoint. Expands Kubernetes extensions into plain OpenAPI. */
 function toPublishedSchema(schema: unknown): OpenApiSchema {
   if (!isRecord(schema)) return {};
   const { properties, items, additionalProperties, ...rest } = schema;

@@ -48,8 +48,8 @@ export function buildOpenApiPaths(served: ServedResourceType): Paths {
 type Parameter = readonly [name: string, type: 'string' | 'boolean' | 'integer'];
 
 /**
- * The query parameters that write operations advertise. Listing `fieldValidation` makes kubectl leave the check for
- * unknown fields to the server.
+ * The advertised query parameters of write operations. Because the list includes `fieldValidation`, kubectl lets the
+ * server check for unknown fields.
  */
 const WRITE_PARAMETERS: readonly Parameter[] = [
   ['dryRun', 'string'],
@@ -83,9 +83,9 @@ function pathParameters(names: readonly string[]): object[] {
   return names.map((name) => parameter(name, 'path', 'string'));
 }
 
-// The patch types that the OpenAPI document advertises. Strategic merge patch works but is deliberately left out. If it
-// were listed, kubectl would read list merge keys from the sandbox's schemas, which have none, instead of using its
-// built-in keys.
+// The patch types in the OpenAPI document. The list deliberately omits strategic merge patch, although the sandbox
+// supports it. The omission makes kubectl use its built-in merge keys, because it would find none in the sandbox's
+// schemas.
 const PATCH_MEDIA_TYPES = [
   'application/apply-patch+yaml',
   'application/json-patch+json',

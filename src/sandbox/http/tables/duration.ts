@@ -1,6 +1,6 @@
 /**
- * Formats the time since `timestamp` like kubectl's AGE column, with at most two units and less precision for older
- * times. `now` is in epoch milliseconds.
+ * Formats the time since `timestamp` like kubectl's AGE column. The result has at most two units, and older times are
+ * less precise. `now` is in epoch milliseconds.
  */
 export function formatTimestampAge(timestamp: unknown, now: number): string {
   const timeMs = typeof timestamp === 'string' ? Date.parse(timestamp) : NaN;

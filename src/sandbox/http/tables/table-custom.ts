@@ -43,7 +43,7 @@ function columnOf({ name, type, format, description, jsonPath, priority }: JsonO
 }
 
 /**
- * Converts a value to the table cell for a printer column of the given type. Returns null if the value is missing or
+ * Converts a value to a table cell. `type` is the type of the printer column. Returns null if the value is missing or
  * has another type.
  */
 function cellFor(type: unknown, value: unknown, now: number): unknown {

@@ -80,8 +80,8 @@ function summarizePod(pod: KubeObject): PodSummary {
 
 interface InitContainerSummary extends PodSummary {
   /**
-   * The restarts of sidecar containers. Once the Pod is initialized, the RESTARTS column includes these but not the
-   * restarts of other init containers.
+   * The restarts of sidecar containers. After the Pod is initialized, the RESTARTS column counts sidecars but ignores
+   * other init containers.
    */
   readonly sidecars: Pick<PodSummary, 'restarts' | 'lastRestart'>;
 }
@@ -166,8 +166,8 @@ function isTerminalPhase(pod: KubeObject): boolean {
 }
 
 /**
- * Returns the `conditions` of a Pod's table row. Only a finished Pod has one, which lets clients filter out completed
- * Pods.
+ * Returns the `conditions` of a Pod's table row. Only a finished Pod has a row condition. Clients use it to filter out
+ * completed Pods.
  */
 function podConditions(pod: KubeObject): object[] {
   const phase = recordAt(pod, 'status')['phase'];

@@ -147,7 +147,7 @@ function desiredReplicas(object: KubeObject): number {
   return numberOrZero(recordAt(object, 'spec')['replicas']);
 }
 
-/** Returns the Containers and Images cells: the comma-separated names and images of the containers. */
+/** Returns the cells of the Containers and Images columns. Each cell is a comma-separated list. */
 function containerCells(object: KubeObject): [string, string] {
   const all = recordsAt(object, 'spec', 'template', 'spec', 'containers');
   return [all.map(({ name }) => stringOrEmpty(name)).join(), all.map(({ image }) => stringOrEmpty(image)).join()];

@@ -55,7 +55,7 @@ const BUILT_IN_PRINTERS: TablePrintersByKind = {
   Pod: POD_PRINTER,
 };
 
-/** The table printer for kinds that have no printer of their own. It shows the name and the creation time. */
+/** The fallback table printer, for kinds without a specific printer. It shows the name and the creation time. */
 const DEFAULT_PRINTER: TablePrinter = {
   columns: [NAME_COLUMN, tableColumn('Created At', 'date')],
   cells: ({ metadata }) => [metadata.name, metadata.creationTimestamp ?? null],
