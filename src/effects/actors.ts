@@ -77,7 +77,8 @@ export async function invokeActor(
   context: EffectContext,
 ): Promise<unknown> {
   const logic = machine.implementations.actors[verb];
-  if (logic === undefined || 'src' in logic) throw new Error(`No actor logic was provided for '${verb}'`);
+  if (logic === undefined || 'src' in logic)
+    throw new Error(`Report this bug in the operator: the action '${verb}' has no implementation`);
   const actor = createActor(logic, { input: { work, context } });
   // Without an error observer, XState rethrows an actor's error from a timer, which would crash the process.
   actor.subscribe({ error: () => {} });

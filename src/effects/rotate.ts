@@ -19,7 +19,7 @@ export async function rotateSecret(
   if (live.metadata.uid !== action.uid) {
     throw new ApiError(
       'Conflict',
-      `The operator did not rotate the values in Secret/${action.ref.name}, because the Secret was deleted and recreated during reconciliation`,
+      `Secret/${action.ref.name} was deleted and recreated during reconciliation, so the operator skipped this attempt to rotate its values`,
     );
   }
   // Skip the rotation if the Secret's rotation time has changed since the action was planned. Compare the times only

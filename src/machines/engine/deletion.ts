@@ -124,7 +124,7 @@ function unreferencedStatus(scope: RenderContext<unknown>, referrer: ReferringRe
   if (isTerminating)
     return {
       ...blocked,
-      message: `The deletion of ${self} is waiting until ${other} is deleted. ${other} refers to it and is already terminating`,
+      message: `The deletion of ${self} is waiting until ${other} is deleted. ${other} refers to ${self} and is already terminating`,
     };
   const message =
     `The deletion of ${self} is blocked because ${other} refers to it. Delete ${other} or change its reference. ` +
@@ -146,7 +146,7 @@ function planRecreation(kind: KindDefinition, scope: RenderContext<unknown>): De
   const owned = isForeground
     ? []
     : listRecreatableObjects(kind, scope).filter(({ object }) => getControllerRef(object) !== undefined);
-  const message = `${scope.kind}/${scope.name} was deleted, but ${parent?.kind}/${parent?.name} still needs it, so the operator recreates it with its existing data. To remove ${scope.kind}/${scope.name} permanently, change the spec of ${parent?.kind}/${parent?.name} so that it is no longer needed`;
+  const message = `${scope.kind}/${scope.name} was deleted, but ${parent?.kind}/${parent?.name} still needs it. The operator recreates it with its existing data. To remove ${scope.kind}/${scope.name} permanently, disable it in the spec of ${parent?.kind}/${parent?.name}`;
   return {
     steps: skipRemovalSteps(
       owned.length === 0 ? createStepStatus('done', explanation) : createStepStatus('working', explanation),
@@ -339,10 +339,7 @@ function removalStatus(remaining: readonly OwnedObject[], stoppedOrRemoved: stri
   const stalled = remaining.find(hasStalledDeletion);
   const first = stalled ?? remaining[0];
   if (first === undefined)
-    return createStepStatus(
-      'done',
-      `This custom resource owns no Kubernetes objects that still need to be ${stoppedOrRemoved}`,
-    );
+    return createStepStatus('done', `No more objects of this custom resource need to be ${stoppedOrRemoved}`);
   const involvedObject = { kind: first.object.kind, name: first.object.metadata.name };
   const waitingFor = first.object.status?.waitingFor;
   const detail = first.type.group === API_GROUP && typeof waitingFor === 'string' ? `: ${waitingFor}` : '';
@@ -378,7 +375,7 @@ function removalActions({ type, object, policy }: OwnedObject): Action[] {
       propagation: isCustomResource ? 'Background' : 'Foreground',
       why: isCustomResource
         ? 'deleting this custom resource because its parent custom resource is being deleted'
-        : 'deleting the object because the custom resource that owns it is being deleted and has spec.deletionPolicy set to Delete',
+        : 'deleting the object together with its custom resource, because spec.deletionPolicy is Delete',
     },
   ];
 }

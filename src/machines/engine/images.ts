@@ -50,8 +50,8 @@ export function describeToleratedImage(kind: KindDefinition, scope: RenderContex
     if (image === undefined) continue;
     const imageNotAllowedMessage = `${managed.type.kind}/${managed.name(scope)} uses the image ${image}, which is not in the operator's list of allowed images (--allowed-images: ${listAllowedImages(scope.settings)})`;
     return managed.isPrivileged === true
-      ? `${imageNotAllowedMessage}. The existing Pods keep running. Because they are privileged, the operator does not update or recreate their workload until you switch to an allowed image or add this image to --allowed-images`
-      : `${imageNotAllowedMessage}. The operator continues to use this image because it is already deployed. After you switch to another image, you can switch back only if you add this image to --allowed-images`;
+      ? `${imageNotAllowedMessage}. The existing Pods keep running. These Pods are privileged, so the operator has stopped updating or recreating their workload. Switch to an allowed image, or add this image to --allowed-images`
+      : `${imageNotAllowedMessage}. The operator continues to use this image because it is already deployed. This exception ends when you switch to another image. To allow the image permanently, add it to --allowed-images`;
   }
   return undefined;
 }

@@ -225,7 +225,9 @@ export function defineKind<
   const allNames = [...reservedNames, ...names, ...(plan.workflows ?? []).map(({ name }) => name)];
   const duplicateName = allNames.find((name, index) => allNames.indexOf(name) !== index);
   if (duplicateName !== undefined)
-    throw new Error(`${declaration.kind}: the name '${duplicateName}' is already used by another state or workflow`);
+    throw new Error(
+      `Invalid kind definition in the operator's source code: in ${declaration.kind}, the name '${duplicateName}' is already used by another state or workflow`,
+    );
   const kind: KindDefinition<z.output<S>> = {
     declaration,
     plan: plan as ReconcilePlan<z.output<S>>,

@@ -274,7 +274,10 @@ export function createRenderContext(
     getCustomResource: snapshot.getCustomResource,
     workflowState: <State extends string>({ name }: { name: string; states: Record<State, unknown> }): State => {
       const workflow = kind.plan.workflows?.find((declared) => declared.name === name);
-      if (workflow === undefined) throw new Error(`${kind.declaration.kind} does not declare the workflow '${name}'`);
+      if (workflow === undefined)
+        throw new Error(
+          `Invalid kind definition in the operator's source code: ${kind.declaration.kind} does not declare the workflow '${name}'`,
+        );
       const state = workflowStates.get(name) ?? nextWorkflowState(workflow, evaluateWorkflowGuards(workflow, scope));
       workflowStates.set(name, state);
       return state as State;
@@ -289,7 +292,7 @@ export function createRenderContext(
       const name = dependency.ref(cr.spec);
       if (name === undefined)
         throw new Error(
-          `Bug in the operator: it tried to use the optional dependency '${dependencyName}', which is not set in the spec of ${kind.declaration.kind}/${cr.metadata.name}`,
+          `Report this bug in the operator: ${kind.declaration.kind}/${cr.metadata.name} omits the optional dependency '${dependencyName}', but the operator tried to use it`,
         );
       return { kind: dependency.kind, name, object: snapshot.getCustomResource(dependency.kind, name) };
     },
@@ -392,7 +395,6 @@ function patchForRestoredSecrets(kind: KindDefinition, scope: RenderContext<unkn
 
 function readoptionEvents(cr: KubeObject, checkpoint: Checkpoint): readonly EventSpec[] {
   if (checkpoint.owner === undefined || checkpoint.owner === cr.metadata.uid) return [];
-  const message =
-    'This custom resource adopted the data that was kept when an earlier custom resource with the same name was deleted';
+  const message = 'This custom resource adopted the retained data of a deleted custom resource with the same name';
   return [{ type: 'Normal', reason: 'DataReadopted', message }];
 }

@@ -222,12 +222,12 @@ export function unownedObjectMessage(live: KubeObject, desired: KubeObject): str
   const advice =
     `To let the operator manage ${objectName}, run kubectl openstack adopt. ` +
     `The command annotates this custom resource with '${adoptAnnotation}' and ${objectName} with '${consentAnnotation}'. ` +
-    'If you do not want to adopt the object, delete it, or use a different name for this custom resource';
+    'Alternatively, delete the object, or use a different name for this custom resource';
   const signature = live.metadata.annotations?.[Annotation.signature];
   if (signature === undefined || isSignedForOtherObject(live, desired)) {
-    return `${objectName} already exists and has no valid ownership signature (the annotation that proves that the operator created it for this custom resource). ${advice}`;
+    return `${objectName} already exists and has no valid ownership signature. The operator adds this signature as an annotation to the objects that it creates. ${advice}`;
   }
-  return `${objectName} already exists, but the annotation that proves its ownership was signed with a different key than the one that this operator uses. Either another installation of the operator created the object, or this operator's key (Secret/openstack-operator-digest-key) was lost. ${advice}`;
+  return `${objectName} already exists, but its ownership annotation was signed with a different key than this operator's. Either another installation of the operator created the object, or this operator's key (Secret/openstack-operator-digest-key) was lost. ${advice}`;
 }
 
 /** Returns the `apiVersion`, `kind` and `metadata` of a managed resource. The caller adds the spec. */

@@ -14,7 +14,7 @@ const annotationFormats: readonly (readonly [name: keyof typeof Annotation, patt
   [
     'acceptData',
     /^[^=:]{1,64}=(restored|empty)(:\S{1,32})?$/,
-    `Set ${Annotation.acceptData} to "<volume ID>=restored" if you restored the data of the replaced volume, or to "<volume ID>=empty" to continue without that data. Copy the volume ID from the status condition whose reason is DataReplaced or VolumeReplaced`,
+    `Set ${Annotation.acceptData} to "<volume ID>=restored" if you restored the data of the replaced volume. To continue without that data, use "<volume ID>=empty". Copy the volume ID from the status condition whose reason is DataReplaced or VolumeReplaced`,
   ],
   [
     'discardClusterData',

@@ -52,7 +52,7 @@ export function rotationPendingCondition(
     type: ROTATION_PENDING,
     status: 'True',
     reason,
-    message: `The rotation of ${credential} is postponed, because the operator cannot currently restart all Pods that use this credential. ${startCondition}. Blocked by: ${cause}`,
+    message: `The rotation of ${credential} is postponed until the operator can restart all Pods that use this credential. ${startCondition}. Blocked by: ${cause}`,
     ...(dependents.length === 0 ? {} : { requeueAt: snapshot.now + DEPENDENT_POLL_MS }),
   });
   if (paused !== undefined)

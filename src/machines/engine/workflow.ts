@@ -52,7 +52,9 @@ export function defineWorkflow<Spec, State extends string, GuardName extends str
     const targets = transitions.map(({ target }) => target);
     const laterStates = states.slice(index + 1).map(([later]) => later);
     if (new Set(targets).size < targets.length || targets.some((target) => !laterStates.includes(target)))
-      throw new Error(`${workflow.name}: each transition from ${name} must target a different, later state`);
+      throw new Error(
+        `Invalid kind definition in the operator's source code: in the ${workflow.name} workflow, each transition from ${name} must target a different, later state`,
+      );
   });
   return workflow;
 }

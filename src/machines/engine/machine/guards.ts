@@ -82,7 +82,7 @@ export function stateNoLongerApplies({ name, states }: Workflow<never>, state: s
         return next === undefined ? from : follow(next.target);
       };
       const [value, continued] = [follow(initial), follow(state)];
-      const message = `The ${name} workflow leaves the state ${state}, because the objects in the cluster now correspond to the state ${value}`;
+      const message = `The Kubernetes objects have changed, so the ${name} workflow moves from the state ${state} to the state ${value}`;
       return { satisfied: value !== continued, path: name, value, expected: `not ${continued}`, message };
     },
   };
@@ -127,7 +127,8 @@ function stepGuard(name: string, step: string, isExpected: boolean): Guard {
     evaluate: (input) => {
       const deletion: MachineInput['steps'] = input.deletion;
       const status = input.steps[step] ?? deletion[step];
-      if (status === undefined) throw new Error(`The input of the state machine has no status for the step '${step}'`);
+      if (status === undefined)
+        throw new Error(`Report this bug in the operator: the state machine received no status for the step '${step}'`);
       const isDone = status.progress === 'done';
       return {
         satisfied: isDone === isExpected,

@@ -119,7 +119,7 @@ export function buildWorkflowMachine(workflow: Workflow<never>): CompiledMachine
  * placeholder, which fails if it runs.
  */
 const unbound = fromPromise(() =>
-  Promise.reject(new Error('An actor of the state machine has no logic. Bind its logic with machine.provide()')),
+  Promise.reject(new Error('Report this bug in the operator: an action of the state machine has no implementation')),
 );
 const unboundActors = Object.fromEntries(effectVerbs.map((verb) => [verb, unbound])) as Record<
   EffectVerb,
@@ -132,7 +132,9 @@ function compile(id: string, version: number, regions: Readonly<Record<string, S
     mapValues(states, ({ effects, transitions, states: nested, ...rest }, name): StateConfig => {
       const always = transitions?.map(({ target, guard }) => {
         if (guard !== undefined && (guards.get(guard.name) ?? guard) !== guard)
-          throw new Error(`The state machine ${id} has two guards with the name '${guard.name}'`);
+          throw new Error(
+            `Invalid kind definition in the operator's source code: the state machine ${id} has two guards with the name '${guard.name}'`,
+          );
         if (guard !== undefined) guards.set(guard.name, guard);
         const params = describeTransition([...parent, name], [...parent, target], guard?.name);
         return { target, ...(guard && { guard: guard.name }), actions: { type: 'recordTransition', params } as const };
@@ -259,7 +261,8 @@ const deletionGuardNames: Readonly<Record<string, string>> = {
 const deletionDescriptions: Readonly<Record<string, string>> = {
   Requested:
     'Deletion was requested. The operator waits until no other custom resource refers to the one being deleted.',
-  Unreferenced: 'No other custom resource refers to the one being deleted. The operator is stopping its workloads.',
+  Unreferenced:
+    'No other custom resource refers to the one being deleted. The operator is stopping the workloads of the deleted custom resource.',
   Stopped: 'The workloads have stopped. The operator is running the cleanup Jobs, if there are any.',
   CleanedUp: 'Cleanup is complete. The operator is deleting or retaining the data according to the deletion policy.',
   Removed: 'All deletion steps are complete. The operator is removing the finalizer.',
@@ -319,7 +322,7 @@ function workflowRegion(workflow: Workflow<never>): State {
 
 function unknownGuard({ name }: Workflow<never>, guard: string): never {
   throw new Error(
-    `A transition of the ${name} workflow uses the guard '${guard}', but the workflow does not declare that guard`,
+    `Invalid kind definition in the operator's source code: the ${name} workflow uses the guard '${guard}' without declaring it`,
   );
 }
 

@@ -87,7 +87,10 @@ export function getGuards(kind: KindDefinition): ReadonlyMap<string, Guard> {
 /** Evaluates a guard of the kind's machine. Throws if the machine has no guard with that name. */
 export function evaluateGuard(kind: KindDefinition, name: string, input: MachineInput): GuardResult {
   const guard = getGuards(kind).get(name);
-  if (guard === undefined) throw new Error(`The state machine of ${kind.declaration.kind} has no guard '${name}'`);
+  if (guard === undefined)
+    throw new Error(
+      `Report this bug in the operator: the state machine of ${kind.declaration.kind} has no guard '${name}'`,
+    );
   return guard.evaluate(input);
 }
 

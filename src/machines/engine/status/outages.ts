@@ -126,7 +126,7 @@ function withUnobservedOutage(
   if (from !== undefined && since - from < minOutageMs) return recorded;
   const last = recorded.at(-1);
   if (last?.endTime !== undefined && Date.parse(last.endTime) >= since) return recorded;
-  const message = `${involvedObject.kind}/${involvedObject.name} was unavailable for a time, but had already recovered when the operator detected the outage`;
+  const message = `${involvedObject.kind}/${involvedObject.name} was temporarily unavailable. The operator detected the outage only after it had ended`;
   const unobserved: Outage = { endTime: formatTime(since), ...involvedObject, reason: 'Unobserved', message };
   return [...recorded, from === undefined ? unobserved : { startTime: formatTime(from), ...unobserved }].slice(
     -maxOutages,

@@ -12,7 +12,7 @@ import {
 const certificateRenewal: RunbookEntry = {
   requiresUserAction: true,
   description:
-    'A certificate has expired or its renewal is overdue. If the condition message names a Pod, the renewal is waiting for the operator to restart that Pod with a new CA certificate. Make sure that the custom resource that owns the Pod is not paused or failing. If the message names no Pod, check the certificate issuer, and replace its CA if the CA has expired.',
+    'A certificate has expired or its renewal is overdue. If the condition message names a Pod, the operator must first restart that Pod with a new CA certificate. Resume or repair the custom resource that owns the Pod. If the message names no Pod, check the certificate issuer, and replace its CA if the CA has expired.',
   commands: [listCertificatesCommand, editSpecCommand],
   docsPage: 'secure/tls.md',
 };
@@ -54,7 +54,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   },
   RolloutBlocked: {
     description:
-      'A requested credential rotation has not started, because a custom resource that uses the credential is not Ready, so its Pods might not receive the new value. The rotation starts automatically when all custom resources that use the credential are Ready. To rotate without waiting, run `kubectl openstack rotate` again with `--force`.',
+      'A requested credential rotation is waiting for a custom resource that is not Ready. The Pods of that custom resource could otherwise miss the new credential. The rotation starts automatically when all custom resources that use the credential are Ready. To rotate without waiting, run `kubectl openstack rotate` again with `--force`.',
     commands: ['kubectl openstack why -n $NS'],
     docsPage: 'secure/rotate-credentials.md',
   },
@@ -68,7 +68,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   MemberMissing: {
     requiresUserAction: true,
     description:
-      'A member of a database or message broker cluster is unreachable. Bring its node back online. If the node is permanently lost, first make sure that it is powered off, because an unreachable member may still accept writes. Then delete the Node, followed by the PersistentVolumeClaim and the Pod of the member. This deletes any data that only this member held.',
+      'A member of a database or message broker cluster is unreachable. Bring its node back online. If the node is permanently lost, first make sure that it is powered off, because an unreachable member may still accept writes. Next, delete the Node object. Then delete the PersistentVolumeClaim and the Pod of the member. Any data that only this member held is lost.',
     commands: ['kubectl get nodes', describeObjectCommand],
     docsPage: 'troubleshooting/clusters.md',
   },
@@ -105,7 +105,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   },
   BackendUnavailable: {
     description:
-      'Requests to the public URL of an OpenStack API cannot be forwarded to the API Pods. This is expected while the API Pods start, or while TLS is being enabled or disabled.',
+      'The public URL of an OpenStack API is unavailable, because the API Pods cannot accept its requests yet. This is expected while the API Pods start, or while TLS is being enabled or disabled.',
     commands: [describeObjectCommand],
     docsPage: 'configure/expose-apis.md',
   },
@@ -138,7 +138,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   CertificateInvalid: {
     requiresUserAction: true,
     description:
-      'The operator does not deploy a newly issued TLS certificate, because clients would reject it. Fix the problem that the condition message describes, or configure a different certificate issuer in the spec.',
+      'A newly issued TLS certificate is invalid for clients, so the operator has not deployed it. Fix the problem that the condition message describes, or configure a different certificate issuer in the spec.',
     commands: [describeObjectCommand, editSpecCommand],
     docsPage: 'secure/tls.md',
   },
@@ -184,7 +184,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   ClusteringRequired: {
     requiresUserAction: true,
     description:
-      'The spec requests a standalone server, but the existing data was written by a cluster of servers. A cluster cannot be converted back to a standalone server. To enable clustering again, set the spec field that the condition message names.',
+      'Clustering is disabled in the spec, but the existing data comes from a cluster and works only with clustering. Enable clustering again with the spec field that the condition message names.',
     commands: [editSpecCommand],
     docsPage: 'configure/high-availability.md',
   },
@@ -237,19 +237,19 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   },
   SecretLost: {
     description:
-      'A Secret with a password or an encryption key was deleted, and the operator cannot safely regenerate it. Restore the Secret from a backup. Without a backup, any data that Barbican or Keystone encrypted with the deleted key is lost. To continue without a backup, create the Secret yourself, with new values for the entries that the condition message lists. To generate a Keystone encryption key, run `openssl rand -base64 32 | tr -- +/ -_`. Then run `kubectl openstack adopt` so that the operator accepts your Secret and applies any new passwords.',
+      'A Secret with a password or an encryption key was deleted, and the operator cannot safely regenerate it. Restore the Secret from a backup. If you have no backup, the data that Barbican or Keystone encrypted with the deleted key is lost. In that case, create the Secret yourself, with new values for the entries that the condition message lists. To generate a Keystone encryption key, run `openssl rand -base64 32 | tr -- +/ -_`. Then run `kubectl openstack adopt` so that the operator accepts your Secret and applies any new passwords.',
     commands: ['kubectl -n $NS get secrets', 'kubectl openstack adopt -n $NS $RESOURCE'],
   },
   KeyReplaced: {
     requiresUserAction: true,
     description:
-      'An encryption key in a Secret was overwritten, and the new key cannot decrypt the existing data. The operator blocks rollouts so that the running Pods keep the original key. Restore the original key from a backup, or copy it from the configuration Secret of the service, whose name ends in `-config`.',
+      'An encryption key in a Secret was overwritten, and the new key cannot decrypt the existing data. The operator blocks rollouts so that the running Pods keep the original key. Restore the original key from a backup. You can also copy it from the `-config` Secret that holds the configuration of the service.',
     commands: [describeObjectCommand],
   },
   KeyMissing: {
     requiresUserAction: true,
     description:
-      'An entry is missing from a Secret that the operator generated. Restore the entry from a backup. If you delete the Secret instead, the operator regenerates all its entries, and data that was encrypted with the old values cannot be recovered.',
+      'An entry is missing from a Secret that the operator generated. Restore the entry from a backup. Deleting the Secret makes the operator regenerate all entries. You then permanently lose the data that the old values encrypted.',
     commands: [describeObjectCommand],
   },
   StorageClassNotFound: {
@@ -331,7 +331,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   Overridden: {
     requiresUserAction: true,
     description:
-      'Another controller or an admission policy keeps reverting a field that the operator sets. The condition message names the field. Stop the other controller or the policy from changing the field, or change the spec of the custom resource to match the value that the controller or policy enforces.',
+      'Another controller or an admission policy keeps reverting a field that the operator sets. The condition message names the field. Configure that controller or policy to ignore the field. Alternatively, set the enforced value in the spec of the custom resource.',
     commands: ['kubectl -n $NS get $OBJECT -o yaml --show-managed-fields'],
     docsPage: 'installation/air-gapped.md',
   },

@@ -52,8 +52,7 @@ export interface ExposureBackend {
 
 export const endpointUpdatePending: EndpointNotReady = {
   reason: 'RouteNotAccepted',
-  message:
-    'the latest change to the object that exposes this API (HTTPRoute, Ingress or Service) has not taken effect yet',
+  message: 'the HTTPRoute, Ingress or Service of this API is still being updated',
 };
 
 export const gatewayExposureMethod: ExposureMethod = {

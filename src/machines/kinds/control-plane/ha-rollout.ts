@@ -164,7 +164,7 @@ export function defineHaRollout(
       },
       PinningServices: {
         description:
-          'The services are set to availability Single, so that they do not switch together with the database.',
+          'The database must switch to high availability first, so the operator temporarily sets spec.availability to Single on each OpenStack service.',
         transitions: [{ guard: 'services pinned', target: switchingState(kinds[0] ?? '') }],
       },
       ...Object.fromEntries(switchingStates),

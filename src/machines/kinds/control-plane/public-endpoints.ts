@@ -47,7 +47,7 @@ export function publicEndpointResources(apis: readonly PublicApi[]): readonly Ma
       type: method.type,
       desired: () => {
         throw new Error(
-          `Bug in the operator's source code: desired() must not be called for the exposure method '${method.id}', which creates several Kubernetes objects instead of one`,
+          `Report this bug in the operator: the public endpoints ('${method.id}') consist of several Kubernetes objects, but the operator tried to build a single object`,
         );
       },
     }),
@@ -105,8 +105,7 @@ function obsoleteEndpointResource(slot: ExposureSlot): ManagedResource<ControlPl
   const endpointResource = desiredEndpointResource(slot);
   const removed = optionalResource(endpointResource, () => ({
     ...unneeded,
-    message:
-      'This object is no longer needed, because the Keystone catalog no longer lists the public URL that it served',
+    message: 'This object is obsolete, because its public URL was removed from the Keystone catalog',
   }));
   return {
     ...endpointResource,
@@ -177,7 +176,7 @@ function checkCertificate(scope: RenderContext<ControlPlaneTlsSpec>, slot: Expos
   if (getIngressTlsSecretName(slot.live) !== name) return endpointUpdatePending;
   if (scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name }) !== undefined) return undefined;
   const message =
-    `Secret/${name}, which must contain the TLS certificate of the Ingress, does not exist. Create the Secret, or set ` +
+    `Secret/${name} does not exist. The Ingress reads its TLS certificate from this Secret. Create the Secret, or set ` +
     'spec.endpoints.public.ingress.waitForCertificate to false if the ingress controller provides the certificate';
   return { reason: 'IngressCertificateMissing', message };
 }
@@ -198,7 +197,7 @@ function checkPlainPort(
     !isReadyAtCurrentGeneration(resource) &&
     listExposureSlots(scope, gatewayExposureMethod, api).length > 0;
   if (mode !== 'Required' && !isReopening) return undefined;
-  const message = `waiting for ${resource.kind}/${resource.metadata.name} to accept connections without TLS, which it needs in order to be exposed through an Ingress or a Service`;
+  const message = `waiting for ${resource.kind}/${resource.metadata.name} to accept connections without TLS. An Ingress or a Service can expose the API only after that`;
   return { reason: 'BackendUnavailable', message };
 }
 

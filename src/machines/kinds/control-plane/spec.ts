@@ -134,7 +134,7 @@ function withoutDefault(field: z.ZodType, description: string | undefined): z.Zo
 }
 
 const optionalServiceDeletionPolicy =
-  'Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. The default is Retain when you remove only this service from the control plane. When you delete the whole control plane, the default is its spec.deletionPolicy.';
+  'Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane keeps them, and deleting the whole control plane follows spec.deletionPolicy of the control plane.';
 
 const ovnReplicasDescription =
   'Number of Pods that run the OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.';
@@ -147,7 +147,7 @@ const describeFieldsWithoutDefault = (services: readonly OpenStackServiceKind[])
   deletionPolicy:
     'Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.',
   release:
-    'OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.',
+    'OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.',
   replicas: describeReplicasField(services),
   northboundDBReplicas: ovnReplicasDescription,
   southboundDBReplicas: ovnReplicasDescription,

@@ -71,11 +71,11 @@ function describeRollback(services: readonly ServiceRelease[], oldRelease: strin
     .map(({ kind }) => kind)
     .join(', ');
   if (incompatibleKinds !== '')
-    return `${incompatibleKinds} cannot be rolled back to release ${oldRelease} after being upgraded to release ${newRelease}. Until the upgrade reaches ${incompatibleKinds}, you can roll back the control plane by setting spec.release to "${oldRelease}"`;
+    return `You can roll back until the upgrade to release ${newRelease} reaches ${incompatibleKinds}. To roll back before then, set spec.release to "${oldRelease}"`;
   if (pointOfNoReturn === undefined) return `To roll back without data loss, set spec.release to "${oldRelease}"`;
   const { kind, release } = pointOfNoReturn;
   if (release === newRelease)
-    return `Rollback is impossible after the first ${kind} Pod is upgraded. Until then, you can roll back by setting spec.release to "${oldRelease}"`;
+    return `You can roll back until the first ${kind} Pod is upgraded. To roll back before then, set spec.release to "${oldRelease}"`;
   const service = pointOfNoReturn === services.at(-1) ? `${kind}, the last service,` : kind;
   return `To roll back without data loss, set spec.release to "${oldRelease}". This is possible until the first Pod of ${service} is upgraded`;
 }

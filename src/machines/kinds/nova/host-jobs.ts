@@ -208,7 +208,7 @@ function deregistrationJob<Spec>(
           Builtin.Job,
           live,
           'Foreground',
-          `canceling the deregistration from Nova because compute host ${returnedHost}, which had been removed, is part of the cloud again`,
+          `canceling the deregistration from Nova because compute host ${returnedHost} has rejoined the cloud`,
         ),
       };
     }
@@ -251,7 +251,7 @@ function describeRetainedHosts<Spec>(
     ...(stillUp === ''
       ? []
       : [
-          `Cannot deregister compute hosts that have no nova-compute Pod but are still up in Nova: ${stillUp}. Stop the nova-compute process that is still running on these hosts`,
+          `Cannot deregister removed compute hosts that are still up in Nova: ${stillUp}. Their nova-compute Pods are gone. Stop the nova-compute process that is still running on these hosts`,
         ]),
     `After you fix the cause, retry the deregistration of the compute hosts with 'kubectl openstack retry nova/${scope.name}'`,
   ].join('. ');
