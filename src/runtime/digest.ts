@@ -106,7 +106,7 @@ export async function watchAndRestoreDigestKey(options: {
     try {
       await client.create(Builtin.Secret, { ...secret, metadata }, { signal });
       onWarning(
-        `${secretLabel} was deleted, and the operator restored it. Include this Secret in your backups: the operator needs its key to recognize the objects that it created`,
+        `${secretLabel} was deleted, and the operator restored it. Include this Secret in your backups. The operator needs the key in this Secret to recognize the objects that it created`,
       );
     } catch (error) {
       // Ignore the error if another replica restored the Secret first, or if the operator's namespace is being deleted.
@@ -121,7 +121,7 @@ export async function watchAndRestoreDigestKey(options: {
     original ??= live;
     if (!isDeepStrictEqual(live['data'], original['data']))
       onWarning(
-        `The key in ${secretLabel} has changed. The operator signs the objects that it creates with this key, and reads the key only at startup. To switch to the new key, restart all operator Pods`,
+        `The key in ${secretLabel} has changed. The operator reads this signing key only at startup, so it still uses the previous key. To switch to the new key, restart all operator Pods`,
       );
   });
   const fieldSelector = `metadata.name=${digestKeySecretName}`;

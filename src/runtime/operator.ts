@@ -103,7 +103,7 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
     if (watching.signal.aborted || isNamespaceTerminatingError(error)) return;
     log.warn(
       errorLogFields(error),
-      'Failed to watch Kubernetes objects or to record an Event. The operator keeps running',
+      'A background request (a watch or an Event write) failed. The operator keeps running',
     );
   };
   const reportTransition =

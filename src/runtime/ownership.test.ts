@@ -188,7 +188,7 @@ describe('two operators', () => {
       'MariaDB',
       'Memcached',
     ]);
-    expect(events[0]?.['note']).toContain('openstack.k8s.io/operator: second');
+    expect(events[0]?.['note']).toContain('openstack.k8s.io/operator=second');
     harness.end();
   });
 

@@ -42,7 +42,7 @@ export function observeSkippedCleanup<Spec>(
   };
   if (scope.checkpoint.jobs[options.setupJobId] === undefined)
     return skip(
-      `no cleanup is needed, because the ${options.setupJobId} Job of ${scope.kind}/${scope.name} never completed`,
+      `no cleanup is needed, because the setup Job (${options.setupJobId}) of ${scope.kind}/${scope.name} never completed`,
       true,
     );
   if (scope.namespaceTerminating) return skip('the namespace is being deleted');

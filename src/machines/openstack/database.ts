@@ -100,12 +100,12 @@ export function verifyDatabaseDataID<Spec>(scope: RenderContext<Spec>): string |
     const [mariadb, service] = [`${server.kind}/${server.name}`, `${scope.kind}/${scope.name}`];
     const message =
       `The database of ${service} may be missing, because the data volume of ${mariadb} was replaced (old ID ${dataID}, new ID ${currentID}). ` +
-      `Restore a backup, and then set the annotation openstack.k8s.io/accept-data on ${mariadb} to "${currentID}=restored". ` +
+      `Restore a database backup, and then set the annotation openstack.k8s.io/accept-data on ${mariadb} to "${currentID}=restored". ` +
       `To start with an empty database instead, set the annotation to "${currentID}=empty". ` +
       `If the database is in a different MariaDB, recreate ${service} with spec.mariadbRef set to that MariaDB`;
     const hint =
       getDatabaseServerStatus(scope).acceptedData?.startsWith(`${currentID}=`) === true
-        ? 'The operator ignores a value of the openstack.k8s.io/accept-data annotation that it has already processed. To repeat a value, append a suffix such as ":2" to it'
+        ? 'The operator processes each value of the openstack.k8s.io/accept-data annotation only once. To use the same value again, append a suffix such as ":2"'
         : '';
     const fullMessage = hint === '' ? message : `${message}. ${hint}`;
     return { blocked: { stalled: true, reason: 'DataReplaced', message: fullMessage, involvedObject } };
@@ -120,7 +120,7 @@ export function verifyDatabaseDataID<Spec>(scope: RenderContext<Spec>): string |
  */
 export function describeExistingDatabase<Spec>(scope: RenderContext<Spec>): string | undefined {
   if (Object.keys(scope.checkpoint.jobs).length > 0)
-    return 'the existing database may contain data that only the encryption keys from the lost Secret can decrypt';
+    return 'the existing database may contain data that was encrypted with the original keys';
   const consumers = [
     [Builtin.Job, 'db-sync'],
     [Builtin.Job, 'bootstrap'],
@@ -131,7 +131,7 @@ export function describeExistingDatabase<Spec>(scope: RenderContext<Spec>): stri
     // Count only objects that this custom resource owns. An unrelated object with the same name has not used the
     // encryption keys.
     if (ownedObjectExists(scope, { id: suffix, type, retain: false, name })) {
-      return `${type.kind}/${name} may already have used the keys from the lost Secret to encrypt data`;
+      return `${type.kind}/${name} may already have encrypted data with the original keys`;
     }
   }
   return undefined;
@@ -359,7 +359,7 @@ export function databasePasswordSecrets<Spec extends DatabaseSpec>(): ManagedRes
         restarts: 'self',
         noEffectReason: ({ database: { secretName } }) =>
           secretName &&
-          `you provide the database password in Secret/${secretName} (spec.database.secretName). To rotate the password, edit that Secret`,
+          `the database password comes from your own Secret/${secretName} (spec.database.secretName). To rotate the password, edit that Secret`,
       },
     }),
   ];

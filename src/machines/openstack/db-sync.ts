@@ -316,8 +316,8 @@ function observeUpgradeJob<Spec extends ImageSpec>(
 /** Lets the Pods roll back after an incomplete migration. Warns that the schema may be partly changed. */
 function incompleteMigration<Spec>(scope: RenderContext<Spec>, oldRelease: string, newRelease: string): Observation {
   const message =
-    `${scope.kind}/${scope.name}: the schema migration from release ${oldRelease} to ${newRelease} did not complete. If the migration had started, the database schema ` +
-    `may be partly changed. Complete the upgrade to ${newRelease}, or restore a backup`;
+    `${scope.kind}/${scope.name}: the schema migration from release ${oldRelease} to ${newRelease} did not complete. The database schema ` +
+    `may be partly migrated. Complete the upgrade to ${newRelease}, or restore a backup`;
   const condition = { type: 'SchemaConsistent', status: 'False', reason: 'MigrationIncomplete', message } as const;
   const involvedObject = { kind: 'Job', name: managedResourceName(scope, id) };
   return { health: 'ready', completed: true, reason: condition.reason, message, involvedObject, condition };

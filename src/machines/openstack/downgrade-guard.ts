@@ -74,7 +74,7 @@ function observeWithDowngradeGuard<Spec>(
   const createdOrUpdated = live === undefined ? 'created' : 'updated';
   const message =
     `${statefulSet.type.kind}/${name} cannot be ${createdOrUpdated}, because image ${image} is a downgrade to version ${version}. ` +
-    `The newer version ${required} may have written to PersistentVolumeClaim/${claimName}, and older versions cannot read ` +
+    `PersistentVolumeClaim/${claimName} may contain data from version ${required}. Older versions cannot read ` +
     `that data. Set spec.image to version ${required} or later, or restore a backup into a new ${scope.kind} resource`;
   const { action: _, ...rest } = withVersions;
   return {

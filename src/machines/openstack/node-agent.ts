@@ -80,7 +80,7 @@ function findDisabledReason<Spec>(
   if (!scope.settings.allowPrivileged) {
     return disabled(
       'PrivilegedDisabled',
-      'its Pods must be privileged, and the operator was started without --allow-privileged. To add that flag, set the Helm value clouds.allowPrivileged=true',
+      'the DaemonSet needs privileged Pods, but the operator runs without --allow-privileged. To add that flag, set the Helm value clouds.allowPrivileged=true',
     );
   }
   const level = getNamespace(scope)?.metadata.labels?.[podSecurityLabel];
@@ -88,7 +88,7 @@ function findDisabledReason<Spec>(
     const currentLevel = level ?? 'not set';
     return disabled(
       'NamespaceNotPrivileged',
-      `its Pods must be privileged, but the Pod Security level of Namespace/${scope.namespace} is ${currentLevel}. Label the namespace with ${podSecurityLabel}=privileged`,
+      `the DaemonSet needs privileged Pods, but the Pod Security level of Namespace/${scope.namespace} is ${currentLevel}. Label the namespace with ${podSecurityLabel}=privileged`,
     );
   }
   const oversizedLabel = Object.entries(nodeSelector(scope)).find(([, value]) => value.length > maxLabelValueLength);
@@ -96,7 +96,7 @@ function findDisabledReason<Spec>(
   const [labelKey, labelValue] = oversizedLabel;
   return disabled(
     'LabelTooLong',
-    `its Pods select nodes by the label ${labelKey}, whose value '${labelValue}' exceeds the Kubernetes limit of ${maxLabelValueLength} characters. Use a shorter name for the custom resource or the namespace`,
+    `the value '${labelValue}' of the node selector label ${labelKey} exceeds the Kubernetes limit of ${maxLabelValueLength} characters. Use a shorter name for the custom resource or the namespace`,
   );
 }
 
@@ -110,7 +110,7 @@ function namespaceUnreadableObservation<Spec>(
 ): Observation {
   const name = resource.name(scope);
   const live = scope.lookup.get(resource.type, { namespace: scope.namespace, name });
-  const message = `Namespace/${scope.namespace} cannot be read, so the operator cannot check whether its Pod Security level allows ${resource.type.kind}/${name}`;
+  const message = `The operator cannot read Namespace/${scope.namespace}. It needs the Pod Security level of the namespace to decide whether ${resource.type.kind}/${name} can run`;
   const namespaceRef = { kind: 'Namespace', name: scope.namespace };
   return {
     health: 'blocked',

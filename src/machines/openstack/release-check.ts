@@ -34,7 +34,7 @@ export function checkReleaseCompatibility<Spec extends ImageSpec>(
   if (previous !== undefined && desired > previous && !allowedUpgradeTargets(previous).includes(desired)) {
     const intermediateRelease = allowedUpgradeTargets(previous).join(' or ');
     return reject(
-      `The operator assumes that the restored database is at release ${previous}, which cannot be upgraded directly to ${desired}. Set ` +
+      `The operator assumes that the restored database is at release ${previous}. A direct upgrade from that release to ${desired} is not supported. Set ` +
         `spec.release to ${intermediateRelease} first. If the backup was taken on a later release, set the annotation openstack.k8s.io/accept-data ` +
         `on the MariaDB to "${scope.checkpoint.dataID}=restored:RELEASE", where RELEASE is the release of the backup`,
     );
@@ -42,7 +42,7 @@ export function checkReleaseCompatibility<Spec extends ImageSpec>(
   if (current === undefined || desired === current) return undefined;
   if (desired < current)
     return reject(
-      `Release ${desired} (image ${image}) is incompatible with the database schema of release ${current}. Set spec.release to ${current}, or restore a backup taken on ${desired} into a new control plane with the same name`,
+      `Release ${desired} (image ${image}) is incompatible with the database schema of release ${current}. Set spec.release to ${current}. To downgrade instead, recreate the control plane with the same name and restore a backup from release ${desired}`,
     );
   const upgradeTargets = allowedUpgradeTargets(current);
   if (upgradeTargets.includes(desired)) return undefined;

@@ -86,7 +86,7 @@ function liveObject<Spec>(scope: RenderContext<Spec>, resource: ManagedResource<
  */
 function waitingFor(blocker: Observation, { action: _, ...observation }: Observation, name: string): Observation {
   const { reason, involvedObject, stalled = false, warning = false } = blocker;
-  const message = `The operator will update the image of ${name} after another workload, which must be upgraded first, has rolled out: ${blocker.message}`;
+  const message = `The operator must upgrade another workload before it updates the image of ${name}: ${blocker.message}`;
   return {
     ...observation,
     health: 'progressing',

@@ -72,7 +72,7 @@ export function onDeleteDaemonSetStatus(
 const tooManyUnreachable = {
   reason: 'TooManyUnreachableNodes',
   message:
-    'the rollout is blocked because more than half of the nodes are unreachable. Restore or delete these nodes, or increase spec.nodeRollout.maxUnavailable',
+    'the rollout is blocked because more than half of the nodes of the DaemonSet are unreachable. Bring these nodes back online, delete their Node objects, or increase spec.nodeRollout.maxUnavailable',
 };
 
 /**

@@ -131,8 +131,8 @@ function repairWithBackoff<Spec>(
     const objectName = `${live.kind}/${live.metadata.name}`;
     const retryTime = new Date(next).toISOString();
     const message =
-      `${objectName} keeps being changed by another client, such as a controller or an admission policy (${changedFields}). ` +
-      `The operator reverts the change again at ${retryTime}. ` +
+      `Another API client, such as a controller or an admission policy, keeps changing ${objectName} (${changedFields}). ` +
+      `The operator will revert the change again at ${retryTime}. ` +
       `To identify the client, run 'kubectl get -n ${scope.namespace} ${objectName.toLowerCase()} -o yaml --show-managed-fields'`;
     return {
       health: 'progressing',

@@ -28,7 +28,7 @@ export function resourcePerName<Spec>(options: {
       const removed = [...new Set(existing)].filter((name) => !names.includes(name)).sort();
       const removedReason = (name: string) => () => ({
         ...unneeded,
-        message: `The ${template.type.kind} for '${name}' is no longer needed, because the spec of ${scope.kind}/${scope.name} no longer lists '${name}'`,
+        message: `The entry '${name}' was removed from the spec of ${scope.kind}/${scope.name}, so its ${template.type.kind} is no longer needed`,
       });
       return [
         ...names.map(resourceForName),

@@ -138,10 +138,7 @@ function getLockState<Spec>(
   if (isFinished) return pods.every(hasPodFinished) ? undefined : 'running';
   if (live.metadata.deletionTimestamp !== undefined || hasAnyPodStarted(pods)) return 'running';
   if (!isOwned(live, buildManagedObject(scope, resource, resource.id))) return undefined;
-  return deleteJobForRerun(
-    live,
-    'deleting this pending Job, so that a Job that cannot run at the same time can go first',
-  ).action;
+  return deleteJobForRerun(live, 'deleting this pending Job, because a conflicting Job must run first').action;
 }
 
 /** Returns true if the Job has the `Complete` or the `Failed` condition. */
@@ -266,7 +263,7 @@ function observeRecordedRun<Spec>(job: JobState<Spec>, recorded: JobInputs, live
   // Save the inputs again. This refreshes their digests if the operator's digest key has changed.
   if (live === undefined || !supersedesRecordedRun(job, live))
     return observeSuccess(job, live, { jobs: { [options.id]: desired } });
-  const message = `The operator will rerun Job/${involvedObject.name} with the current settings, because the Job was last started with different settings`;
+  const message = `Job/${involvedObject.name} was last started with outdated settings. The operator will rerun it with the current settings`;
   const checkpointPatch = { jobs: { [options.id]: invalidateJobRun(recorded) } };
   return { health: 'lost', completed: false, reason: 'Superseded', message, involvedObject, checkpointPatch };
 }
@@ -325,7 +322,7 @@ function checkMissingOutput<Spec>(job: JobState<Spec>, live: CachedJob): Observa
   // observed.
   const isPodExitObserved = pods.some((pod) => isPodOwnedByJob(pod, live) && hasPodFinished(pod));
   const waitUntil = Date.parse(complete.lastTransitionTime ?? '') + maxWatchDelayMs;
-  const notObservedMessage = `Job/${involvedObject.name} has completed, but the operator has not observed the result of its Pod yet`;
+  const notObservedMessage = `Job/${involvedObject.name} has completed. The operator is waiting for the final status of the Job's Pod`;
   if (!isPodExitObserved && scope.now < waitUntil)
     return { ...waitingObservation(involvedObject, notObservedMessage, 'PodNotSeen'), requeueAt: waitUntil };
   const message = `the container exited successfully, but its termination message is invalid: ${options.output?.missingMessage}`;
@@ -409,7 +406,7 @@ function describeRunReason<Spec>({ recorded, desired }: JobState<Spec>): string 
   if (changed.length > 0) return `its inputs have changed (${changed.join(', ')})`;
   return isInvalidatedForNewData(recorded)
     ? 'the database or data volume was replaced or restored after the Job last ran'
-    : 'the Job may have run with different settings since it last succeeded';
+    : 'the most recent run of the Job may have used outdated settings';
 }
 
 function observeSuccess<Spec>(

@@ -33,7 +33,7 @@ export function retryPodCreation(
       type,
       ref: refOf(live),
       patch,
-      why: 'prompting Kubernetes to retry the creation of a missing Pod, by changing an annotation on its workload',
+      why: 'changing an annotation on the workload, so that Kubernetes tries again to create the missing Pod',
     },
   };
 }

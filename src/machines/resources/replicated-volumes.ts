@@ -63,7 +63,7 @@ function isLostWhileStopped<Spec>(scope: RenderContext<Spec>, options: Replicate
 }
 
 function observeLostWhileStopped<Spec>(scope: RenderContext<Spec>, volumes: ManagedResource<Spec>): Observation {
-  const message = `${scope.kind}/${scope.name} has lost its data, because all of its PVCs were deleted while it was scaled to zero. Restore the PVCs. Alternatively, increase spec.replicas so that the operator creates empty PVCs, and then restore a backup`;
+  const message = `${scope.kind}/${scope.name} has lost its data, because all of its PVCs were deleted while it was scaled to zero. Restore the PVCs if you can. Otherwise, increase spec.replicas to create empty PVCs, and then restore a backup`;
   const involvedObject = { kind: 'PersistentVolumeClaim', name: volumes.name(scope) };
   return { health: 'failed', completed: true, stalled: true, reason: 'VolumeLost', message, involvedObject };
 }
@@ -81,7 +81,7 @@ export function rejectStandaloneOnClusterData<Spec>(
   // lost, a second PVC shows it too.
   const hasOtherClaims = listStatefulSetClaims(scope, options.statefulSetName(scope)).length > 1;
   if (scope.checkpoint.volumes[`${options.id}-0`] === undefined && !hasOtherClaims) return undefined;
-  const message = `${scope.kind}/${scope.name} cannot run as a standalone server, because its data was written while clustering was enabled. To enable clustering again, set spec.${fieldAndValue}`;
+  const message = `${scope.kind}/${scope.name} has data from a cluster, so it cannot run as a standalone server. To enable clustering again, set spec.${fieldAndValue}`;
   const involvedObject = { kind: scope.kind, name: scope.name };
   return { unknown: { stalled: true, reason: 'ClusteringRequired', message, involvedObject } };
 }
@@ -121,7 +121,7 @@ function observeMemberVolume<Spec>(
     return { ...observation, checkpointPatch: { volumes: { [volume.id]: undefined } } };
   if (observation.dataRisk === 'terminatingVolume' && hasSurvivingCopy(scope, options)) {
     const claimName = volume.name(scope);
-    const message = `PersistentVolumeClaim/${claimName} is being deleted. The Pod that uses this PVC keeps running. When that Pod is deleted, its replacement automatically copies the data from the other cluster members`;
+    const message = `PersistentVolumeClaim/${claimName} is being deleted. Kubernetes keeps the PVC until its Pod is deleted. The replacement Pod then automatically copies the data from the other cluster members`;
     return { health: 'ready', completed: true, reason: 'Bound', message, involvedObject: observation.involvedObject };
   }
   const uid = observation.checkpointPatch?.volumes?.[volume.id];
@@ -181,7 +181,7 @@ function staleCopyWarning<Spec>(
   claim: string,
 ): EventSpec[] {
   if (options.isRebuildable === true || listComponentPods(scope, options.component).some(isPodReady)) return [];
-  const message = `${claim} was replaced while no cluster member was ready. The cluster restarts from the remaining volumes, which may lack recent writes. Check the data. If your latest backup is more recent than the data, restore the backup`;
+  const message = `${claim} was replaced while no cluster member was ready. The cluster restarts from the volumes of the other members, so recent writes may be lost. Check the data, and restore your latest backup if it is newer`;
   return [{ type: 'Warning', reason: 'DataMayBeOutdated', message }];
 }
 

@@ -124,7 +124,7 @@ export function daemonSetRolloutStatus(live: DaemonSet): RolloutStatus {
     message: !isObserved
       ? notObservedMessage
       : desired === 0
-        ? `the DaemonSet has no Pods, because no node that it can run on has the label ${formatNodeSelector(live)}`
+        ? `the DaemonSet has no Pods, because no eligible node has the label ${formatNodeSelector(live)}`
         : `${Math.min(updatedNumberScheduled, numberAvailable)} of ${desired} nodes ready`,
   };
 }

@@ -226,7 +226,7 @@ function findReplacedKey<Spec>(scope: RenderContext<Spec>, live: CachedSecret): 
   if (live.externallyModifiedAt === undefined || annotations?.[Annotation.allowAdoptionBy] === resourceLabel)
     return undefined;
   const message =
-    `The encryption key in Secret/${name} was modified. Existing data can be decrypted only with the previous key. Restore the Secret ` +
+    `The encryption key in Secret/${name} was modified. Only the previous key can decrypt the existing data. Restore the Secret ` +
     `from a backup. To make the operator use the new key instead, annotate Secret/${name} with ${Annotation.allowAdoptionBy}=${resourceLabel}`;
   return { completed: true, reason: 'KeyReplaced', message, dataRisk: 'replacedKey' };
 }
@@ -250,7 +250,7 @@ function declinedRotation<Spec>(
 ): Partial<Observation> {
   const request = scope.pendingRequest('rotate');
   if (request === undefined || request.split('=')[0] !== rotate?.target) return {};
-  const message = `The annotation ${Annotation.rotate}=${request} has no effect, because this custom resource does not currently use Secret/${name}`;
+  const message = `The annotation ${Annotation.rotate}=${request} has no effect, because ${scope.kind}/${scope.name} does not currently use Secret/${name}`;
   return {
     checkpointPatch: { handledRequests: { rotate: request } },
     events: [{ type: 'Warning', reason: 'UnknownRotation', message }],

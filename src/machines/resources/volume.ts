@@ -135,7 +135,7 @@ export function perReplicaVolumes<Spec>(
           : {
               ...unneeded,
               message:
-                'This PVC is not needed, because the StatefulSet is not scaled up to the replica that would use it',
+                'This PVC is not needed, because it belongs to a replica beyond the current size of the StatefulSet',
             },
     ),
   );
@@ -364,7 +364,7 @@ export function verifyVolumeDataID<Spec>(
   // older volume's UID. That service waits for this confirmation.
   if (isDataAccepted(accepted, uid)) {
     const restoredOrEmpty = accepted?.split(/[=:]/)[1];
-    const message = `The operator now uses ${claimLabel} (UID ${uid}), because the annotation openstack.k8s.io/accept-data confirms that this volume is ${restoredOrEmpty}`;
+    const message = `The operator now uses ${claimLabel} (UID ${uid}), because a user accepted the volume as '${restoredOrEmpty}' with the annotation openstack.k8s.io/accept-data`;
     const event = { type: 'Warning', reason: 'DataAccepted', message } as const;
     return {
       ...observation,

@@ -406,7 +406,7 @@ describe('a DaemonSet', () => {
       counts: [],
     },
     {
-      description: 'the DaemonSet has no Pods, because no node that it can run on',
+      description: 'the DaemonSet has no Pods, because no eligible node has the label',
       status: { observedGeneration: 2 },
       expectedHealth: 'ready',
       counts: [],

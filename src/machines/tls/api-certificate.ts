@@ -51,7 +51,7 @@ export function apiCertificateResources(...serviceSuffixes: readonly string[]): 
     // If the certificate Secret is damaged, report any problem with the CA or issuer. The operator reissues the
     // certificate as soon as that problem is fixed.
     if (problem !== undefined && observation.dataRisk !== undefined) {
-      const message = `Secret/${observation.involvedObject.name} has a missing or invalid certificate or private key, and the operator cannot reissue the certificate: ${problem.message}`;
+      const message = `Secret/${observation.involvedObject.name} has a missing or invalid certificate or private key. The operator will reissue the certificate after this problem is fixed: ${problem.message}`;
       return { ...observation, message, involvedObject: problem.involvedObject };
     }
     if (observation.health !== 'ready') return observation;
@@ -135,7 +135,7 @@ function watchedSecret(
       health: 'ready',
       completed: true,
       ...unneeded,
-      message: `The operator uses Secret/${name} as a read-only source of certificates`,
+      message: `The operator reads certificates from Secret/${name}. No action is needed`,
       involvedObject: { kind, name },
     }),
   };

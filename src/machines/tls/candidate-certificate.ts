@@ -144,7 +144,7 @@ function candidateFromCertManager(scope: RenderContext<TlsSpec>, dnsNames: reado
     if (trusted.some(({ pem }) => pem === chain.at(-1)?.pem)) return validateCAChain(chain.slice(1));
     const issuer = chain.at(-1)?.issuer;
     return caSecretName === name
-      ? `the certificate is signed by the CA '${issuer}', which is missing from the key 'ca.crt' of the certificate's Secret. Set spec.tls.caSecretName to a Secret whose 'ca.crt' contains this CA`
+      ? `the certificate is signed by the CA '${issuer}', but the certificate's Secret lacks that CA. Store the CA certificate in the key 'ca.crt' of a Secret, and set spec.tls.caSecretName to the name of that Secret`
       : `the certificate is signed by the CA '${issuer}', which is missing from the key 'ca.crt' of Secret/${caSecretName}`;
   };
   return {
@@ -215,12 +215,12 @@ function findCertificateProblem(
   if (secret.certificates?.hasMatchingKey !== true) {
     return invalid(
       isNotPem('tls.key')
-        ? "the key 'tls.key' is not an unencrypted private key in PEM format. Replace it"
+        ? "the key 'tls.key' must contain an unencrypted private key in PEM format"
         : "the key 'tls.key' does not match the first certificate in 'tls.crt'",
     );
   }
   if (validationError !== undefined && isNotPem('ca.crt') && secret.certificates.caCertificates.length === 0)
-    return invalid(`the Secret key 'ca.crt' contains no certificates in PEM format; ${validationError}`);
+    return invalid(`the Secret key 'ca.crt' contains no certificates in PEM format, and ${validationError}`);
   const expiry = chainExpiry(chain, apiCertificateLifetime(scope));
   if (expiry !== undefined && expiry.expiresAt <= scope.now)
     return {

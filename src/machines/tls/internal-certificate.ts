@@ -124,7 +124,7 @@ function planLeaf<Spec>(
     return reissue('reissuing the certificate because it has expired or is not valid yet');
 
   const waitingForPod = (pod: CachedPod, cause: string): Partial<Observation> => ({
-    message: `Secret/${name}: the switch to a new CA cannot continue until Pod/${pod.metadata.name} is replaced, because ${cause}`,
+    message: `Secret/${name}: the switch to a new CA is waiting for Pod/${pod.metadata.name} to be replaced, because ${cause}`,
   });
   if (!caCertificates.some(({ pem }) => pem === current.pem)) {
     const renewal = { reason: 'adding the new CA to the trust bundle', keys: bundle(...previous) };

@@ -282,5 +282,5 @@ function describeMissedVersion(
   type: ResourceType,
   { metadata: { namespace, name, resourceVersion } }: KubeObject,
 ): string {
-  return `the operator's watch skipped a change: it received no event for resourceVersion ${resourceVersion} of ${qualifiedResourceName(type)} ${namespace}/${name}`;
+  return `the operator missed the watch event for resourceVersion ${resourceVersion} of ${qualifiedResourceName(type)} ${namespace}/${name}`;
 }

@@ -104,7 +104,7 @@ export class PodLogRedactor {
       const change = changes.find(({ at }) => runs.every((run) => mayHaveReadOldValue(at, run)));
       return change === undefined
         ? text
-        : `the Pod log is omitted because it may contain a previous value of Secret/${change.name}, which the operator cannot redact. Use kubectl logs to read the log`;
+        : `the Pod log is omitted because it may contain a previous value of Secret/${change.name}. The operator can redact only current values. Use kubectl logs to read the log`;
     };
     return pods.map((pod) => (containerMessages(pod).length === 0 ? pod : replaceMessages(pod, redactMessage)));
   }
@@ -171,9 +171,9 @@ function mayHaveReadOldValue(time: number, { image, podCreatedAt = '', startedAt
 }
 
 const disallowedImageMessage =
-  'the Pod log is omitted because the --allowed-images flag of the operator does not allow the image of the Pod. Use kubectl logs to read the log';
+  'the Pod log is omitted because the image of the Pod does not match the operator flag --allowed-images. Use kubectl logs to read the log';
 const secretsTooLargeMessage =
-  "the Pod log is omitted because the Pod's Secrets are too large for the operator to redact their values. Use kubectl logs to read the log";
+  "the Pod log is omitted because it may contain Secret values. The Pod's Secrets are too large for the operator to redact. Use kubectl logs to read the log";
 
 /** Returns the messages that a status would quote. They come from at most one failed Pod per component. */
 function quotedMessages(pods: readonly CachedPod[]): ContainerMessage[] {

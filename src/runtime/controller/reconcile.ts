@@ -83,10 +83,10 @@ function skipIfManagedByOtherOperator(
   const manager =
     managerNamespace.length <= 63
       ? `the operator in namespace ${managerNamespace}`
-      : `an unknown operator (the annotation ${Annotation.operator} should name the namespace of an operator, but its value is too long)`;
+      : `an unknown operator (the annotation ${Annotation.operator} is too long to be a namespace name)`;
   const message =
     `This custom resource is managed by ${manager}, so the operator in namespace ${operatorNamespace} ignores it. To transfer it, stop ` +
-    `the other operator and annotate this custom resource with ${Annotation.operator}: ${operatorNamespace}`;
+    `the other operator and set the annotation ${Annotation.operator}=${operatorNamespace} on this custom resource`;
   recorder.record(cr, { type: 'Warning', reason: 'OtherOperator', message }, 'Observe');
   onOwnershipConflict(cr, message);
   return true;

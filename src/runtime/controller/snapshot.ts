@@ -215,7 +215,7 @@ function isComponent({ managedResources }: KindDefinition, name: string): boolea
 }
 
 function invalidSignatureEvent(kind: KindDefinition, cr: KubeObject): EventSpec {
-  const message = `The operator keeps a list of completed Jobs in an annotation of Secret/${managedResourceName(cr.metadata, kind.plan.checkpointSecret ?? '')}. The list may have been edited or copied, because its signature is invalid. The operator ignores the list and may run the Jobs again`;
+  const message = `The operator keeps a list of completed Jobs in an annotation of Secret/${managedResourceName(cr.metadata, kind.plan.checkpointSecret ?? '')}. The list failed an integrity check, so it may have been edited or copied. The operator ignores the list and may run the Jobs again`;
   return { type: 'Warning', reason: 'RecordSignatureInvalid', message };
 }
 

@@ -156,12 +156,12 @@ function queueMetrics(registers: Registers, clock: Clock) {
   queueGauge('workqueue_depth', 'Number of items waiting in the work queue.', (queue) => queue.length);
   queueGauge(
     'workqueue_unfinished_work_seconds',
-    'Total time that workers have spent on the work queue items that are still being processed, in seconds.',
+    'Combined running time of all reconciles in progress, in seconds.',
     (queue) => secondsOfWork(queue).reduce((sum, seconds) => sum + seconds, 0),
   );
   queueGauge(
     'workqueue_longest_running_processor_seconds',
-    'Time that a worker has spent on the oldest work queue item that is still being processed, in seconds.',
+    'Running time of the oldest reconcile in progress, in seconds.',
     (queue) => Math.max(0, ...secondsOfWork(queue)),
   );
   return {

@@ -27,7 +27,7 @@ export const resourceMetricDefinitions = {
     labelNames: [...resourceLabels, 'condition'],
   },
   openstack_operator_resource_unavailable_seconds: {
-    help: 'Time for which the Available condition of a Degraded custom resource has been False, in seconds. Otherwise, the value is 0.',
+    help: 'Duration of the current outage of a custom resource, in seconds. An outage means that the state is Degraded and the Available condition is False. The value is 0 at all other times.',
     labelNames: resourceLabels,
   },
   openstack_operator_resource_job_failures: {
@@ -39,7 +39,7 @@ export const resourceMetricDefinitions = {
     labelNames: resourceLabels,
   },
   openstack_operator_nodes_ready: {
-    help: 'Number of compute or network nodes that a custom resource manages and that are reachable and ready.',
+    help: 'Number of reachable and ready compute or network nodes of a custom resource.',
     labelNames: resourceLabels,
   },
   openstack_operator_node_unreachable: {

@@ -27,7 +27,7 @@ export function findComputesWithoutNetwork<Spec>(scope: RenderContext<Spec>): Un
   if (nodes.length === 0) return undefined;
   const { ovnRef = 'ovn' } = neutron.object?.spec ?? {};
   const message =
-    `instances on ${formatNodeList(nodes)} cannot get a network port, because these nodes do not run the OVN node agents. ` +
+    `instances on ${formatNodeList(nodes)} cannot get a network port, because these nodes do not run the OVN and Neutron DaemonSets. ` +
     `Add the label ${API_GROUP}/network=${namespace}.${ovnRef} to these nodes, and check that the Neutron and OVN Pods tolerate any taints on them`;
   return { nodes, reason: 'NetworkLabelMissing', message };
 }

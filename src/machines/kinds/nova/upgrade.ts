@@ -96,7 +96,7 @@ export function checkPreviousUpgradeFinished<Spec extends ImageSpec>(
   const migrated = scope.checkpoint.jobOutputs[migrationsJobId];
   if (current === undefined || migrated === undefined || desired <= current || migrated >= current) return undefined;
   const message =
-    `Nova/${scope.name} cannot upgrade to ${desired} because the online data migrations of ${current} have not ` +
+    `Nova/${scope.name} cannot upgrade to release ${desired} yet. The online data migrations of release ${current} have not ` +
     `completed. Set spec.release to ${current} and wait until Nova/${scope.name} is Ready`;
   return {
     blocked: {

@@ -111,7 +111,7 @@ export const rabbitmq = defineKind(
               const claim = scope.lookup.get(Builtin.PersistentVolumeClaim, { namespace: scope.namespace, name });
               return claim === undefined
                 ? undefined
-                : `RabbitMQ initialized its data on PersistentVolumeClaim/${name} with the credentials from the lost Secret`;
+                : `the RabbitMQ data on PersistentVolumeClaim/${name} requires the original credentials`;
             },
             rotate: { target: 'password', restarts: 'dependents', keys: ['password'] },
           }),

@@ -33,7 +33,7 @@ export function rabbitmqUserCredential(access: BrokerAccess): RotatableCredentia
     blocker: (scope) => {
       const { kind, name, object } = scope.dependency('messaging');
       if (object === undefined || isLeastPrivilegeEnabled(object.spec)) return undefined;
-      const message = `The operator cannot create dedicated RabbitMQ users for ${scope.kind}/${scope.name} until you set spec.leastPrivilege to true on ${kind}/${name}`;
+      const message = `${scope.kind}/${scope.name} needs dedicated RabbitMQ users. To let the operator create them, set spec.leastPrivilege to true on ${kind}/${name}`;
       return { reason: 'DependencyNotReady', message, involvedObject: { kind, name } };
     },
     issuerInputs: (scope) => {
