@@ -32,7 +32,7 @@ const unsupportedObjects: readonly [description: string, type: ResourceType, ...
     buildDeployment('a', { minReadySeconds: 5 }),
   ],
   [
-    'StatefulSets that use any of the following: rolling updates combined with `Parallel` Pod management, a `partition`, custom `ordinals`, or automatic PVC deletion',
+    'StatefulSets with a `partition`, custom `ordinals` or automatic PVC deletion, and StatefulSets that combine rolling updates with `Parallel` Pod management',
     Builtin.StatefulSet,
     buildStatefulSet('a', { podManagementPolicy: 'Parallel' }),
     buildStatefulSet('a', { updateStrategy: { rollingUpdate: { partition: 1 } } }),
