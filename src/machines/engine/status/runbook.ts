@@ -34,7 +34,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   NodePodStuckTerminating: {
     requiresUserAction: true,
     description:
-      'A DaemonSet rollout is blocked, because an old Pod is stuck in Terminating and the new Pod cannot start on that node until the old one is deleted. If the node is Ready, check the finalizers of the Pod and the kubelet log. If the node is permanently lost, evacuate its instances and delete the Node.',
+      'An old Pod is stuck in Terminating and blocks a DaemonSet rollout on its node. If the node is Ready, check the finalizers of the Pod and the kubelet log. If the node is permanently lost, evacuate its instances and delete the Node.',
     commands: ['kubectl get nodes', describeObjectCommand],
     docsPage: 'operate/node-maintenance.md',
   },
@@ -61,7 +61,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   TooManyUnreachableNodes: {
     requiresUserAction: true,
     description:
-      'The operator has stopped a DaemonSet rollout, because more than half of the nodes that run the DaemonSet are unreachable. First check whether the updated Pods broke the network connection of these nodes. Then bring the nodes back online, or delete their Node objects. To continue the rollout while the nodes are down, set `nodeRollout.maxUnavailable` in the custom resource to more than the number of unreachable nodes.',
+      'More than half of the nodes of a DaemonSet are unreachable, so the operator has stopped its rollout. First check whether the updated Pods broke the network connection of these nodes. Then bring the nodes back online, or delete their Node objects. To continue without these nodes, raise `nodeRollout.maxUnavailable` in the custom resource above the number of unreachable nodes.',
     commands: ['kubectl get nodes', editSpecCommand],
     docsPage: 'operate/node-maintenance.md',
   },
@@ -191,14 +191,14 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   MigrationIncomplete: {
     requiresUserAction: true,
     description:
-      'An OpenStack upgrade was rolled back before its database migration completed, so the database schema may be partly upgraded. Either set `spec.release` to the newer release again to complete the upgrade, or restore a database backup from before the upgrade.',
+      'The database schema may be partly upgraded, because an OpenStack upgrade was rolled back during its database migration. To finish the upgrade, set `spec.release` to the newer release again. To stay on the older release, restore a database backup from before the upgrade.',
     docsPage: 'operate/upgrade.md',
     commands: [editSpecCommand],
   },
   IncompatibleRelease: {
     requiresUserAction: true,
     description:
-      'The operator cannot deploy the requested OpenStack release. It rejects unknown releases, downgrades, and upgrades that skip too many releases. It also rejects a new upgrade until the previous one has completed. Set `spec.release` to the release that the condition message recommends.',
+      'The operator cannot deploy the requested OpenStack release. The release is unknown, older than the current release, or too many releases ahead. Alternatively, the previous upgrade is still in progress. Set `spec.release` to the release that the condition message recommends.',
     docsPage: 'operate/upgrade.md',
     commands: [editSpecCommand],
   },
@@ -284,14 +284,14 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   DataReplaced: {
     requiresUserAction: true,
     description:
-      'The database volume was replaced and may not contain the original data. Restore a backup. Then, to let the operator continue, annotate the MariaDB custom resource with `openstack.k8s.io/accept-data=ID=restored`. Replace `ID` with the volume ID from the condition message. To continue with empty databases instead, replace `restored` with `empty`.',
+      'The database volume was replaced and may not contain the original data. The operator waits for your confirmation. Restore a backup, and then set the annotation `openstack.k8s.io/accept-data` on the MariaDB custom resource to `ID=restored`. To continue with empty databases instead, set it to `ID=empty`. Replace `ID` with the volume ID from the condition message.',
     commands: [describeResourceCommand],
     docsPage: 'operate/backup.md',
   },
   VolumeReplaced: {
     requiresUserAction: true,
     description:
-      'A volume was replaced and may not contain the original data. Restore the data. Then, to let the operator continue, annotate the custom resource with `openstack.k8s.io/accept-data=ID=restored`. Replace `ID` with the volume ID from the condition message. To continue without the old data instead, replace `restored` with `empty`.',
+      'A volume was replaced and may not contain the original data. The operator waits for your confirmation. Restore the data, and then set the annotation `openstack.k8s.io/accept-data` on the custom resource to `ID=restored`. To continue without the old data instead, set it to `ID=empty`. Replace `ID` with the volume ID from the condition message.',
     commands: [describeResourceCommand],
   },
 
@@ -299,7 +299,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   ComputeRemovalBlocked: {
     requiresUserAction: true,
     description:
-      'A compute node was removed, but Nova cannot deregister it. Evacuate or delete the instances on that host, or stop the nova-compute process that is still running on the host.',
+      'A compute node was removed, but Nova cannot deregister it. If the host still has instances, evacuate or delete them. If nova-compute is still running on the host, stop it.',
     commands: ['openstack server list --all-projects --host NODE', retryJobCommand],
   },
   PrivilegedDisabled: {
@@ -343,7 +343,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   },
   StillReferenced: {
     description:
-      'The deletion of this custom resource is blocked because another custom resource refers to it. Delete the other custom resource or change its reference. A deletion cannot be canceled. If you started it by mistake, run `kubectl delete` again with `--cascade=orphan`, which removes only the custom resource and keeps its workloads and data. Then reapply the manifest to recreate the custom resource.',
+      'Another custom resource refers to this one and blocks its deletion. To finish the deletion, delete the other custom resource or change its reference. If you deleted this custom resource by mistake, run `kubectl delete` again with `--cascade=orphan`. This removes the custom resource but keeps its workloads and data. Then reapply the manifest to recreate the custom resource.',
     commands: ['kubectl -n $NS get $OBJECT'],
     docsPage: 'concepts/deletion.md',
   },
