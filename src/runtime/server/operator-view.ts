@@ -32,8 +32,8 @@ export interface OperatorView {
    */
   managedResources(kind: KindDefinition, cr: KubeObject): readonly KubeObject[];
   /**
-   * Returns the unredacted Events of a custom resource and its managed objects. Show them only to users who may list
-   * Events in that namespace.
+   * Returns the unredacted Events of a custom resource and its managed objects. Show them only to users with
+   * permission to list Events in that namespace.
    *
    * Redaction would leak Secrets. A user could write guesses of a Secret value into an Event and see which guess is
    * masked.
