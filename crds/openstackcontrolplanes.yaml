@@ -476,7 +476,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -678,7 +678,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -869,7 +869,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -1033,7 +1033,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -1270,7 +1270,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -1543,7 +1543,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -1813,7 +1813,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -2069,7 +2069,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -2385,7 +2385,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -2679,7 +2679,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. For OpenStack services such as Nova, defaults to spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN stay on the release that they were created with until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -2823,7 +2823,7 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. The default is Retain when you remove only this service from the control plane. When you delete the whole control plane, the default is its spec.deletionPolicy.
+                      description: Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane keeps them, and deleting the whole control plane follows spec.deletionPolicy of the control plane.
                       type: string
                       enum:
                         - Retain
