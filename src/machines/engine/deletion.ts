@@ -128,7 +128,7 @@ function unreferencedStatus(scope: RenderContext<unknown>, referrer: ReferringRe
     };
   const message =
     `The deletion of ${self} is blocked because ${other} refers to it. Delete ${other} or change its reference. ` +
-    `If you deleted ${self} by mistake, delete it again with --cascade=orphan, which keeps its workloads and data. Then reapply its manifest`;
+    `A deletion cannot be canceled. To keep the workloads and data of ${self}, delete it again with --cascade=orphan and reapply its manifest`;
   return { ...blocked, message, stalled: true };
 }
 

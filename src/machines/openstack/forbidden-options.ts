@@ -66,7 +66,7 @@ const sharedLibraryOptions: RestrictedOptions = {
 };
 
 /** The options of Castellan, the library through which a service reads keys from a key manager. */
-export const castellanOptions: RestrictedOptions = {
+export const castellanRestrictedOptions: RestrictedOptions = {
   credential: 'approle_role_id approle_secret_id fixed_key root_token_id',
   destination: 'auth_endpoint barbican_endpoint vault_url verify_ssl',
   code: 'api_class key_manager/backend',

@@ -94,7 +94,7 @@ export function parseFaultSpec(text: string): SandboxFaultSpec {
   const times = options.find((option) => option.startsWith('times='))?.slice('times='.length);
   if (times !== undefined && !/^\d+$/.test(times))
     throw badRequestError(`times must be a non-negative integer, but is '${times}'`);
-  const targetPlaceholder = requiredFaultTarget(name as FaultName);
+  const targetPlaceholder = faultTargetPlaceholder(name as FaultName);
   if (targetPlaceholder !== undefined && target === undefined)
     throw badRequestError(`The fault ${name} requires a target. Use ${name}:${targetPlaceholder}`);
   return { name: name as FaultName, target, times: times === undefined ? undefined : Number(times) };
@@ -104,7 +104,7 @@ export function parseFaultSpec(text: string): SandboxFaultSpec {
  * Returns the placeholder for a fault's required argument, such as `COMPONENT` or `NODE`. Returns undefined if the
  * fault requires no argument.
  */
-export function requiredFaultTarget(name: FaultName): FaultDefinition['target'] {
+export function faultTargetPlaceholder(name: FaultName): FaultDefinition['target'] {
   const definition: FaultDefinition = faultDefinitions[name];
   return definition.target;
 }

@@ -7,7 +7,7 @@ import type { Kubelet } from '../nodes/kubelet.ts';
 import { markNodeUnreachable, applyMemoryPressure } from '../nodes/node-faults.ts';
 import { badRequestError, internalServerError, forbiddenError } from '../status-errors.ts';
 import { listComponentNames, componentNamesFromLabels } from './components.ts';
-import { type FaultName, type SandboxFaultSpec, parseFaultSpec, requiredFaultTarget } from './fault-spec.ts';
+import { type FaultName, type SandboxFaultSpec, parseFaultSpec, faultTargetPlaceholder } from './fault-spec.ts';
 
 /** Injects faults into a simulated cluster and clears them. */
 export class SandboxFaultInjector {
@@ -36,7 +36,7 @@ export class SandboxFaultInjector {
     const components = listComponentNames(this.#api);
     const names = formatNames(new Set(components.map((aliases) => aliases.at(-1) ?? '')));
     return [...this.#active].flatMap(([text, { spec }]) =>
-      requiredFaultTarget(spec.name) !== 'COMPONENT' ||
+      faultTargetPlaceholder(spec.name) !== 'COMPONENT' ||
       components.some((aliases) => aliases.includes(spec.target ?? ''))
         ? []
         : [

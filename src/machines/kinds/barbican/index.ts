@@ -5,7 +5,7 @@ import { managedResourceName } from '../../engine/render-context.ts';
 import { ownServiceUrl, resolvePublicUrl } from '../../openstack/api.ts';
 import { describeExistingDatabase } from '../../openstack/database.ts';
 import { defineOpenStackService } from '../../openstack/define-service.ts';
-import { castellanOptions } from '../../openstack/forbidden-options.ts';
+import { castellanRestrictedOptions } from '../../openstack/forbidden-options.ts';
 import { generatedSecret } from '../../resources/secret.ts';
 
 const port = 9311;
@@ -48,7 +48,7 @@ export const barbican = defineOpenStackService({
       code: 'library_path sql_pool_class crypto/namespace secretstore/namespace',
       wiring: 'enabled_crypto_plugins enabled_secretstore_plugins host_href',
     },
-    castellanOptions,
+    castellanRestrictedOptions,
   ],
   stepDescriptions: {
     SecretsReady: 'The Secrets that contain the passwords, the key encryption key (KEK) and the configuration exist.',

@@ -4,13 +4,13 @@ import { z } from 'zod';
 import { asset } from '../../engine/asset.ts';
 import { getServiceDatabase } from '../../openstack/database.ts';
 import { defineOpenStackService } from '../../openstack/define-service.ts';
-import { castellanOptions } from '../../openstack/forbidden-options.ts';
+import { castellanRestrictedOptions } from '../../openstack/forbidden-options.ts';
 import { cacheConfigSection, databaseConfigSection } from '../../openstack/oslo-config.ts';
 import { desiredRelease } from '../../openstack/releases.ts';
 import { kollaVenvBinary } from '../../openstack/service-container.ts';
 import { storageField, storageRules } from '../../openstack/spec-fields.ts';
 import { patternStringField } from '../../resources/field-validation.ts';
-import { glanceOptions } from './restricted-options.ts';
+import { glanceRestrictedOptions } from './restricted-options.ts';
 
 const fields = {
   storageType: z
@@ -102,7 +102,7 @@ export const glance = defineOpenStackService({
       cache: cacheConfigSection(scope),
     }),
   },
-  restrictedOptions: [glanceOptions, castellanOptions],
+  restrictedOptions: [glanceRestrictedOptions, castellanRestrictedOptions],
   stepDescriptions: { Deployed: 'The Glance API is running and ready, and its image volume is bound.' },
   controlPlane: {
     isRequired: true,

@@ -1,7 +1,7 @@
 import type { RestrictedOptions } from '../../openstack/forbidden-options.ts';
 
 /** The options of Glance that `extraConfig` must not set, or that need special validation. */
-export const glanceOptions: RestrictedOptions = {
+export const glanceRestrictedOptions: RestrictedOptions = {
   credential: `
     cinder_store_application_credential_id cinder_store_application_credential_secret cinder_store_password
     metadata_encryption_key s3_store_access_key s3_store_secret_key swift_store_application_credential_id

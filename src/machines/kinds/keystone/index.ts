@@ -28,7 +28,7 @@ import { jobResource } from '../../resources/job.ts';
 import type { ContainerMount, ContainerOptions } from '../../resources/pod-spec.ts';
 import { generatedSecret, passwordGenerator, secretDigest, userSecret } from '../../resources/secret.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
-import { keystoneOptions } from './restricted-options.ts';
+import { keystoneRestrictedOptions } from './restricted-options.ts';
 
 /**
  * Defaults for the `[token]` section: how long a token is valid, and how long services can still fetch it after it
@@ -157,7 +157,7 @@ export const keystone = defineOpenStackService({
     }),
   },
   files: () => ({ 'bootstrap.py': [bootstrapScript] }),
-  restrictedOptions: [keystoneOptions],
+  restrictedOptions: [keystoneRestrictedOptions],
   stepDescriptions: {
     SecretsReady: 'The Secrets that contain the passwords, the Fernet keys and the configuration exist.',
   },

@@ -1,7 +1,7 @@
 import type { RestrictedOptions } from '../../openstack/forbidden-options.ts';
 
 /** The options of Keystone that `extraConfig` must not set, or that need special validation. */
-export const keystoneOptions: RestrictedOptions = {
+export const keystoneRestrictedOptions: RestrictedOptions = {
   credential: 'invalid_password_hash_secret_key',
   destination: `
     debug_middleware idp_metadata_path sso_callback_template tls_req_cert trusted_dashboard ldap/url public_endpoint`,

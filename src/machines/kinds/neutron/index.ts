@@ -28,7 +28,7 @@ import { generatedSecret, passwordGenerator } from '../../resources/secret.ts';
 import { metadataProxySecret, neutronApiPort } from './client.ts';
 import { metadataAgentConfigFiles, metadataAgentDaemonSet } from './metadata-agent.ts';
 import { ovnDatabaseSyncJob, resyncOvnOnDataAccepted } from './ovn-sync.ts';
-import { neutronOptions } from './restricted-options.ts';
+import { neutronRestrictedOptions } from './restricted-options.ts';
 
 const bridgeNamePattern = /^[a-z]([-a-z0-9]*[a-z0-9])?$/;
 const bridgeNameMessage =
@@ -163,7 +163,7 @@ export const neutron = defineOpenStackService({
   configBlocker: checkOvnAddresses,
   files: (scope) => ({ ...ovnClientCertificateFiles(getOvnConnectionInfo(scope)), ...metadataAgentConfigFiles(scope) }),
   mountedFiles: (scope) => ovnClientCertificatePaths(getOvnConnectionInfo(scope)),
-  restrictedOptions: [neutronOptions],
+  restrictedOptions: [neutronRestrictedOptions],
   stepDescriptions: {
     SecretsReady: 'The Secrets that contain the passwords, the metadata proxy secret and the configuration exist.',
     Deployed: 'The Neutron API and its background workers are running and ready.',

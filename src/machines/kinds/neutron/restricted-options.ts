@@ -1,7 +1,7 @@
 import type { RestrictedOptions } from '../../openstack/forbidden-options.ts';
 
 /** The options of Neutron that `extraConfig` must not set, or that need special validation. */
-export const neutronOptions: RestrictedOptions = {
+export const neutronRestrictedOptions: RestrictedOptions = {
   credential: 'ha_vrrp_auth_password metadata_proxy_shared_secret',
   destination: `
     nova_metadata_host nova_metadata_insecure ovn_nb_connection ovn_sb_connection designate/url ovsdb_connection`,

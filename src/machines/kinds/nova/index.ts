@@ -9,7 +9,7 @@ import { configSourceDigest } from '../../openstack/config-secret.ts';
 import { revokeJobs, withGrantJobs } from '../../openstack/credentials/credential.ts';
 import { databaseJobMutex, verifyDatabaseDataID } from '../../openstack/database.ts';
 import { defineServiceKind, type ServiceSpec } from '../../openstack/define-service-kind.ts';
-import { castellanOptions } from '../../openstack/forbidden-options.ts';
+import { castellanRestrictedOptions } from '../../openstack/forbidden-options.ts';
 import { relatedServiceImage } from '../../openstack/images.ts';
 import { messagingProbePorts } from '../../openstack/messaging.ts';
 import { countReadyNodes, nodeAvailabilityCondition, toNodesStatus } from '../../openstack/node-availability.ts';
@@ -45,7 +45,7 @@ import { southboundAddressBlocker, withFakeChassisSidecar } from './fake-chassis
 import { computeHostJobs } from './host-jobs.ts';
 import { findComputesWithoutNetwork } from './network-label.ts';
 import { opensslErrorWorkaround } from './openssl-workaround.ts';
-import { novaOptions } from './restricted-options.ts';
+import { novaRestrictedOptions } from './restricted-options.ts';
 import { novaFields, novaStatusFields, novaValidationRules } from './spec.ts';
 import {
   checkPreviousUpgradeFinished,
@@ -181,7 +181,7 @@ export const nova = defineServiceKind({
   files: renderNovaConfigFiles,
   configFileNames: ['nova.conf'],
   configBlocker: (scope) => (usesFakeDriver(scope) ? southboundAddressBlocker(scope) : undefined),
-  restrictedOptions: [novaOptions, castellanOptions],
+  restrictedOptions: [novaRestrictedOptions, castellanRestrictedOptions],
   migration: {
     rollback: 'until-first-pod',
     image,

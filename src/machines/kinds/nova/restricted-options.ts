@@ -1,7 +1,7 @@
 import type { RestrictedOptions } from '../../openstack/forbidden-options.ts';
 
 /** The options of Nova that `extraConfig` must not set, or that need special validation. */
-export const novaOptions: RestrictedOptions = {
+export const novaRestrictedOptions: RestrictedOptions = {
   credential: 'host_password metadata_proxy_shared_secret',
   destination: `
     api_servers cloud_connector_url connection_uri endpoint_template host_ip injected_network_template
