@@ -158,7 +158,7 @@ const describeFieldsWithoutDefault = (services: readonly OpenStackServiceKind[])
 function describeReplicasField(services: readonly OpenStackServiceKind[]): string {
   const threePodComponents = joinWithAnd(['MariaDB', 'RabbitMQ', ...kindsWithHaReplicas(services, 3)]);
   const twoPodComponents = joinWithAnd(kindsWithHaReplicas(services, 2));
-  return `Number of Pods for this component. If spec.availability is HA, the default is 3 for ${threePodComponents}, and 2 for ${twoPodComponents}. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.`;
+  return `Number of Pods for this component. If spec.availability is HA, the default is 3 for ${threePodComponents}, and 2 for ${twoPodComponents}. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.`;
 }
 
 function describeHaReplicas(services: readonly OpenStackServiceKind[]): string {

@@ -12,7 +12,7 @@ export const backupMaxAgeHoursField = z
   .max(8760)
   .default(48)
   .describe(
-    'Maximum age of the latest backup, in hours. If the last successful `kubectl openstack backup` is older than this, the BackedUp condition becomes False. The operator does not create a backup in response. Defaults to 48.',
+    'Maximum age of the latest backup, in hours. If the latest backup is older than this, the BackedUp condition becomes False. The operator reads the backup time from the openstack.k8s.io/backed-up-at annotation, which `kubectl openstack backup` sets. The operator does not create a backup in response. Defaults to 48.',
   );
 
 const hourMs = 3_600_000;
