@@ -46,6 +46,7 @@ describe('KubeCredentials', () => {
   it.each<{ description: string; user: object; headers: Record<string, string> }>([
     { description: 'a token', user: { token: 't' }, headers: { Authorization: 'Bearer t' } },
     { description: 'a password', user: { username: 'a', password: 'b' }, headers: { Authorization: 'Basic YTpi' } },
+    { description: 'a username without a password', user: { username: 'a' }, headers: { Authorization: 'Basic YTo=' } },
     {
       description: 'impersonation',
       user: { token: 't', as: 'x' },
@@ -74,6 +75,15 @@ describe('KubeCredentials', () => {
   it('reads the tokenFile of a kubeconfig user, relative to the kubeconfig', async () => {
     await writeFile(file('token'), 'one\n');
     expect(await authorization(await fromKubeconfig({ server }, { tokenFile: 'token' }))).toBe('Bearer one');
+  });
+
+  it('prefers the tokenFile of a kubeconfig user to a static token, and rereads the file after a rejection', async () => {
+    await writeFile(file('token'), 'one');
+    const credentials = await fromKubeconfig({ server }, { token: 'static', tokenFile: 'token' });
+    expect(await authorization(credentials)).toBe('Bearer one');
+    await writeFile(file('token'), 'two');
+    credentials.expire();
+    expect(await authorization(credentials)).toBe('Bearer two');
   });
 
   it('reads a token file again after a minute', async () => {

@@ -25,7 +25,9 @@ export function loadKubeConfigFiles(files: readonly string[], options: KubeConfi
     options.context ?? configs.map((each) => each.currentContext).find(Boolean) ?? fail('current-context is not set');
   const context = find('context', current, (each) => each.getContextObject(current));
   const cluster = find('cluster', context.cluster, (each) => each.getCluster(context.cluster));
-  const user = context.user ? find('user', context.user, (each) => each.getUser(context.user)) : { name: 'anonymous' };
+  const user: KubeConfigUser = context.user
+    ? find('user', context.user, (each) => each.getUser(context.user))
+    : { name: 'anonymous' };
   const config = new KubeConfig();
   // The library accepts a plain HTTP server, such as `kubectl proxy`, only with `skipTLSVerify`.
   const skipTLSVerify = cluster.skipTLSVerify || cluster.server.startsWith('http:');
@@ -34,7 +36,7 @@ export function loadKubeConfigFiles(files: readonly string[], options: KubeConfi
     server: cluster.server,
     namespace: context.namespace,
     proxy: cluster.proxyUrl || undefined,
-    credentials: new KubeCredentials(() => readCredentials(config), options.clock),
+    credentials: new KubeCredentials(() => readCredentials(config, user.tokenFile), options.clock),
   };
 }
 
@@ -44,10 +46,10 @@ function readKubeConfigFile(file: string): KubeConfig {
     const document = parse(readFileSync(file, 'utf8'), { logLevel: 'error' }) as KubeConfigDocument | null;
     if (document === null) return config;
     config.loadFromFile(file, { onInvalidEntry: 'filter' });
-    // Convert a `tokenFile` entry to the equivalent auth provider, because @kubernetes/client-node ignores `tokenFile`.
-    config.users = config.users.map((user): User => {
+    // @kubernetes/client-node drops `tokenFile`, and sends a missing password as the text "undefined".
+    config.users = config.users.map((user): KubeConfigUser => {
       const tokenFile = document.users?.find(({ name }) => name === user.name)?.user?.tokenFile;
-      return tokenFile ? { ...user, authProvider: { config: { tokenFile: resolve(dirname(file), tokenFile) } } } : user;
+      return { ...user, password: user.password ?? '', tokenFile: tokenFile && resolve(dirname(file), tokenFile) };
     });
     return config;
   } catch (cause) {
@@ -58,19 +60,24 @@ function readKubeConfigFile(file: string): KubeConfig {
   }
 }
 
+type KubeConfigUser = User & { readonly tokenFile?: string | undefined };
+
 interface KubeConfigDocument {
   readonly users?: readonly { readonly name: string; readonly user?: { readonly tokenFile?: string } }[];
 }
 
-/** Reads the certificate files, and runs the exec plugin or auth provider if the user has one. */
-async function readCredentials(config: KubeConfig): Promise<RequestCredentials> {
+/**
+ * Reads the certificate files, and runs the exec plugin or auth provider if the user has one. As in kubectl, a token
+ * file takes precedence over a static token.
+ */
+async function readCredentials(config: KubeConfig, tokenFile: string | undefined): Promise<RequestCredentials> {
   const headers: Record<string, string> = {};
   const request: RequestOptions = { headers };
   await config.applyToHTTPSOptions(request);
   const { auth, ca, cert, key, servername, rejectUnauthorized } = request;
   if (auth) headers['Authorization'] ??= `Basic ${Buffer.from(auth).toString('base64')}`;
   // A token file usually ends with a newline, which is invalid in a header.
-  if (headers['Authorization']) headers['Authorization'] = headers['Authorization'].trim();
+  if (tokenFile) headers['Authorization'] = `Bearer ${readFileSync(tokenFile, 'utf8').trim()}`;
   const tls = Object.entries({ ca, cert, key, servername, rejectUnauthorized }).filter(
     ([, value]) => value !== undefined,
   );
