@@ -146,7 +146,7 @@ function planRecreation(kind: KindDefinition, scope: RenderContext<unknown>): De
   const owned = isForeground
     ? []
     : listRecreatableObjects(kind, scope).filter(({ object }) => getControllerRef(object) !== undefined);
-  const message = `${scope.kind}/${scope.name} was deleted, but ${parent?.kind}/${parent?.name} still needs it. The operator recreates it with its existing data. To remove ${scope.kind}/${scope.name} permanently, disable it in the spec of ${parent?.kind}/${parent?.name}`;
+  const message = `${scope.kind}/${scope.name} was deleted, but ${parent?.kind}/${parent?.name} still needs it. The operator recreates it with its existing data. To remove ${scope.kind}/${scope.name} permanently, change the spec of its owner so that it is no longer needed, or delete the owner`;
   return {
     steps: skipRemovalSteps(
       owned.length === 0 ? createStepStatus('done', explanation) : createStepStatus('working', explanation),

@@ -102,7 +102,7 @@ export function verifyDatabaseDataID<Spec>(scope: RenderContext<Spec>): string |
       `The database of ${service} may be missing, because the data volume of ${mariadb} was replaced (old ID ${dataID}, new ID ${currentID}). ` +
       `Restore a database backup, and then set the annotation openstack.k8s.io/accept-data on ${mariadb} to "${currentID}=restored". ` +
       `To start with an empty database instead, set the annotation to "${currentID}=empty". ` +
-      `If the database is in a different MariaDB, recreate ${service} with spec.mariadbRef set to that MariaDB`;
+      `If the database is in a different MariaDB, recreate ${service} with spec.mariadbRef set to that MariaDB. Set its spec.deletionPolicy to Retain before you delete it`;
     const hint =
       getDatabaseServerStatus(scope).acceptedData?.startsWith(`${currentID}=`) === true
         ? 'The operator processes each value of the openstack.k8s.io/accept-data annotation only once. To use the same value again, append a suffix such as ":2"'

@@ -42,7 +42,7 @@ export function checkReleaseCompatibility<Spec extends ImageSpec>(
   if (current === undefined || desired === current) return undefined;
   if (desired < current)
     return reject(
-      `Release ${desired} (image ${image}) is incompatible with the database schema of release ${current}. Set spec.release to ${current}. To downgrade instead, recreate the control plane with the same name and restore a backup from release ${desired}`,
+      `Release ${desired} (image ${image}) is incompatible with the database schema of release ${current}. Set spec.release to ${current}. To downgrade instead, restore a backup from release ${desired} into a new control plane with the same name`,
     );
   const upgradeTargets = allowedUpgradeTargets(current);
   if (upgradeTargets.includes(desired)) return undefined;

@@ -226,8 +226,8 @@ function findReplacedKey<Spec>(scope: RenderContext<Spec>, live: CachedSecret): 
   if (live.externallyModifiedAt === undefined || annotations?.[Annotation.allowAdoptionBy] === resourceLabel)
     return undefined;
   const message =
-    `The encryption key in Secret/${name} was modified. Only the previous key can decrypt the existing data. Restore the Secret ` +
-    `from a backup. To make the operator use the new key instead, annotate Secret/${name} with ${Annotation.allowAdoptionBy}=${resourceLabel}`;
+    `The encryption key in Secret/${name} was modified. A different key cannot decrypt the existing data. Restore the Secret ` +
+    `from a backup. If the current key is the one that encrypted the data, annotate Secret/${name} with ${Annotation.allowAdoptionBy}=${resourceLabel}`;
   return { completed: true, reason: 'KeyReplaced', message, dataRisk: 'replacedKey' };
 }
 

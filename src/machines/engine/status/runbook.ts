@@ -249,7 +249,7 @@ export const runbookByReason: Readonly<Record<string, RunbookEntry>> = {
   KeyMissing: {
     requiresUserAction: true,
     description:
-      'An entry is missing from a Secret that the operator generated. Restore the entry from a backup. Deleting the Secret makes the operator regenerate all entries. You then permanently lose the data that the old values encrypted.',
+      'An entry is missing from a Secret that the operator generated. Restore the entry from a backup. If you delete the Secret instead, you permanently lose the data that its values encrypted. The operator regenerates a deleted Secret only if no existing data depends on it.',
     commands: [describeObjectCommand],
   },
   StorageClassNotFound: {
