@@ -222,7 +222,7 @@ export function unownedObjectMessage(live: KubeObject, desired: KubeObject): str
   const advice =
     `To let the operator manage ${objectName}, run kubectl openstack adopt. ` +
     `The command annotates this custom resource with '${adoptAnnotation}' and ${objectName} with '${consentAnnotation}'. ` +
-    'Alternatively, delete the object, or use a different name for this custom resource';
+    'Alternatively, delete the object (which destroys any data in it), or use a different name for this custom resource';
   const signature = live.metadata.annotations?.[Annotation.signature];
   if (signature === undefined || isSignedForOtherObject(live, desired)) {
     return `${objectName} already exists and has no valid ownership signature. The operator adds this signature as an annotation to the objects that it creates. ${advice}`;

@@ -205,7 +205,7 @@ function findDamagedValue(keys: SecretGenerators, live: CachedSecret): SecretDam
   const { name } = live.metadata;
   const missing = Object.keys(keys).find((key) => !hasKey(live, key, keys[key]));
   if (missing !== undefined) {
-    const message = `Secret/${name} has no key '${missing}'. Restore the key, or delete the Secret so that the operator regenerates it`;
+    const message = `Secret/${name} has no key '${missing}'. Restore the key. If no data depends on the Secret, you can instead delete the Secret so that the operator regenerates it`;
     return { completed: false, reason: 'KeyMissing', message, dataRisk: 'missingKey' };
   }
   const invalidKey = live.invalidKeys?.find((key) => isGeneratedKey(keys, key));
