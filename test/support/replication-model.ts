@@ -123,9 +123,11 @@ export class ReplicationModel {
       !isRunning(pod) &&
       (this.#blocked.includes(pod.metadata.name) || JSON.stringify(pod['spec']).includes('-missing"'));
     const previous = this.#ruleRemovers;
+    const isUnsynced = (pod: KubeObject): boolean => this.#isMember(pod) && !this.#isSynced(pod);
+    // Only the newest matching override applies to a Pod, so the two must not match the same Pods.
     this.#ruleRemovers = [
-      world.overridePodBehavior((pod) => this.#isMember(pod) && !this.#isSynced(pod), { neverReady: true }),
-      world.overridePodBehavior(cannotStart, { imageMissing: true }),
+      world.overridePodBehavior((pod) => isUnsynced(pod) && !cannotStart(pod), { neverReady: true }),
+      world.overridePodBehavior(cannotStart, { imageMissing: true, neverReady: true }),
     ];
     for (const remove of previous) remove();
   }
