@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { conditionOf, isReady, namespace } from '../../test/support/test-cluster.ts';
 import { clusteredSpecByKind } from '../../test/support/clustered-specs.ts';
 import { startClusteredResourceFixture, type ClusteredResourceFixture } from '../../test/support/clustered-resource.ts';
-import { Builtin } from '../kube/object.ts';
+import { Builtin, type KubeObject, type StatefulSet } from '../kube/object.ts';
 import { Annotation } from './engine/annotations.ts';
 
 describe.each([
@@ -28,6 +28,15 @@ describe.each([
   const dataID = () => (cr()!['status'] as { dataID?: string }).dataID;
   const deleteClaim = (ordinal: number) =>
     cluster.admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: `data-${statefulSet}-${ordinal}` });
+
+  const claim = (ordinal: number) => cluster.get(Builtin.PersistentVolumeClaim, `data-${statefulSet}-${ordinal}`);
+
+  /** Deletes the PVC and the Pod of a member, and lets the StatefulSet controller recreate them. */
+  async function loseVolume(ordinal: number): Promise<void> {
+    await deleteClaim(ordinal);
+    await cluster.admin.delete(Builtin.Pod, { namespace, name: `${statefulSet}-${ordinal}` });
+    await cluster.clock.advance(60_000);
+  }
 
   async function runAndStop(...sizes: number[]): Promise<void> {
     for (const size of sizes) {
@@ -105,6 +114,67 @@ describe.each([
     expect(await cluster.clock.advanceUntil(() => Number(memberCount()) !== 3, 60_000)).toBe(false);
     expect(replicas()).toBe(3);
   });
+
+  it('scales up after the PVC of a removed member was deleted', async () => {
+    await runAndStop(3);
+    await scale(1);
+    await waitUntilSettled();
+    await deleteClaim(2);
+    await cluster.clock.advance(10_000);
+    await scale(3);
+    await waitUntilSettled();
+  });
+
+  it('requires no adoption of a recreated PVC that was still pending when its member was removed', async () => {
+    await scale(3);
+    await waitUntilSettled();
+    const storageClass = cluster.world.api.find(Builtin.StorageClass, { name: 'standard' })!;
+    const { name, annotations = {} } = storageClass.metadata;
+    // Hold new PVCs in the phase Pending by deleting their StorageClass as soon as they are created.
+    const unsubscribe = cluster.world.api.store.subscribe(Builtin.PersistentVolumeClaim, ({ type }) => {
+      if (type === 'ADDED') void cluster.admin.delete(Builtin.StorageClass, { name });
+    });
+    await loseVolume(2);
+    unsubscribe();
+    expect(claim(2)?.['status']).toMatchObject({ phase: 'Pending' });
+    await scale(1);
+    await waitUntilSettled();
+    await cluster.admin.create(Builtin.StorageClass, { ...storageClass, metadata: { name, annotations } });
+    await scale(3);
+    await waitUntilSettled();
+  });
+
+  it.each([0, 1])('does not adopt a copy of the PVC template that a user creates at %i replicas', async (members) => {
+    await runAndStop(3);
+    await scale(members);
+    await waitUntilSettled();
+    const { metadata, spec } = (cluster.get(Builtin.StatefulSet, statefulSet) as StatefulSet).spec!
+      .volumeClaimTemplates![0]!;
+    const { apiVersion, kind: claimKind, metadata: original } = claim(2)!;
+    await deleteClaim(2);
+    await cluster.clock.advance(10_000);
+    const copy = { apiVersion, kind: claimKind, metadata: { ...metadata, namespace, name: original.name }, spec };
+    await cluster.admin.create(Builtin.PersistentVolumeClaim, copy as KubeObject);
+    await scale(3);
+    await cluster.clock.advance(120_000);
+    expect([conditionOf(cr(), 'Stalled')?.reason, replicas()]).toEqual(['NameConflict', members]);
+  });
+
+  if (kind === 'MariaDB') {
+    it('requires no adoption of an unconfirmed replacement PVC after its StatefulSet is deleted', async () => {
+      await runAndStop(3);
+      await scale(1);
+      await waitUntilSettled();
+      await loseVolume(0);
+      await cluster.admin.delete(Builtin.StatefulSet, { namespace, name: statefulSet });
+      await cluster.clock.advance(60_000);
+      expect([conditionOf(cr(), 'Stalled')?.reason, replicas()]).toEqual(['DataReplaced', undefined]);
+      expect(claim(0)?.metadata.annotations).not.toHaveProperty([Annotation.signature]);
+      const annotations = { [Annotation.acceptData]: `${dataID()}=empty` };
+      await cluster.admin.mergePatch(cluster.typeOf(kind), { namespace, name: 'c' }, { metadata: { annotations } });
+      await waitUntilSettled();
+    });
+  }
 
   // Skip RabbitMQ, because it reports no data ID (the identifier of the volume that holds a database).
   if (kind !== 'RabbitMQ') {

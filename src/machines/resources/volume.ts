@@ -11,6 +11,8 @@ import {
 } from '../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
 import { findObjectDifference } from './applied-resource.ts';
+import { withCheckpointOutputs } from './checkpoint-outputs.ts';
+import { liveReplicas } from './cluster-members.ts';
 import { detectForeignFields, correctDrift } from './drift.ts';
 import { optionalResource } from './optional-resource.ts';
 
@@ -202,8 +204,6 @@ function observeClaim<Spec>(
 ): Observation {
   const storage = options.storage(scope.cr.spec);
   const name = resource.name(scope);
-  const involvedObject = { kind: 'PersistentVolumeClaim', name };
-  const claimLabel = `PersistentVolumeClaim/${name}`;
   const live = withoutStatefulSetOwner(
     scope,
     scope.lookup.get(Builtin.PersistentVolumeClaim, { namespace: scope.namespace, name }),
@@ -223,16 +223,34 @@ function observeClaim<Spec>(
       involvedObject: { kind: 'StorageClass', name: desiredClass },
     };
   }
-  if (live === undefined) {
-    const willSetRecreateClaim = setName !== undefined && hasDesiredReplicas(scope, setName);
-    return observeMissingClaim(object, storage, recorded !== undefined, willSetRecreateClaim);
-  }
+  const isUsedBySet = setName !== undefined && ordinalOfClaim(name) < statefulSetReplicas(scope, setName);
+  if (live === undefined) return observeMissingClaim(object, storage, recorded !== undefined, isUsedBySet);
   const conflict = findOwnershipConflict(scope, resource, live, object);
-  const isRecreatedBySet =
-    setName !== undefined && hasStatefulSet(scope, setName) && isRecreatedFromTemplate(scope, options, live, object);
-  if (conflict !== undefined && !isRecreatedBySet) return conflict;
-  const unusable = checkClaimUsable(live, desiredClass, recorded);
+  const observation = observeExistingClaim(scope, options, live, object, recorded);
+  if (conflict === undefined) return observation;
+  // A StatefulSet recreates only the PVCs of its current replicas. Any other PVC must have been recognized earlier.
+  const [key, uid = ''] = [`${options.id}-recreated`, live.metadata.uid];
+  const wasRecognized = isBound && scope.checkpoint.jobOutputs[key] === uid;
+  if (!(isUsedBySet || wasRecognized) || !isRecreatedFromTemplate(scope, options, live, object)) return conflict;
+  // The first PVC may need the user's confirmation before it is signed, so save its UID in the meantime.
+  if (ordinalOfClaim(name) === 0) return withCheckpointOutputs(observation, { [key]: uid });
+  // Sign any other PVC even while it is pending, because a scale-down may remove its replica before it is bound. Do not
+  // resize it yet, because Kubernetes rejects that for a pending PVC.
+  return { ...observation, ...planClaimUpdate(scope, live, object, { size: storageRequestOf(live) ?? storage.size }) };
+}
+
+function observeExistingClaim<Spec>(
+  scope: RenderContext<Spec>,
+  options: VolumeOptions<Spec>,
+  live: PersistentVolumeClaim,
+  object: KubeObject,
+  recordedUid: string | undefined,
+): Observation {
+  const storage = options.storage(scope.cr.spec);
+  const unusable = checkClaimUsable(live, storage.storageClassName, recordedUid);
   if (unusable !== undefined) return unusable;
+  const involvedObject = { kind: 'PersistentVolumeClaim', name: live.metadata.name };
+  const claimLabel = `PersistentVolumeClaim/${live.metadata.name}`;
   const observation = {
     ...observeBoundClaim(claimLabel, involvedObject, live),
     ...planClaimUpdate(scope, live, object, storage),
@@ -376,7 +394,9 @@ export function verifyVolumeDataID<Spec>(
   const message =
     `${claimLabel} is a new volume (UID ${uid}), not the volume that held the data (UID ${recorded}). Restore a backup, and then set the annotation ` +
     `openstack.k8s.io/accept-data on ${scope.kind}/${scope.name} to "${uid}=restored". To start without the data, set the annotation to "${uid}=empty"`;
-  return { health: 'failed', completed: false, stalled: true, reason: 'DataReplaced', message, involvedObject };
+  const failure = { health: 'failed', completed: false, stalled: true, reason: 'DataReplaced' } as const;
+  const { jobOutputs } = observation.checkpointPatch ?? {};
+  return { ...failure, message, involvedObject, ...(jobOutputs && { checkpointPatch: { jobOutputs } }) };
 }
 
 function isDataAccepted(accepted: string | undefined, uid: string): boolean {
@@ -437,17 +457,13 @@ function withoutStatefulSetOwner<Spec>(
   return { ...claim, metadata };
 }
 
-/**
- * Returns true if the StatefulSet exists and is not scaled to zero. Only such a StatefulSet recreates a missing PVC by
- * itself.
- */
-function hasDesiredReplicas<Spec>(scope: RenderContext<Spec>, name: string): boolean {
-  const statefulSet = scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name });
-  return statefulSet !== undefined && statefulSet.spec?.replicas !== 0;
+/** Returns `spec.replicas` of a StatefulSet, or 0 if it does not exist. */
+function statefulSetReplicas<Spec>({ lookup, namespace }: RenderContext<Spec>, name: string): number {
+  return liveReplicas({ live: lookup.get(Builtin.StatefulSet, { namespace, name }) });
 }
 
-function hasStatefulSet<Spec>(scope: RenderContext<Spec>, name: string): boolean {
-  return scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name }) !== undefined;
+function ordinalOfClaim(name: string): number {
+  return Number(name.slice(name.lastIndexOf('-') + 1));
 }
 
 function observeBoundClaim(
