@@ -245,7 +245,7 @@ spec:
                     - Preferred
                 backupMaxAgeHours:
                   default: 48
-                  description: Maximum age of the latest backup, in hours. If the last successful `kubectl openstack backup` is older than this, the BackedUp condition becomes False. The operator does not create a backup in response. Defaults to 48.
+                  description: Maximum age of the latest backup, in hours. If the latest backup is older than this, the BackedUp condition becomes False. The operator reads the backup time from the openstack.k8s.io/backed-up-at annotation, which `kubectl openstack backup` sets. The operator does not create a backup in response. Defaults to 48.
                   type: integer
                   minimum: 1
                   maximum: 8760
@@ -387,7 +387,7 @@ spec:
                 outages:
                   type: array
                   maxItems: 20
-                  description: Recent outages, oldest first. An outage starts when the Ready condition of this custom resource stops being True, and ends when it is True again.
+                  description: Recent outages, oldest first. An outage is a period in which a previously Ready custom resource was not Ready. Brief interruptions and planned rollouts that keep the service available are usually omitted. An entry without endTime is ongoing.
                   items:
                     type: object
                     properties:

@@ -463,7 +463,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 5
@@ -639,7 +639,7 @@ spec:
                         - Preferred
                     backupMaxAgeHours:
                       default: 48
-                      description: Maximum age of the latest backup, in hours. If the last successful `kubectl openstack backup` is older than this, the BackedUp condition becomes False. The operator does not create a backup in response. Defaults to 48.
+                      description: Maximum age of the latest backup, in hours. If the latest backup is older than this, the BackedUp condition becomes False. The operator reads the backup time from the openstack.k8s.io/backed-up-at annotation, which `kubectl openstack backup` sets. The operator does not create a backup in response. Defaults to 48.
                       type: integer
                       minimum: 1
                       maximum: 8760
@@ -665,7 +665,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 5
@@ -856,7 +856,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -1257,7 +1257,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -1530,7 +1530,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -1800,7 +1800,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2056,7 +2056,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2372,7 +2372,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2666,7 +2666,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. If spec.availability is Single, the default is 1. With Single, you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron, Nova and Barbican. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -3028,7 +3028,7 @@ spec:
                 outages:
                   type: array
                   maxItems: 20
-                  description: Recent outages, oldest first. An outage starts when the Ready condition of this custom resource stops being True, and ends when it is True again.
+                  description: Recent outages, oldest first. An outage is a period in which a previously Ready custom resource was not Ready. Brief interruptions and planned rollouts that keep the service available are usually omitted. An entry without endTime is ongoing.
                   items:
                     type: object
                     properties:

@@ -634,7 +634,7 @@ spec:
                 outages:
                   type: array
                   maxItems: 20
-                  description: Recent outages, oldest first. An outage starts when the Ready condition of this custom resource stops being True, and ends when it is True again.
+                  description: Recent outages, oldest first. An outage is a period in which a previously Ready custom resource was not Ready. Brief interruptions and planned rollouts that keep the service available are usually omitted. An entry without endTime is ongoing.
                   items:
                     type: object
                     properties:

@@ -11,7 +11,7 @@ import {
 } from '../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
 import { findObjectDifference } from './applied-resource.ts';
-import { withCheckpointOutputs } from './checkpoint-outputs.ts';
+import { addJobOutputsToObservation } from './checkpoint-outputs.ts';
 import { liveReplicas } from './cluster-members.ts';
 import { detectForeignFields, correctDrift } from './drift.ts';
 import { optionalResource } from './optional-resource.ts';
@@ -233,7 +233,7 @@ function observeClaim<Spec>(
   const wasRecognized = isBound && scope.checkpoint.jobOutputs[key] === uid;
   if (!(isUsedBySet || wasRecognized) || !isRecreatedFromTemplate(scope, options, live, object)) return conflict;
   // The first PVC may need the user's confirmation before it is signed, so save its UID in the meantime.
-  if (ordinalOfClaim(name) === 0) return withCheckpointOutputs(observation, { [key]: uid });
+  if (ordinalOfClaim(name) === 0) return addJobOutputsToObservation(observation, { [key]: uid });
   // Sign any other PVC even while it is pending, because a scale-down may remove its replica before it is bound. Do not
   // resize it yet, because Kubernetes rejects that for a pending PVC.
   return { ...observation, ...planClaimUpdate(scope, live, object, { size: storageRequestOf(live) ?? storage.size }) };
