@@ -323,7 +323,7 @@ function findOwnedObjects(scope: RenderContext<unknown>, managed: ManagedResourc
     const belongsToResource =
       isOwnedOrAdoptable(scope, instance, object, desired) ||
       instance.isRecreatedByStatefulSet?.(scope, object) === true;
-    const policy = instance.deletionPolicy?.(scope);
+    const policy = instance.deletionPolicy?.(scope.cr.spec);
     return belongsToResource ? [{ type: instance.type, object, ...(policy === undefined ? {} : { policy }) }] : [];
   });
 }

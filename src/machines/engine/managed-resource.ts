@@ -43,7 +43,7 @@ export interface ManagedResource<Spec> {
   /** Compares the desired state with the live object, and returns its health and the next action. It must be pure. */
   readonly observe: (scope: RenderContext<Spec>) => Observation;
   /** For a nested custom resource: the `deletionPolicy` that the parent's current spec requires. */
-  readonly deletionPolicy?: (scope: RenderContext<Spec>) => string | undefined;
+  readonly deletionPolicy?: (spec: Spec) => string | undefined;
   /** For a nested custom resource: returns true if the parent's spec requires it. */
   readonly isDesired?: (scope: RenderContext<Spec>) => boolean;
   /**
@@ -172,6 +172,11 @@ export interface Observation {
    * completion and health.
    */
   readonly nonBlocking?: boolean;
+  /**
+   * True if the object is being added to a running deployment, and nothing depends on it yet. Its step reports any other
+   * unhealthy object first.
+   */
+  readonly isBeingAdded?: boolean;
   /**
    * True if the current spec requires no work from this resource. The completed provisioning step then omits this
    * observation's message from its condition.

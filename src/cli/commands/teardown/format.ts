@@ -3,6 +3,7 @@ import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { FINALIZER, Label, MANAGED_BY } from '../../../machines/engine/annotations.ts';
 import { getStatusMessage } from '../../../web/summary.ts';
 import { healthGlyphs } from '../../../web/health.ts';
+import { isControlledBy } from '../../../web/owned.ts';
 import { listDependencyRefs } from '../../diagnosis.ts';
 import type { ResourceEntry } from '../../resource-entries.ts';
 import { getAnnotatedOwner } from '../../retained.ts';
@@ -21,11 +22,12 @@ export function formatTeardownPlan(
     members.map((entry, index) => {
       const { kind, name, namespace: resourceNamespace } = entry.summary;
       const dataObjects = ownerless?.filter((object) => belongsTo(object, entry)).map(kindAndName) ?? [];
+      const policy = getDeletionPolicy(entry, members);
       return [
         ...(namespace === undefined ? [resourceNamespace] : []),
         `${index === 0 ? '' : '  '}${kind}/${name}`,
-        getDeletionPolicy(entry),
-        ...(getDeletionPolicy(entry) === 'Delete'
+        policy,
+        ...(policy === 'Delete'
           ? [['workloads', serviceData, ...dataObjects].join(', '), 'none']
           : ['workloads', dataObjects.length === 0 ? serviceData : dataObjects.join(', ')]),
       ];
@@ -45,11 +47,11 @@ export function formatTeardownPlan(
  */
 function formatDatabaseLossWarning(entries: readonly ResourceEntry[]): string {
   const lines = entries.flatMap((server) => {
-    if (server.summary.kind !== 'MariaDB' || getDeletionPolicy(server) !== 'Delete') return [];
+    if (server.summary.kind !== 'MariaDB' || getDeletionPolicy(server, entries) !== 'Delete') return [];
     const { namespace, name } = server.summary;
     const dependents = entries.filter(
       (entry) =>
-        getDeletionPolicy(entry) !== 'Delete' &&
+        getDeletionPolicy(entry, entries) !== 'Delete' &&
         entry.summary.namespace === namespace &&
         listDependencyRefs(entry).some((dependency) => dependency.kind === 'MariaDB' && dependency.name === name),
     );
@@ -116,8 +118,14 @@ export function formatUninstallInstructions(remainingResources: readonly string[
   );
 }
 
-function getDeletionPolicy({ cr }: ResourceEntry): string {
-  return cr.spec?.deletionPolicy ?? 'Retain';
+/**
+ * Returns the policy that applies when the resource is deleted together with its owner. The owner overwrites the
+ * resource's own `spec.deletionPolicy` before deleting it.
+ */
+function getDeletionPolicy({ cr }: ResourceEntry, entries: readonly ResourceEntry[]): string {
+  const owner = entries.find((other) => isControlledBy(cr, other.cr));
+  const managed = owner?.kind.managedResources.find(({ type }) => type.kind === cr.kind);
+  return managed?.deletionPolicy?.(owner?.cr.spec) ?? cr.spec?.deletionPolicy ?? 'Retain';
 }
 
 function belongsTo(object: KubeObject, { summary }: ResourceEntry): boolean {

@@ -127,6 +127,18 @@ describe('kubectl openstack teardown', () => {
     expect(out).toMatch(/^default + {2}MariaDB\/cloud-mariadb +Retain/m);
   });
 
+  it('shows the policy that a control plane gives an optional service during the deletion', async () => {
+    await cloud.start();
+    const spec = { deletionPolicy: 'Delete', ovnNetwork: {}, nova: { virtType: 'fake' }, barbican: {} };
+    await cloud.apply('OpenStackControlPlane', 'cloud', { ...spec, glance: { deletionPolicy: 'Retain' } });
+    await cloud.clock.advanceUntil(() => isReady(cloud.cr('OpenStackControlPlane', 'cloud')), 3_600_000);
+    expect(await runCommand('teardown', '--yes')).toBe(0);
+    expect(cloud.get(Builtin.Secret, 'cloud-barbican-kek')).toBeUndefined();
+    expect(out).toMatch(/^ +Barbican\/cloud-barbican +Delete .*Secret\/cloud-barbican-kek.* none *$/m);
+    expect(out).toMatch(/^ +Glance\/cloud-glance +Retain /m);
+    expect(out).toMatch(/^Warning: .*: Glance\/cloud-glance\.$/m);
+  });
+
   it('exits at the timeout and names the finalizer that blocks the deletion', async () => {
     await deployResources();
     await cloud.admin.mergePatch(

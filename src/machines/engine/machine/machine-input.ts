@@ -95,9 +95,8 @@ export function aggregateStep(
   const blocking = observations.filter((observation) => observation.nonBlocking !== true);
   const incomplete = mostSevere(blocking.filter((observation) => !observation.completed));
   if (incomplete === undefined) {
-    const unhealthy = mostSevere(
-      blocking.filter((observation) => observation.health !== 'ready' || observation.action !== undefined),
-    );
+    const pending = blocking.filter(({ health, action }) => health !== 'ready' || action !== undefined);
+    const unhealthy = mostSevere(pending.filter(({ isBeingAdded }) => isBeingAdded !== true)) ?? mostSevere(pending);
     if (unhealthy !== undefined && unhealthy.health !== 'ready')
       return { ...statusDetails(unhealthy), progress: 'done', healthy: false };
     if (dependencyStatus !== undefined) return { ...dependencyStatus, progress: 'done', healthy: false };

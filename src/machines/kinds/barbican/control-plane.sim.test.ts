@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { expectControlPlaneFeatures, startControlPlaneFixture } from '../../../../test/support/optional-service.ts';
-import { conditionOf } from '../../../../test/support/test-cluster.ts';
-import { Builtin } from '../../../kube/object.ts';
+import { conditionOf, isReady } from '../../../../test/support/test-cluster.ts';
+import { Builtin, refOf, type KubeObject } from '../../../kube/object.ts';
+import { readStoredStatus } from '../../engine/status/stored-status.ts';
+import { specRelease } from '../../openstack/releases.ts';
 import type { TlsSpec } from '../../tls/tls-spec.ts';
 
 const base = { ovnNetwork: {}, nova: { virtType: 'fake' } };
@@ -43,6 +45,87 @@ describe('Barbican in a control plane', () => {
     expect(component('Barbican')?.['spec']).toMatchObject({ tls: { mode: 'Preferred' } });
     expect(cluster.get(Builtin.Service, 'cloud-barbican-public')).toBeDefined();
     expect([...availability]).toEqual(['True']);
+  });
+
+  it.each(['Keystone', 'Placement'])('does not hide an outage of %s if it is added and never starts', async (kind) => {
+    const { cluster, controlPlane, deploy, waitFor } = await start();
+    const spec = { ...base, endpoints, tls: { enabled: true } };
+    const status = () => readStoredStatus(controlPlane()!);
+    await deploy(spec);
+    const repair = cluster.world.overridePodBehavior((pod) => pod.metadata.name.startsWith('cloud-barbican-db-sync'), {
+      exitCode: 1,
+    });
+    await cluster.apply('OpenStackControlPlane', 'cloud', { ...spec, barbican: {} });
+    await waitFor(() => !isReady(controlPlane()));
+    expect(await cluster.clock.advanceUntil(() => isReady(controlPlane()), 600_000)).toBe(false);
+    expect(status()?.outages).toBeUndefined();
+
+    const name = `cloud-${kind.toLowerCase()}`;
+    const isApiPod = ({ metadata }: KubeObject) => metadata.name.startsWith(`${name}-api`);
+    const failedAt = cluster.clock.now();
+    const recover = cluster.world.overridePodBehavior(isApiPod, { neverReady: true });
+    const deleteApiPods = async () => {
+      for (const pod of (await cluster.admin.list(Builtin.Pod, { namespace: 'default' })).items.filter(isApiPod))
+        await cluster.admin.delete(Builtin.Pod, refOf(pod));
+    };
+    await deleteApiPods();
+    await cluster.clock.advance(120_000);
+    expect(status()?.outages).toMatchObject([{ kind, name }]);
+    expect(Date.parse(status()?.outages?.[0]?.startTime ?? '')).toBeGreaterThan(failedAt - 1000);
+    recover();
+    await deleteApiPods();
+    await waitFor(() => status()?.outages?.[0]?.endTime !== undefined);
+    expect(status()).toMatchObject({ state: 'Degraded', phase: 'CoreServices', cause: { kind: 'Barbican' } });
+    repair();
+    await waitFor(() => isReady(controlPlane()));
+  });
+
+  it('does not move a deployed control plane back to provisioning if its public endpoint stays pending', async () => {
+    const { cluster, controlPlane, deploy } = await start();
+    const spec = { ...base, endpoints: { public: { ...endpoints.public, service: { type: 'LoadBalancer' } } } };
+    await cluster.apply('OpenStackControlPlane', 'cloud', spec);
+    await cluster.clock.advance(60_000);
+    const status = { loadBalancer: { ingress: [{ ip: '192.0.2.1' }] } };
+    for (const service of cluster.world.api.store.list(Builtin.Service, 'default'))
+      if (service.metadata.name.endsWith('-public'))
+        await cluster.admin.mergePatch(Builtin.Service, refOf(service), { status }, { subresource: 'status' });
+    await deploy(spec);
+    await cluster.apply('OpenStackControlPlane', 'cloud', { ...spec, barbican: {} });
+    await cluster.clock.advance(60_000);
+    expect(controlPlane()?.['status']).toMatchObject({ state: 'Degraded', cause: { name: 'cloud-barbican-public' } });
+  });
+
+  it('keeps the initial deployment incomplete until it has started', async () => {
+    const { cluster, component, controlPlane, waitFor } = await start();
+    cluster.world.overridePodBehavior((pod) => pod.metadata.name.startsWith('cloud-barbican-db-sync'), { exitCode: 1 });
+    await cluster.apply('OpenStackControlPlane', 'cloud', { ...base, barbican: {} });
+    await waitFor(() => ['Glance', 'Neutron', 'Nova'].every((kind) => isReady(component(kind))));
+    await cluster.clock.advance(60_000);
+    expect(controlPlane()?.['status']).toMatchObject({ state: 'IdentityReady', phase: 'CoreServices' });
+  });
+
+  it('starts at the old release if it is added during an upgrade, so that the upgrade can be rolled back', async () => {
+    const { cluster, component, deploy, waitFor } = await start();
+    await deploy({ ...base, release: '2025.1' });
+    const repair = cluster.world.overridePodBehavior((pod) => pod.metadata.name.startsWith('cloud-placement-db-sync'), {
+      exitCode: 1,
+      log: 'nothing was changed',
+    });
+    await cluster.apply('OpenStackControlPlane', 'cloud', { ...base, release: '2026.1' });
+    await waitFor(() => specRelease(component('Placement')) === '2026.1');
+    await cluster.apply('OpenStackControlPlane', 'cloud', { ...base, release: '2026.1', barbican: {} });
+    await waitFor(() => isReady(component('Barbican')));
+    expect(specRelease(component('Barbican'))).toBe('2025.1');
+    repair();
+    await deploy({ ...base, release: '2025.1', barbican: {} });
+  });
+
+  it('ends the promise of a rollback if it is upgraded while Nova keeps its own release', async () => {
+    const { controlPlane, deploy } = await start();
+    const spec = { ...base, nova: { ...base.nova, release: '2025.1' }, barbican: {} };
+    await deploy({ ...spec, release: '2025.1' });
+    await deploy({ ...spec, release: '2026.1' });
+    expect(controlPlane()?.['status']).toMatchObject({ rollback: expect.stringContaining('reaches Barbican') });
   });
 
   it('closes its plain HTTP port after its callers and before Keystone', async () => {

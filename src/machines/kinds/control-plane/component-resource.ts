@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { KubeObject } from '../../../kube/object.ts';
 import { parseSpec, type KindDefinition } from '../../engine/kind.ts';
-import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import { buildManagedObject } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { dependencyNotReady, dependencyUnavailable } from '../../engine/status/dependencies.ts';
@@ -23,7 +23,7 @@ export interface ControlPlaneComponent<Spec> {
   /** Returns the desired spec, or undefined if the component is disabled. A disabled component is deleted. */
   readonly spec: (scope: RenderContext<Spec>) => object | undefined;
   /** Returns the `deletionPolicy` that applies to the component when the control plane itself is deleted. */
-  readonly deletionPolicy: (scope: RenderContext<Spec>) => string | undefined;
+  readonly deletionPolicy: (spec: Spec) => string | undefined;
   /**
    * Returns a message while the control plane postpones a change to this component's spec. The message explains the
    * delay.
@@ -68,8 +68,13 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
           ...observed,
           checkpointPatch: { completed: { [component.id]: undefined }, jobOutputs: { [key]: undefined } },
         };
-      const jobOutputs = { [key]: currentComponentRelease(scope, component) };
-      const observation = { ...observed, checkpointPatch: { ...observed.checkpointPatch, jobOutputs } };
+      // `status.phase` leaves Ready while a service is being added, so the checkpoint remembers the addition.
+      const isAdded = component.isOptionalService && !observed.completed && scope.cr.status?.['phase'] === 'Ready';
+      const jobOutputs = { [key]: currentComponentRelease(scope, component), ...(isAdded && { [addedKey]: 'true' }) };
+      const observation = {
+        ...(component.isOptionalService ? asAddition(scope, observed, isAdded) : observed),
+        checkpointPatch: { ...observed.checkpointPatch, jobOutputs },
+      };
       const holdReason = observation.health === 'ready' ? component.holdReason?.(scope) : undefined;
       if (holdReason === undefined) return observation;
       return { ...observation, health: 'progressing', reason: 'Waiting', message: holdReason, rollingOut: true };
@@ -77,6 +82,16 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
   };
 }
 
+/**
+ * Reports an incomplete object of an optional service as a planned rollout, once a service has been added after the
+ * initial deployment. An incomplete step would move the control plane back to provisioning, where it records no outages.
+ */
+export function asAddition(scope: RenderContext<unknown>, observed: Observation, isAdded = false): Observation {
+  const isBeingAdded = !observed.completed && (isAdded || addedKey in scope.checkpoint.jobOutputs);
+  return isBeingAdded ? { ...observed, completed: true, rollingOut: true, isBeingAdded } : observed;
+}
+
+const addedKey = 'service-added';
 const releaseKey = (id: string): string => `${id}-release`;
 
 /**

@@ -1,6 +1,6 @@
 import type { KubeObject, ResourceType } from '../../../kube/object.ts';
 import { managedResourceName, type RenderContext, type Cached } from '../../engine/render-context.ts';
-import { releaseForNewResources, type ImageSpec } from '../../openstack/releases.ts';
+import { releaseForNewResources, specRelease, type ImageSpec } from '../../openstack/releases.ts';
 import { isOpenStackService, type OpenStackServiceKind } from '../../openstack/service-descriptor.ts';
 import { keystone } from '../keystone/index.ts';
 import { mariadb } from '../mariadb/index.ts';
@@ -92,22 +92,21 @@ export function defineComponents(
     const isOptionalService = isOptional === true && isOpenStackService(kind);
     const { shape } = kind.declaration.spec;
     const referencedIds = sections.map((other) => other.id).filter((other) => `${other}Ref` in shape);
-    const getSection = ({ cr }: Scope) =>
-      kind === rabbitmq && !needsRabbitMQ(cr.spec, services) ? undefined : sectionOf(cr.spec, section);
+    const getSection = (spec: ControlPlaneSpec) =>
+      kind === rabbitmq && !needsRabbitMQ(spec, services) ? undefined : sectionOf(spec, section);
     return {
       id,
       kind,
       isOptionalService,
       holdReason: (scope) => findUpgradeHold(scope, services, id)?.message,
-      deletionPolicy: (scope) =>
-        getSection(scope) && (getSection(scope)?.deletionPolicy ?? scope.cr.spec.deletionPolicy),
+      deletionPolicy: (spec) => getSection(spec) && (getSection(spec)?.deletionPolicy ?? spec.deletionPolicy),
       spec: (scope) => {
-        const configured = getSection(scope);
+        const configured = getSection(scope.cr.spec);
         if (configured === undefined) return undefined;
         const { deletionPolicy, networkPolicy, leastPrivilege } = scope.cr.spec;
         return {
           // An optional service defaults to `Retain`, because removing its section from the spec deletes the service.
-          // Its data is deleted only if that section explicitly set `Delete`.
+          // The control plane's policy applies to it only when the whole control plane is deleted.
           deletionPolicy: isOptionalService ? 'Retain' : deletionPolicy,
           ...(networkPolicy && { networkPolicy }),
           ...(leastPrivilege === true && 'leastPrivilege' in shape && { leastPrivilege }),
@@ -136,15 +135,17 @@ function needsRabbitMQ(spec: ControlPlaneSpec, services: readonly OpenStackServi
   });
 }
 
-/**
- * Returns why a service must wait before it moves to the target release, or undefined if it can move now. The upgrade
- * order excludes services that set their own `release` or `image`.
- */
-function findUpgradeHold(scope: Scope, services: readonly OpenStackServiceKind[], id: string): UpgradeHold | undefined {
-  const following = services.filter(({ service }) => {
-    const section = sectionOf(scope.cr.spec, service.name);
+/** Returns the enabled services that follow the target release, because they set neither `release` nor `image`. */
+function listFollowingServices({ cr }: Scope, services: readonly OpenStackServiceKind[]): OpenStackServiceKind[] {
+  return services.filter(({ service }) => {
+    const section = sectionOf(cr.spec, service.name);
     return section !== undefined && section.release === undefined && section.image === undefined;
   });
+}
+
+/** Returns why a service must wait before it moves to the target release, or undefined if it can move now. */
+function findUpgradeHold(scope: Scope, services: readonly OpenStackServiceKind[], id: string): UpgradeHold | undefined {
+  const following = listFollowingServices(scope, services);
   const position = following.findIndex(({ service }) => service.name === id);
   const component = following[position] && getComponent(scope, following[position], id);
   if (component === undefined) return undefined;
@@ -154,6 +155,16 @@ function findUpgradeHold(scope: Scope, services: readonly OpenStackServiceKind[]
   }));
 }
 
+/**
+ * Returns the oldest of the target release and the releases of the services that follow it. A new service starts at
+ * this release, so that adding it during an upgrade does not prevent a rollback.
+ */
+function oldestRelease(scope: Scope, services: readonly OpenStackServiceKind[]): string {
+  return Object.values(getLiveServices(scope, listFollowingServices(scope, services)))
+    .flatMap((live) => specRelease(live) ?? [])
+    .reduce((oldest, release) => (release < oldest ? release : oldest), targetRelease(scope));
+}
+
 /** Returns the `release` field for a component's spec. */
 function releaseFields(
   scope: Scope,
@@ -161,9 +172,9 @@ function releaseFields(
   { kind, id }: ComponentSection,
 ): ImageSpec {
   const release = currentComponentRelease(scope, { kind, id });
-  // Recreate a missing component at its last known release, which matches its existing data. A new component gets the
-  // target release.
-  if (getComponent(scope, kind, id) === undefined) return { release: release ?? targetRelease(scope) };
+  // Recreate a missing component at its last known release, which matches its existing data.
+  if (getComponent(scope, kind, id) === undefined)
+    return { release: release ?? (isOpenStackService(kind) ? oldestRelease(scope, services) : targetRelease(scope)) };
   if (isOpenStackService(kind))
     return { release: findUpgradeHold(scope, services, id)?.currentRelease ?? targetRelease(scope) };
   return release === undefined ? {} : { release };

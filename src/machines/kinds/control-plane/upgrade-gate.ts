@@ -63,10 +63,11 @@ export function upgradeStatus(
 
 function describeRollback(services: readonly ServiceRelease[], oldRelease: string, newRelease: string): string {
   const pointOfNoReturn = services.find(({ rollback }) => rollback === 'until-first-pod');
-  // Find the services whose new database schema prevents a rollback. Services that upgrade after `pointOfNoReturn` are
-  // ignored, because no rollback is possible by then anyway.
+  // Find the services whose new database schema prevents a rollback. Services that upgrade after `pointOfNoReturn`
+  // count only once they have the new release. They can get there first if `pointOfNoReturn` sets its own release.
+  const lastIndex = pointOfNoReturn === undefined ? services.length : services.indexOf(pointOfNoReturn);
   const incompatibleKinds = services
-    .slice(0, pointOfNoReturn && services.indexOf(pointOfNoReturn) + 1)
+    .filter(({ release }, index) => index <= lastIndex || release === newRelease)
     .filter(({ rollback }) => !isSchemaCompatible(rollback, oldRelease, newRelease))
     .map(({ kind }) => kind)
     .join(', ');
