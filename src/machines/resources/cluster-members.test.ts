@@ -85,6 +85,15 @@ describe('a quorum-based cluster', () => {
       replicas: 2,
     },
     {
+      description: 'removes the Pod of a member that has left, even if a rollout started in the meantime',
+      memberStates: [ready, ready, lost],
+      live: { ...statefulSet(3), status: { replicas: 3, observedGeneration: 1, updateRevision: 'next' } },
+      desired: 1,
+      publishedCount: two,
+      members: 2,
+      replicas: 2,
+    },
+    {
       description: 'does not assume that an unreachable member has left',
       memberStates: [ready, ready, 'unreachable' as const],
       desired: 1,

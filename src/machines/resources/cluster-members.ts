@@ -108,14 +108,18 @@ export function formatMemberCount(count: number): string {
  * Returns true if the Pod with this ordinal can safely leave the cluster. A Pod that cannot start has never joined.
  * Such a Pod can be removed immediately, and never blocks the removal of other Pods.
  */
-function canRemoveMember({ live, pods, holdsData }: QuorumClusterState, ordinal: number): boolean {
+function canRemoveMember(cluster: QuorumClusterState, ordinal: number): boolean {
+  const { live, pods, holdsData, scaleDownMode, publishedCount } = cluster;
   const last = memberAt(pods, ordinal);
   // Keep a Pod that holds data until another Pod with the data is ready. Only a ready Pod is known to have the latest
   // writes.
   if (holdsData(ordinal) && !pods.some((pod) => pod !== last && isServing(pod) && holdsData(ordinalOf(pod))))
     return false;
   if (last !== undefined && isPodUnableToStart(last)) return live !== undefined && isGenerationObserved(live);
-  return isStable(live, pods, (pod) => pod === last || isServing(pod) || isPodUnableToStart(pod));
+  const isHealthy = (pod: CachedPod): boolean => pod === last || isServing(pod) || isPodUnableToStart(pod);
+  // A Pod that is already leaving stays unready, which blocks a rollout. Its removal must not wait for that rollout.
+  const isLeaving = scaleDownMode === 'selfRemoval' && (publishedCount() ?? Infinity) <= ordinal;
+  return isLeaving ? areAllPodsHealthy(live, pods, isHealthy) : isStable(live, pods, isHealthy);
 }
 
 /** Returns true if the Pod has never started and cannot start, for example because it is unschedulable. */
@@ -128,14 +132,22 @@ function isStable(
   live: StatefulSet | undefined,
   pods: readonly CachedPod[],
   isHealthy: (pod: CachedPod) => boolean,
+): boolean {
+  return areAllPodsHealthy(live, pods, isHealthy) && outdatedPods(live, pods).length === 0;
+}
+
+/** Returns true if all Pods exist and satisfy `isHealthy`. The Pods may be outdated. */
+function areAllPodsHealthy(
+  live: StatefulSet | undefined,
+  pods: readonly CachedPod[],
+  isHealthy: (pod: CachedPod) => boolean,
 ): live is StatefulSet {
   return (
     live !== undefined &&
     usesOnDeleteStrategy(live) &&
     isGenerationObserved(live) &&
     pods.length === specReplicas(live) &&
-    pods.every(isHealthy) &&
-    outdatedPods(live, pods).length === 0
+    pods.every(isHealthy)
   );
 }
 
