@@ -94,6 +94,13 @@ describe('a quorum-based cluster', () => {
       replicas: 2,
     },
     {
+      description: 'removes the last Pod if two members have left',
+      memberStates: [ready, ready, ready, lost, lost],
+      publishedCount: () => 3,
+      members: 3,
+      replicas: 4,
+    },
+    {
       description: 'does not assume that an unreachable member has left',
       memberStates: [ready, ready, 'unreachable' as const],
       desired: 1,

@@ -117,9 +117,11 @@ function canRemoveMember(cluster: QuorumClusterState, ordinal: number): boolean 
     return false;
   if (last !== undefined && isPodUnableToStart(last)) return live !== undefined && isGenerationObserved(live);
   const isHealthy = (pod: CachedPod): boolean => pod === last || isServing(pod) || isPodUnableToStart(pod);
-  // A Pod that is already leaving stays unready, which blocks a rollout. Its removal must not wait for that rollout.
-  const isLeaving = scaleDownMode === 'selfRemoval' && (publishedCount() ?? Infinity) <= ordinal;
-  return isLeaving ? areAllPodsHealthy(live, pods, isHealthy) : isStable(live, pods, isHealthy);
+  const members = scaleDownMode === 'selfRemoval' ? (publishedCount() ?? Infinity) : Infinity;
+  if (ordinal < members) return isStable(live, pods, isHealthy);
+  // Pods beyond the published size are leaving and stay unready, which blocks a rollout. Their removal therefore waits
+  // neither for that rollout nor for each other.
+  return areAllPodsHealthy(live, pods, (pod) => isHealthy(pod) || ordinalOf(pod) >= members);
 }
 
 /** Returns true if the Pod has never started and cannot start, for example because it is unschedulable. */
