@@ -96,7 +96,7 @@ describe('a quorum-based cluster', () => {
     {
       description: 'removes the last Pod if two members have left',
       memberStates: [ready, ready, ready, lost, lost],
-      publishedCount: () => 3,
+      publishedCount: (): number => 3,
       members: 3,
       replicas: 4,
     },
@@ -149,7 +149,7 @@ describe('a quorum-based cluster', () => {
       description: 'keeps its size after its StatefulSet and some Pods are deleted',
       memberStates: [ready],
       live: undefined,
-      publishedCount: () => 3,
+      publishedCount: (): number => 3,
       members: 3,
       replicas: 3,
     },
