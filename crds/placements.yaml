@@ -669,6 +669,39 @@ spec:
                       remainedAvailable:
                         type: boolean
                         description: True if the service kept serving requests, although the custom resource was not Ready during this period.
+                workflows:
+                  type: array
+                  maxItems: 32
+                  description: Multi-step operations that are in progress, such as an upgrade or a credential rotation. Idle workflows are omitted.
+                  items:
+                    type: object
+                    properties:
+                      name:
+                        type: string
+                        maxLength: 1024
+                        description: Name of the workflow, such as Upgrade.
+                      state:
+                        type: string
+                        maxLength: 1024
+                        description: Current state of the workflow.
+                      category:
+                        type: string
+                        enum:
+                          - planned
+                          - fault
+                        description: "Meaning of the state. planned: a requested change is in progress. fault: something has failed."
+                      step:
+                        type: integer
+                        format: int32
+                        description: Number of the current step of the workflow.
+                      total:
+                        type: integer
+                        format: int32
+                        description: Number of steps of the workflow.
+                      message:
+                        type: string
+                        maxLength: 32768
+                        description: Human-readable description of the current step.
                 apiEndpoint:
                   description: URL of the API inside the cluster.
                   type: string

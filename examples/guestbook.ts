@@ -21,6 +21,7 @@ const container = (name: string, scope: Scope) => ({ name, image: image(scope), 
 const upgrade = defineWorkflow({
   name: 'Upgrade',
   description: 'Migrates the schema while the server is stopped.',
+  activity: 'Upgrading',
   guards: {
     'schema outdated': (scope: Scope) => (scope.checkpoint.jobs['migrate']?.['image'] ?? image(scope)) !== image(scope),
     'server stopped': (scope: Scope) => listComponentPods(scope, 'server').length === 0,
@@ -45,7 +46,6 @@ const pod = (scope: Scope) => restrictedPodSpec(scope, container('serve', scope)
 const server = optionalResource(deploymentResource<Spec>({ id: 'server', replicas: () => 1, image, pod }), (scope) =>
   scope.workflowState(upgrade) === 'Idle' ? undefined : wait,
 );
-
 export const guestbook = defineKind(
   { kind: 'Guestbook', plural: 'guestbooks', description: 'A web application with a database schema.', spec },
   {

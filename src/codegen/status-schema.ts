@@ -70,6 +70,19 @@ const outage = object({
   },
 });
 
+const workflow = object({
+  name: text(MAX_NAME_LENGTH, 'Name of the workflow, such as Upgrade.'),
+  state: text(MAX_NAME_LENGTH, 'Current state of the workflow.'),
+  category: {
+    type: 'string',
+    enum: ['planned', 'fault'],
+    description: 'Meaning of the state. planned: a requested change is in progress. fault: something has failed.',
+  },
+  step: integer('Number of the current step of the workflow.'),
+  total: integer('Number of steps of the workflow.'),
+  message: text(MAX_MESSAGE_LENGTH, 'Human-readable description of the current step.'),
+});
+
 const attempt = object({
   key: internal(
     string(MAX_JOB_INPUT_LENGTH),
@@ -209,6 +222,13 @@ export function buildStatusSchema(kindFields: Properties): Schema {
         description:
           'Recent outages, oldest first. An outage is a period in which a previously Ready custom resource was not Ready. Brief interruptions and planned rollouts that keep the service available are usually omitted. An entry without endTime is ongoing.',
         items: outage,
+      },
+      workflows: {
+        type: 'array',
+        maxItems: 32,
+        description:
+          'Multi-step operations that are in progress, such as an upgrade or a credential rotation. Idle workflows are omitted.',
+        items: workflow,
       },
       ...kindFields,
       machine: internal(

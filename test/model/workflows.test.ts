@@ -18,6 +18,7 @@ const kindWith = (...workflows: Workflow<unknown>[]) =>
 const branching = defineWorkflow({
   name: 'Upgrade',
   description: 'An upgrade with a rollback.',
+  activity: 'Upgrading',
   guards: { requested: () => false, migrated: () => false, reverted: () => false },
   states: {
     Idle: {
@@ -68,6 +69,7 @@ describe('an invalid workflow', () => {
     defineWorkflow({
       name: 'Sample',
       description: '',
+      activity: 'Progressing',
       guards: { start: () => true, next: () => true },
       states: {
         A: { description: '', transitions: [{ guard: 'start', target: 'B' }] },

@@ -32,7 +32,7 @@ import {
   type StepStatus,
 } from './machine/machine-input.ts';
 import { nextWorkflowState } from './machine/next-state.ts';
-import { evaluateWorkflowGuards } from './workflow.ts';
+import { evaluateWorkflowGuards, observeWorkflow, type WorkflowStatus } from './workflow.ts';
 import { selectorLabels } from './ownership.ts';
 import { completeOwnershipTransfer, trackMissingDependencies } from './recreation.ts';
 import type { CustomResource } from './custom-resource.ts';
@@ -70,6 +70,8 @@ export interface ObservedState {
    * must then repeat the observation with the new checkpoint.
    */
   readonly hasWorkflowProgress?: boolean;
+  /** The workflows that are not idle, in declaration order. */
+  readonly activeWorkflows?: readonly WorkflowStatus[];
 }
 
 /**
@@ -116,6 +118,7 @@ export function observeCustomResource(
   return {
     machineInput: { lifecycle, steps, deletion: deletion.steps, workflows },
     hasWorkflowProgress,
+    activeWorkflows: (kind.plan.workflows ?? []).flatMap((workflow) => observeWorkflow(workflow, scope) ?? []),
     actions,
     checkpoint: nextCheckpoint,
     attempts: updateAttempts(observedResources, snapshot.attempts),

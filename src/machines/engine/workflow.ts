@@ -1,5 +1,6 @@
 import type { WorkflowGuardResults } from './machine/machine-input.ts';
 import type { RenderContext } from './render-context.ts';
+import { truncateMessage } from './status/truncate.ts';
 
 /**
  * A multi-stage operation on a running resource, such as an upgrade. It is a parallel region of the kind's state
@@ -12,13 +13,43 @@ export interface Workflow<Spec, State extends string = string, GuardName extends
   /** The CamelCase name of the workflow, which is also the name of its parallel region in the state machine. */
   readonly name: string;
   readonly description: string;
+  /** The word that users see, for example in `kubectl get`, while the workflow is in a planned state. */
+  readonly activity: WorkflowActivity;
   /**
    * The workflow's guards, keyed by their label in the state diagram, such as `migration Job succeeded`. Labels must be
    * unique within the kind.
    */
   readonly guards: Readonly<Record<GuardName, WorkflowGuard<Spec>>>;
   /** The workflow's states, by name. The first one is the initial state. */
-  readonly states: Readonly<Record<State, WorkflowState<NoInfer<State>, NoInfer<GuardName>>>>;
+  readonly states: Readonly<Record<State, WorkflowState<NoInfer<State>, NoInfer<GuardName>, Spec>>>;
+}
+
+/** `Upgrading` describes a change of the software version, and `Progressing` describes any other planned change. */
+export type WorkflowActivity = 'Upgrading' | 'Progressing';
+
+/**
+ * The meaning of a workflow state for the health of the resource.
+ *
+ * - `idle`: the workflow has nothing to do.
+ * - `planned`: a requested change is in progress.
+ * - `fault`: something has failed, for example a cluster has lost its quorum.
+ */
+export type WorkflowStateCategory = 'idle' | 'planned' | 'fault';
+
+/** The progress of a workflow. `step` is the number of the current step, and `total` is the number of steps. */
+export interface WorkflowProgress {
+  readonly step: number;
+  readonly total: number;
+  /** One sentence without a final period. It appears in the status, so it must not contain Secret data. */
+  readonly message?: string | undefined;
+}
+
+/** An entry of `status.workflows`, which describes a workflow that is not idle. */
+export interface WorkflowStatus extends WorkflowProgress {
+  readonly name: string;
+  readonly state: string;
+  readonly category: Exclude<WorkflowStateCategory, 'idle'>;
+  readonly message: string;
 }
 
 /**
@@ -29,9 +60,16 @@ export type WorkflowGuard<Spec> = (
   scope: RenderContext<Spec>,
 ) => boolean | { readonly satisfied: boolean; readonly message: string };
 
-export interface WorkflowState<State extends string, GuardName extends string> {
+export interface WorkflowState<State extends string, GuardName extends string, Spec = never> {
   /** Describes what the operator does in this state. It is shown in the state diagram. */
   readonly description: string;
+  /** Defaults to `idle` for the first state, and to `planned` for all other states. */
+  readonly category?: WorkflowStateCategory;
+  /**
+   * Returns the progress to report in this state. By default, the step is the position of this state among the planned
+   * states on the longest path through it, and the message is the state's description.
+   */
+  readonly progress?: (scope: RenderContext<Spec>) => WorkflowProgress;
   /**
    * The first transition whose guard is satisfied is taken. Each target must be declared after this state. The engine
    * adds the transition back to the initial state.
@@ -70,4 +108,41 @@ export function evaluateWorkflowGuards<Spec>(
       return [name, typeof result === 'boolean' ? { satisfied: result } : result];
     }),
   );
+}
+
+/** Returns the category of a workflow state. */
+export function stateCategory({ states }: Workflow<never>, state: string): WorkflowStateCategory {
+  return states[state]?.category ?? (Object.keys(states)[0] === state ? 'idle' : 'planned');
+}
+
+/** Returns the entry of `status.workflows` for a workflow, or undefined if the workflow is idle. */
+export function observeWorkflow<Spec>(
+  workflow: Workflow<Spec>,
+  scope: RenderContext<Spec>,
+): WorkflowStatus | undefined {
+  const state = scope.workflowState(workflow);
+  const category = stateCategory(workflow, state);
+  if (category === 'idle') return undefined;
+  const { description = '', progress } = workflow.states[state] ?? {};
+  const { step, total, message = description.replace(/\.$/, '') } = progress?.(scope) ?? positionOf(workflow, state);
+  return { name: workflow.name, state, category, step, total, message: truncateMessage(message) };
+}
+
+/** Counts the planned states on the longest path through `state`: up to and including that state, and in total. */
+function positionOf(workflow: Workflow<never>, state: string): WorkflowProgress {
+  const names = Object.keys(workflow.states);
+  const weight = (name: string): number => (stateCategory(workflow, name) === 'planned' ? 1 : 0);
+  // Transitions lead only to later states, so one pass in declaration order finds the longest paths.
+  const longestPathsFrom = (start: string): Map<string, number> => {
+    const lengths = new Map([[start, weight(start)]]);
+    for (const name of names) {
+      const length = lengths.get(name);
+      if (length === undefined) continue;
+      for (const { target } of workflow.states[name]?.transitions ?? [])
+        lengths.set(target, Math.max(lengths.get(target) ?? 0, length + weight(target)));
+    }
+    return lengths;
+  };
+  const step = longestPathsFrom(names[0] ?? state).get(state) ?? 0;
+  return { step, total: step - weight(state) + Math.max(...longestPathsFrom(state).values()) };
 }

@@ -58,6 +58,7 @@ export function buildStatus(
   const since = hasMoved ? at : (previous?.machine.since ?? at);
   const cause = blocker === undefined ? undefined : buildCause(cr, blocker, previous?.cause, now);
   const outageInput = buildOutageInput(cr, observed, decision, now, since, blocker);
+  const { activeWorkflows: workflows = [] } = observed;
   const outages = updateOutages(previous?.outages ?? [], outageInput);
   return {
     conditions: desiredConditions.map(({ requeueAt: _, ...condition }) => {
@@ -75,6 +76,7 @@ export function buildStatus(
     ...(blocker === undefined ? {} : { waitingFor: truncateMessage(blocker.message) }),
     ...(cause === undefined ? {} : { cause }),
     ...(outages.length === 0 ? {} : { outages }),
+    ...(workflows.length === 0 ? {} : { workflows }),
     ...observed.kindStatus,
     machine: {
       version: kind.plan.version,

@@ -2,6 +2,7 @@ import type { CommonSpec } from '../custom-resource.ts';
 import type { Condition, KubeObject } from '../../../kube/object.ts';
 import { readCheckpoint, type Checkpoint } from '../checkpoint.ts';
 import { provisioningState, type PersistedState } from '../machine/state-value.ts';
+import type { WorkflowStatus } from '../workflow.ts';
 import type { BlockerCategory } from './blocker-category.ts';
 
 /** The field `status.machine`: the state that the machine resumes from, and its recent history. */
@@ -78,6 +79,8 @@ export interface CustomResourceStatus {
   readonly cause?: NotReadyCause;
   /** The periods in which the previously Ready resource was not Ready, oldest first. */
   readonly outages?: readonly Outage[];
+  /** The workflows that are not idle. Omitted if all workflows are idle. */
+  readonly workflows?: readonly WorkflowStatus[];
   readonly machine: MachineStatus;
   /**
    * Identifies the stored data of a kind such as MariaDB. The value changes when the data is replaced, for example by a

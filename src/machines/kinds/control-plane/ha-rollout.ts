@@ -150,6 +150,7 @@ export function defineHaRollout(
   const workflow = defineWorkflow<AvailabilitySpec, string, string>({
     name: 'HARollout',
     description: 'Switches the components of a running control plane to high availability, one at a time.',
+    activity: 'Progressing',
     guards: {
       'HA conversion pending': ifHa((scope) => kinds.some((kind) => isPending(scope, kind))),
       'services pinned': ifHa((scope) =>
