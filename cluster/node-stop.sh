@@ -54,8 +54,12 @@ if [ -d "$node_home/ipam" ]; then   # delete the CNI network namespaces that con
   rm -rf "$node_home/ipam"
 fi
 find /var/log/containers -type l -lname "$node_home/*" -delete 2>/dev/null || true
+# Instances run outside the cgroups of their Pod, so that they survive its deletion.
+for group in /sys/fs/cgroup/{,*/}{openstack-libvirt,machine}; do
+  [ ! -d "$group" ] || find "$group" -name cgroup.procs -exec cat {} + | xargs -r kill -9 2>/dev/null || true
+done
 deadline=$((SECONDS + 2))
-for group in /sys/fs/cgroup/{kubepods,node[2-9]} /sys/fs/cgroup/*/{kubepods,node[2-9]}; do
+for group in /sys/fs/cgroup/{,*/}{kubepods,node[2-9],openstack-libvirt,machine}; do
   while [ -d "$group" ]; do   # a recently killed process can still hold its cgroup; a leftover empty cgroup is harmless
     find "$group" -depth -type d -exec rmdir {} \; 2>/dev/null || true
     if [ -d "$group" ] && [ $SECONDS -lt $deadline ]; then sleep 0.1; else break; fi

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Usage: guest.sh BASE.tar OUT.tar
-# Builds the additional layer for the nova-libvirt, nova-compute and metadata agent images on the shared root file system.
+# Builds the additional layer for the nova-libvirt, nova-compute, nova-ssh and metadata agent images on the shared root file system.
 # /usr/share/guest contains the boot files of the test VM: Debian's kernel and an initrd that runs guest-init.
 set -eu
 here=$(dirname "$0") base=$1 out=$2
@@ -21,7 +21,8 @@ apt-get -qq -y -o DPkg::Use-Pty=0 install --reinstall debconf   # the base layer
 apt-get -qq -y -o Acquire::Retries=3 -o APT::Install-Recommends=false -o DPkg::Use-Pty=0 \
   -o DPkg::Options::=--path-exclude=/usr/share/doc/* -o DPkg::Options::=--path-exclude=/usr/share/man/* -o DPkg::Options::=--path-exclude=/usr/share/locale/* install $PACKAGES
 rm /usr/sbin/policy-rc.d
-usermod -a -G qemu,kvm nova
+usermod -a -G qemu,kvm -s /bin/bash nova
+mkdir -p /run/sshd; rm /etc/ssh/ssh_host_*
 rm -f /etc/libvirt/qemu/networks/autostart/* /etc/libvirt/qemu/networks/*.xml
 # Start libvirt in the same way as the Kolla image.
 cat >/usr/local/bin/kolla_nova_libvirt_start <<'U'
@@ -32,21 +33,22 @@ exec /usr/sbin/libvirtd --listen
 U
 chmod 755 /usr/local/bin/kolla_nova_libvirt_start
 
-# --- Test VM: the kernel from Debian's cloud metapackage, and the virtio network modules ---
+# --- Test VM: the kernel from Debian's cloud metapackage, some of its modules, BusyBox and an SSH server ---
 cd /tmp
 kernel=$(apt-cache depends linux-image-cloud-amd64 | sed -n 's/^ *Depends: //p')
 apt-get -q download "$kernel"; dpkg-deb -x "$kernel"_*.deb kernel
 mkdir -p /usr/share/guest initrd/bin initrd/modules
 cp kernel/boot/vmlinuz-* /usr/share/guest/vmlinuz
 cp /bin/busybox initrd/bin/; mv /root/init initrd/init
-for name in failover net_failover virtio_net; do
+for file in /usr/sbin/dropbear $(ldd /usr/sbin/dropbear | grep -o '/[^ ]*'); do install -D "$file" "initrd$file"; done
+for name in failover net_failover virtio_net virtio_blk button evdev; do
   find kernel -name "$name.ko*" | while read -r file; do
     case $file in *.xz) xz -dc "$file" >"initrd/modules/$name.ko";; *) cp "$file" "initrd/modules/$name.ko";; esac
   done
 done
 (cd initrd; find . | busybox cpio -o -H newc 2>/dev/null | gzip -9 >/usr/share/guest/initrd)
 rm -rf /tmp/* /var/lib/apt/lists/* /var/cache/apt/* /var/cache/debconf/*-old /var/log/*.log /var/log/apt
-for file in /usr/sbin/libvirtd /usr/sbin/virtlogd /usr/bin/virsh /usr/bin/qemu-system-x86_64 /usr/bin/qemu-img /usr/share/guest/vmlinuz /usr/share/guest/initrd; do
+for file in /usr/sbin/libvirtd /usr/sbin/virtlogd /usr/bin/virsh /usr/bin/virt-admin /usr/sbin/sshd /usr/bin/scp /usr/bin/qemu-system-x86_64 /usr/bin/qemu-img /usr/share/guest/vmlinuz /usr/share/guest/initrd; do
   test -e "$file" || { echo "missing: $file" >&2; exit 1; }
 done
 python3 -c 'import libvirt'

@@ -52,7 +52,7 @@ describe('A control plane with a real hypervisor', () => {
 
   it('boots an instance that receives its IP address and host name over its network', async () => {
     const output = await runScript(
-      `cd /usr/share/guest; head -c 1048576 /dev/zero >/tmp/disk
+      `cd /usr/share/guest; head -c 4194304 /dev/zero >/tmp/disk
        kernel=$(openstack image create --disk-format aki --container-format aki --file vmlinuz kernel -f value -c id)
        ramdisk=$(openstack image create --disk-format ari --container-format ari --file initrd ramdisk -f value -c id)
        openstack image create --disk-format raw --container-format bare --file /tmp/disk guest -f value -c status \\
