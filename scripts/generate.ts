@@ -4,7 +4,6 @@
  */
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { build } from 'esbuild';
 import { stringify } from 'yaml';
 import { guestbook } from '../examples/guestbook.ts';
 import { renderCliReference } from '../src/cli/run.ts';
@@ -28,6 +27,7 @@ import { buildStateMachineGraph } from '../src/web/diagram/graph.ts';
 import { renderMermaid } from '../src/web/diagram/mermaid.ts';
 import { renderSvg } from '../src/web/diagram/svg.ts';
 import { renderHelmValues } from './helm-values.ts';
+import { buildWebAssets } from './web-assets.ts';
 import { layoutGraph } from './diagram-layout.ts';
 
 const files = new Map<string, string>();
@@ -145,17 +145,7 @@ files.set(
   renderSvg(await layoutGraph(buildStateMachineGraph(guestbook)), { isStandalone: true }),
 );
 
-const { outputFiles } = await build({
-  entryPoints: ['src/web/client/main.ts'],
-  bundle: true,
-  minify: true,
-  format: 'esm',
-  target: 'es2022',
-  write: false,
-  legalComments: 'none',
-  tsconfigRaw: {},
-});
-files.set('visualizations/client.js', outputFiles[0]?.text ?? '');
+for (const [path, text] of await buildWebAssets()) files.set(path, text);
 
 const isCheckMode = process.argv.includes('--check');
 const stalePaths: string[] = [];

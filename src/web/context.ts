@@ -123,3 +123,18 @@ export function abortSignalForRequest(request: Request): AbortSignal {
   });
   return controller.signal;
 }
+
+/** Returns the custom resources that the user may list, in one namespace or in all namespaces. */
+export function listVisibleResources({ view }: WebContext, authorizer: Authorizer, namespace?: string): KubeObject[] {
+  return view.kinds.flatMap((kind) =>
+    view
+      .all(kind)
+      .filter(({ metadata }) => namespace === undefined || metadata.namespace === namespace)
+      .filter(({ metadata }) => authorizer.canView(kind.declaration.kind, metadata.namespace ?? '')),
+  );
+}
+
+/** Returns the sorted names of the namespaces in which the user may list at least one existing custom resource. */
+export function listVisibleNamespaces(context: WebContext, authorizer: Authorizer): string[] {
+  return [...new Set(listVisibleResources(context, authorizer).map(({ metadata }) => metadata.namespace ?? ''))].sort();
+}

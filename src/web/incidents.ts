@@ -13,7 +13,7 @@ export interface Incident {
   readonly affected: readonly ResourceSummary[];
 }
 
-const healthBySeverity: readonly ResourceHealth[] = [
+export const healthBySeverity: readonly ResourceHealth[] = [
   'actionRequired',
   'failed',
   'unknown',

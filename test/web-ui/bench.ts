@@ -2,7 +2,6 @@
  * `npm run bench:web` measures the web UI in Chromium with many resources. It prints the results and asserts nothing.
  */
 import { connect } from 'node:net';
-import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { kinds } from '../../src/machines/index.ts';
 import { startWebServer } from '../../src/runtime/server/http.ts';
@@ -11,7 +10,7 @@ import type { OperatorView } from '../../src/runtime/server/operator-view.ts';
 import { loopbackAuthenticator } from '../../src/web/access/access.ts';
 import { findDiagramDirectory, loadDiagrams } from '../../src/web/diagrams.ts';
 import { renderSvg } from '../../src/web/diagram/svg.ts';
-import { webUiCss } from '../../src/web/pages/style.ts';
+import { loadWebAssets } from '../../src/web/assets.ts';
 import { mountWebUiAndApi } from '../../src/web/web.ts';
 import { fakeViewWithMemcacheds, openBrowser, openMonitoredPage, unavailableDryRun, waitUntilLive } from './harness.ts';
 
@@ -167,9 +166,12 @@ if (geometry !== undefined) {
   const { user, system } = process.cpuUsage(cpuStart);
   print(`renderSvg: ${((user + system) / 1_000 / 1_000).toFixed(2)} ms of CPU`);
 }
-const script = readFileSync(`${folder}/client.js`);
+const assets = Object.values(loadWebAssets(folder)).map(({ name, text }) => ({
+  name,
+  bytes: gzipSync(text, { level: 1 }).byteLength,
+}));
 print(
-  `script ${formatKiB(gzipSync(script).byteLength)}, style ${formatKiB(gzipSync(webUiCss).byteLength)}, a diagram ${formatKiB(gzipSync(readFileSync(`${folder}/keystone.svg`)).byteLength)}, all gzipped`,
+  `compressed assets: ${assets.map(({ name, bytes }) => `${name} ${formatKiB(bytes)}`).join(', ')}; total ${formatKiB(assets.reduce((sum, { bytes }) => sum + bytes, 0))}`,
 );
 
 /** Returns the number of bytes that the server sends for a gzip-encoded response, including headers. */

@@ -66,7 +66,7 @@ export async function openMonitoredPage(
 
 /** Waits until the page is connected to the event stream. */
 export function waitUntilLive(page: Page): Promise<void> {
-  return page.locator('body:not(.stale) #live:not(:empty)').waitFor();
+  return page.locator('body[data-connection="live"]').waitFor();
 }
 
 /** Returns the integers in a text, in order. */

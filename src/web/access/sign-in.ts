@@ -2,6 +2,7 @@ import { urlencoded, type Express, type NextFunction, type Request, type Respons
 import type { Clock } from '../../kube/clock.ts';
 import { HttpProblemError } from '../api/problem.ts';
 import { html } from '../html.ts';
+import { renderCommands } from '../pages/components.ts';
 import type { WebPage } from '../pages/page.ts';
 import type { RequestAuthenticator } from './access.ts';
 import { sessionLifetimeMs, SessionStore } from './session.ts';
@@ -108,16 +109,16 @@ function requireSameOrigin(request: Request, _response: Response, next: NextFunc
 }
 
 function renderSignInPage(errorMessage?: string): WebPage {
-  const body = html`<h1>Sign in</h1>
+  const body = html`<div class="card sign-in">
+    <h1>Sign in</h1>
+    <p class="note">The web UI shows only the resources that your Kubernetes token has permission to list.</p>
     ${errorMessage === undefined ? '' : html`<p class="message failed">${errorMessage}</p>`}
     <form method="post" action="/sign-in">
-      <label>Token<input type="password" name="token" autocomplete="off" required size="60" /></label>
-      <p><button>Sign in</button></p>
+      <label>Token<input type="password" name="token" autocomplete="off" required autofocus /></label>
+      <p><button class="button primary">Sign in</button></p>
     </form>
-    <p class="note">
-      The web UI shows only the resources that your token has permission to list. To create a token for a
-      ServiceAccount, run:
-    </p>
-    <pre>kubectl create token SERVICEACCOUNT -n NAMESPACE</pre>`;
+    <p class="note">To create a token for a ServiceAccount, run:</p>
+    ${renderCommands(['kubectl create token SERVICEACCOUNT -n NAMESPACE'])}
+  </div>`;
   return { title: 'Sign in', path: '/sign-in', body };
 }

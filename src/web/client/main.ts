@@ -2,15 +2,19 @@ import type { ResourceSummary } from '../summary.ts';
 import { formatDuration } from '../duration.ts';
 import { renderResourceRow } from '../pages/components.ts';
 import { morphElement, getSelectedBlocks } from './morph.ts';
+import { setUpShell } from './shell.ts';
+import { applyTableSettings, setUpTables } from './tables.ts';
 
 /** This file is the browser script that adds live updates to the web UI. All pages are readable without it. */
 
 const liveIndicator = document.querySelector('#live');
 const staleBanner = document.querySelector('#stale');
+const announcer = document.querySelector('#announcer');
 
 subscribeToChanges();
 startTimeUpdates();
-setUpThemeToggle();
+setUpShell();
+setUpTables();
 setUpKeyboardShortcuts();
 setUpPngDownload();
 
@@ -27,8 +31,8 @@ function subscribeToChanges(): void {
     source = new EventSource(`/api/v1/stream${streamQuery}`);
     source.addEventListener('open', () => {
       lastEventAt = Date.now();
-      document.body.classList.remove('stale');
-      if (liveIndicator !== null) liveIndicator.textContent = '● Live';
+      document.body.dataset['connection'] = 'live';
+      if (liveIndicator !== null) liveIndicator.textContent = 'Live';
     });
     source.addEventListener('resource', ({ data }: MessageEvent<string>) => {
       lastEventAt = Date.now();
@@ -43,17 +47,20 @@ function subscribeToChanges(): void {
       scheduleRefresh(0);
     });
     source.addEventListener('error', () => {
-      document.body.classList.add('stale');
-      if (liveIndicator !== null) liveIndicator.textContent = '○ Disconnected';
+      // The page was current until now. If the connection keeps failing, a refresh detects an expired session.
+      if (document.body.dataset['connection'] === 'live') lastEventAt = Date.now();
+      else if (source?.readyState === EventSource.CLOSED) scheduleRefresh(0);
+      document.body.dataset['connection'] = 'lost';
+      if (liveIndicator !== null) liveIndicator.textContent = 'Disconnected';
       // Reconnect manually after an HTTP error. EventSource reconnects by itself only after a network failure.
       if (source?.readyState === EventSource.CLOSED) setTimeout(connect, 2000);
     });
   };
+  if (liveIndicator !== null) liveIndicator.textContent = 'Connecting';
   connect();
   setInterval(() => {
-    const seconds = Math.round((Date.now() - lastEventAt) / 1000);
-    if (staleBanner !== null && document.body.classList.contains('stale'))
-      staleBanner.textContent = `The connection to the operator was lost. This page was last updated ${seconds} s ago. Reconnecting…`;
+    if (staleBanner !== null && document.body.dataset['connection'] === 'lost')
+      staleBanner.textContent = `The connection to the operator was lost. This page was last updated ${formatDuration(Date.now() - lastEventAt)} ago. Reconnecting…`;
   }, 1000);
   // Refresh the page when the user clears a text selection. Live updates skip selected text, so that text may be
   // outdated.
@@ -110,16 +117,19 @@ function scheduleRefresh(withinMs: number): void {
 
 async function refreshPage(): Promise<void> {
   const response = await fetch(location.href, { headers: { Accept: 'text/html' } });
+  // The server redirects to the sign-in page when the session has expired.
+  if (response.redirected) return location.assign(response.url);
   const text = await response.text();
   const next = new DOMParser().parseFromString(text, 'text/html').querySelector('main');
   const main = document.querySelector('main');
   if (next === null || main === null) return;
   const before = document.querySelector('#message')?.textContent;
+  applyTableSettings(next);
   morphElement(main, next);
   updateTimeElements();
+  document.dispatchEvent(new Event('page:updated'));
   const after = document.querySelector('#message')?.textContent;
-  if (liveIndicator !== null && after !== undefined && after !== before)
-    liveIndicator.textContent = `● ${after ?? ''}`.slice(0, 120);
+  if (announcer !== null && after !== undefined && after !== before) announcer.textContent = after.trim().slice(0, 120);
 }
 
 function startTimeUpdates(): void {
@@ -146,28 +156,6 @@ function setText(element: Element, text: string): void {
   if (element.textContent !== text) element.textContent = text;
 }
 
-function setUpThemeToggle(): void {
-  const button = document.querySelector<HTMLButtonElement>('#theme');
-  if (button === null) return;
-  const root = document.documentElement;
-  const isDark = (): boolean =>
-    root.dataset['theme'] === undefined
-      ? matchMedia('(prefers-color-scheme: dark)').matches
-      : root.dataset['theme'] === 'dark';
-  const updateButton = (): void => {
-    button.textContent = isDark() ? 'Light' : 'Dark';
-    button.hidden = false;
-  };
-  const savedTheme = localStorage.getItem('theme');
-  if (savedTheme !== null) root.dataset['theme'] = savedTheme;
-  updateButton();
-  button.addEventListener('click', () => {
-    root.dataset['theme'] = isDark() ? 'light' : 'dark';
-    localStorage.setItem('theme', root.dataset['theme']);
-    updateButton();
-  });
-}
-
 function setUpKeyboardShortcuts(): void {
   document.addEventListener('keydown', (event) => {
     const focused = document.activeElement;
@@ -180,9 +168,11 @@ function setUpKeyboardShortcuts(): void {
     if (isField) return;
     if (event.key === '/') {
       event.preventDefault();
-      const search = document.querySelector<HTMLInputElement>('#search');
-      if (search === null) location.href = '/resources';
-      else search.focus();
+      const search =
+        document.querySelector<HTMLInputElement>('#search') ??
+        document.querySelector<HTMLInputElement>('#global-search');
+      if (search?.checkVisibility() === true) search.focus();
+      else location.href = '/resources';
     } else if (event.key === '?') location.href = '/help';
     else if (event.key.startsWith('Arrow') && focused?.closest('.diagram') !== null) moveDiagramFocus(event);
   });
@@ -217,7 +207,6 @@ function moveDiagramFocus(event: KeyboardEvent): void {
  * the CSP blocks `blob:` images.
  */
 function setUpPngDownload(): void {
-  document.documentElement.classList.add('scripted');
   document.addEventListener('click', ({ target }) => {
     const path = target instanceof HTMLElement ? target.dataset['png'] : undefined;
     if (path !== undefined) void downloadAsPng(path);

@@ -19,9 +19,9 @@ export function morphElement(old: Element, next: Element | string): void {
     restoreFocus: true,
     callbacks: {
       beforeNodeMorphed: (node, other) =>
-        !selectedBlocks.includes(node) && !isSameTime(node, other) && node.nodeName !== 'FORM',
+        !selectedBlocks.includes(node) && !isSameTime(node, other) && !isPreserved(node),
       beforeNodeRemoved: (node) => !selectedBlocks.some((block) => node.contains(block)),
-      beforeAttributeUpdated: (name, { nodeName }) => !(nodeName === 'DETAILS' && name === 'open'),
+      beforeAttributeUpdated: (name, element) => !isPreservedAttribute(element, name),
     },
   });
   for (const { element, left, top } of scrollPositions) {
@@ -30,6 +30,17 @@ export function morphElement(old: Element, next: Element | string): void {
   }
   if (focused instanceof HTMLElement && document.activeElement !== focused)
     findReplacement(focused)?.focus({ preventScroll: true });
+}
+
+/** Returns true for a form that holds user input and for an element with the `data-preserve` attribute. */
+function isPreserved(node: Node): boolean {
+  return node instanceof Element && node.matches('form[method="get"], [data-preserve]');
+}
+
+/** Returns true for the open state of a `<details>` element and for the names in `data-preserve-attributes`. */
+function isPreservedAttribute(element: Element, name: string): boolean {
+  if (element.nodeName === 'DETAILS' && name === 'open') return true;
+  return element.getAttribute('data-preserve-attributes')?.split(' ').includes(name) === true;
 }
 
 /**

@@ -8,6 +8,7 @@ import {
   type PositionedNode,
   type Point,
 } from './geometry.ts';
+import { themeCss } from '../theme.ts';
 import { healthIconPaths } from './icons.ts';
 
 export interface StateAnnotation {
@@ -197,59 +198,5 @@ export const diagramCss = `
 .diagram .tip.blocked { fill: var(--waiting); }
 .diagram .label.blocked text { fill: var(--waiting); }
 `;
-
-type ColorPalette = Readonly<Record<string, string>>;
-
-/**
- * All colors of the light and dark themes. Each text color has a contrast ratio of at least 5.3:1 against its tinted
- * background.
- */
-const themeColors: { readonly light: ColorPalette; readonly dark: ColorPalette } = {
-  light: {
-    text: '#17202b',
-    line: '#5b6675',
-    paper: '#ffffff',
-    box: '#f4f6f9',
-    active: '#0057b8',
-    'active-tint': '#e3f0ff',
-    done: '#00715a',
-    'done-tint': '#e4f5ef',
-    waiting: '#7a5a00',
-    'waiting-tint': '#fff4d6',
-    failed: '#b33a00',
-    'failed-tint': '#ffeade',
-    paused: '#5b4b8a',
-    'paused-tint': '#eee9fb',
-  },
-  dark: {
-    text: '#e6ebf2',
-    line: '#8d9bab',
-    paper: '#11161d',
-    box: '#1b222c',
-    active: '#5db2ff',
-    'active-tint': '#12314f',
-    done: '#57c7a3',
-    'done-tint': '#12332a',
-    waiting: '#f0c24a',
-    'waiting-tint': '#3a2f0f',
-    failed: '#ff9b6b',
-    'failed-tint': '#43200f',
-    paused: '#c3b5f5',
-    'paused-tint': '#2c2547',
-  },
-};
-
-/** CSS color variables. They follow the system theme unless the user selects one (`data-theme`). */
-export const themeCss = `
-:root { color-scheme: light; ${toCssVariables(themeColors.light)} }
-:root[data-theme='dark'] { color-scheme: dark; ${toCssVariables(themeColors.dark)} }
-@media (prefers-color-scheme: dark) { :root:not([data-theme='light']) { color-scheme: dark; ${toCssVariables(themeColors.dark)} } }
-`;
-
-function toCssVariables(colors: ColorPalette): string {
-  return Object.entries(colors)
-    .map(([name, value]) => `--${name}: ${value};`)
-    .join(' ');
-}
 
 const standaloneCss = themeCss + diagramCss;

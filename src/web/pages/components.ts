@@ -9,7 +9,21 @@ export function renderHealthIcon(health: ResourceHealth): Html {
 }
 
 export function renderHealthBadge(health: ResourceHealth, label: string = healthLabels[health]): Html {
-  return html`<span class="pill ${health}">${renderHealthIcon(health)} ${label}</span>`;
+  return html`<span class="pill ${health}">${renderHealthIcon(health)} ${capitalize(label)}</span>`;
+}
+
+/** Renders the status of a custom resource. Every page uses this badge, so that all pages show the same status. */
+export function renderResourceBadge(summary: ResourceSummary): Html {
+  return renderHealthBadge(summary.health);
+}
+
+export function capitalize(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}
+
+/** Renders a decorative Lucide icon. `name` must have a rule in `styles/icons.css`. */
+export function renderIcon(name: string): Html {
+  return html`<i class="i i-${name}" aria-hidden="true"></i>`;
 }
 
 /** Renders an RFC 3339 timestamp in UTC. The browser script converts it to the user's time zone. */
@@ -32,7 +46,84 @@ export function resourcePagePath({ kind, namespace, name }: { kind: string; name
   return `/resources/${[kind, namespace, name].map(encodeURIComponent).join('/')}`;
 }
 
-const resourceColumns = ['Resource', 'Namespace', 'Status', 'State', 'Waiting for', 'Since'];
+/** Returns `path` with a query string. Parameters without a value are omitted. */
+export function withQuery(path: string, query: Readonly<Record<string, string | undefined>>): string {
+  const entries = Object.entries(query).filter((entry): entry is [string, string] => entry[1] !== undefined);
+  return entries.length === 0 ? path : `${path}?${new URLSearchParams(entries).toString()}`;
+}
+
+export function renderResourceLink(ref: { kind: string; namespace: string; name: string }): Html {
+  return html`<a class="ref" href="${resourcePagePath(ref)}">${ref.kind}/${ref.name}</a>`;
+}
+
+export function renderPageHeader(title: string, description?: Html | string, actions?: Html): Html {
+  return html`<div class="page-header">
+    <div>
+      <h1>${title}</h1>
+      ${description !== undefined && html`<p class="note">${description}</p>`}
+    </div>
+    ${actions}
+  </div>`;
+}
+
+export function renderCard(title: string, body: Html, actions?: Html): Html {
+  return html`<section class="card" aria-label="${title}">
+    <div class="card-header">
+      <h2>${title}</h2>
+      ${actions}
+    </div>
+    ${body}
+  </section>`;
+}
+
+/** Renders a placeholder that explains why there is nothing to show and what to do next. */
+export function renderEmptyState(icon: string, title: string, description: Html | string, action?: Html): Html {
+  return html`<div class="empty">
+    <span class="empty-icon">${renderIcon(icon)}</span>
+    <strong>${title}</strong>
+    <p>${description}</p>
+    ${action}
+  </div>`;
+}
+
+/** Renders shell commands, each with a button that copies it. */
+export function renderCommands(commands: readonly string[]): Html {
+  return html`${commands.map(
+    (command) =>
+      html`<div class="command" data-copy-scope>
+        <pre>${command}</pre>
+        ${renderCopyButton('command')}
+      </div>`,
+  )}`;
+}
+
+/** Renders a button that copies the `<pre>` element in the enclosing element with a `data-copy-scope` attribute. */
+export function renderCopyButton(subject: string): Html {
+  return html`<button
+    type="button"
+    class="button icon-only needs-script"
+    data-copy
+    aria-label="Copy ${subject}"
+    title="Copy ${subject}"
+  >
+    ${renderIcon('copy')}
+  </button>`;
+}
+
+export function renderSelect(
+  label: string,
+  name: string,
+  selected: string | undefined,
+  options: readonly (readonly [value: string, label: string])[],
+): Html {
+  return html`<label
+    >${label}<select name="${name}">
+      ${options.map(([value, text]) => html`<option value="${value}" ${value === (selected ?? '') && html`selected`}>${text}</option>`)}
+    </select></label
+  >`;
+}
+
+export const resourceColumns = ['Resource', 'Namespace', 'Status', 'State', 'Waiting for', 'Since'] as const;
 
 /**
  * Renders one row of the resource table. The browser script also calls this function to update a row from a stream
@@ -41,9 +132,9 @@ const resourceColumns = ['Resource', 'Namespace', 'Status', 'State', 'Waiting fo
 export function renderResourceRow(summary: ResourceSummary): Html {
   const key = `${summary.kind}/${summary.namespace}/${summary.name}`;
   const cells = [
-    html`<a href="${resourcePagePath(summary)}">${summary.kind}/${summary.name}</a>`,
+    renderResourceLink(summary),
     summary.namespace,
-    renderHealthBadge(summary.health),
+    renderResourceBadge(summary),
     html`<span class="mono">${summary.state}</span>`,
     summary.waitingFor ?? '',
     renderTimestamp(summary.since),
@@ -51,17 +142,40 @@ export function renderResourceRow(summary: ResourceSummary): Html {
   return renderRow(resourceColumns, cells, key);
 }
 
-export function renderResourceTable(rows: readonly ResourceSummary[]): Html {
-  return wrapInTable(resourceColumns, rows.map(renderResourceRow), 'rows');
+/** Renders a table of custom resources. `renderHeader` can turn a column name into a link that sorts on the server. */
+export function renderResourceTable(
+  rows: readonly ResourceSummary[],
+  renderHeader: (column: (typeof resourceColumns)[number]) => Html = renderPlainHeader,
+): Html {
+  return wrapInTable(resourceColumns.map(renderHeader), rows.map(renderResourceRow), 'rows');
 }
 
 type Cell = Html | string | number;
 
-export function renderHtmlTable(headers: readonly string[], rows: readonly (readonly Cell[])[]): Html {
-  return wrapInTable(
-    headers,
-    rows.map((cells) => renderRow(headers, cells)),
+/**
+ * Renders a table. If the table has an `id`, the browser script can sort it, and `filter` adds a search field. The script
+ * stores both settings in the URL under that ID.
+ */
+export function renderHtmlTable(
+  headers: readonly string[],
+  rows: readonly (readonly Cell[])[],
+  { id, filter = false }: { readonly id?: string; readonly filter?: boolean } = {},
+): Html {
+  const body = rows.map((cells) => renderRow(headers, cells));
+  if (id === undefined) return wrapInTable(headers.map(renderPlainHeader), body);
+  const sortHeaders = headers.map(
+    (header) =>
+      html`<th role="columnheader"><button type="button" class="sort" data-sort="${header}">${header}</button></th>`,
   );
+  return html`<div id="${id}" data-table>
+    ${filter && html`<label class="search table-filter needs-script">${renderIcon('search')}<input type="search" id="${id}-filter" placeholder="Filter" aria-label="Filter ${id}" data-preserve /></label>`}
+    ${wrapInTable(sortHeaders, body)}
+    <p class="note no-match" hidden>No rows match the filter.</p>
+  </div>`;
+}
+
+function renderPlainHeader(header: string): Html {
+  return html`<th role="columnheader">${header}</th>`;
 }
 
 /**
@@ -74,29 +188,30 @@ function renderRow(headers: readonly string[], cells: readonly Cell[], key?: str
   </tr>`;
 }
 
-function wrapInTable(headers: readonly string[], rows: readonly Html[], id?: string): Html {
-  return html`<table role="table">
-    <thead role="rowgroup">
-      <tr role="row">
-        ${headers.map((header) => html`<th role="columnheader">${header}</th>`)}
-      </tr>
-    </thead>
-    <tbody role="rowgroup" ${id === undefined ? '' : html` id="${id}"`}>
-      ${rows}
-    </tbody>
-  </table>`;
+function wrapInTable(headers: readonly Html[], rows: readonly Html[], id?: string): Html {
+  return html`<div class="table">
+    <table role="table">
+      <thead role="rowgroup">
+        <tr role="row">
+          ${headers}
+        </tr>
+      </thead>
+      <tbody role="rowgroup" ${id === undefined ? '' : html` id="${id}"`}>
+        ${rows}
+      </tbody>
+    </table>
+  </div>`;
 }
 
-/**
- * Renders one download link per diagram format. The file name is `name` plus the format's extension. Place the links
- * above the diagram, because a diagram can be taller than the window.
- */
+/** Renders the Export menu of a diagram. Each file is named `name` plus the extension of its format. */
 export function renderDownloadLinks(path: string, name: string): Html {
   const downloadLink = (extension: string, label: string) =>
     html`<a href="${path}.${extension}" download="${name}.${extension}">${label}</a>`;
-  return html`<p>
-    Download diagram: ${downloadLink('svg', 'SVG')} · ${downloadLink('mmd', 'Mermaid')} ·
-    ${downloadLink('json', 'JSON')}
-    <button type="button" data-png="${path}.svg">PNG</button>
-  </p>`;
+  return html`<details class="menu" id="export">
+    <summary class="button small">${renderIcon('download')} Export</summary>
+    <div class="menu-items">
+      ${downloadLink('svg', 'SVG')} ${downloadLink('mmd', 'Mermaid')} ${downloadLink('json', 'JSON')}
+      <button type="button" class="needs-script" data-png="${path}.svg">PNG</button>
+    </div>
+  </details>`;
 }

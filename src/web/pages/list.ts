@@ -1,58 +1,135 @@
+import { z } from 'zod';
 import type { Authorizer } from '../access/access.ts';
+import { HttpProblemError } from '../api/problem.ts';
 import { listVisibleSummaries, type WebContext } from '../context.ts';
-import { html } from '../html.ts';
-import { paginateSummaries, type ResourceFilter } from '../summary.ts';
 import { healthValues, healthLabels } from '../health.ts';
-import type { WebPage } from './page.ts';
-import { renderResourceTable } from './components.ts';
+import { html, type Html } from '../html.ts';
+import { healthBySeverity } from '../incidents.ts';
+import { ResourceFilter, type ResourceSummary } from '../summary.ts';
+import {
+  capitalize,
+  renderEmptyState,
+  renderPageHeader,
+  renderResourceTable,
+  renderSelect,
+  resourceColumns,
+  withQuery,
+} from './components.ts';
+import type { PageQuery, WebPage } from './page.ts';
 
-const pageSize = 100;
+const pageSize = 50;
+type Column = (typeof resourceColumns)[number];
 
-/** Renders the filtered resource list. It is paginated so that the page stays fast with many resources. */
-export function renderResourceListPage(
-  context: WebContext,
-  authorizer: Authorizer,
-  filter: ResourceFilter,
-  after: string | undefined,
-): WebPage {
+const sortKeys: Readonly<Record<Column, (summary: ResourceSummary) => string>> = {
+  Resource: ({ kind, name }) => `${kind}/${name}`,
+  Namespace: ({ namespace }) => namespace,
+  Status: ({ health }) => String(healthBySeverity.indexOf(health)),
+  State: ({ state }) => state,
+  'Waiting for': ({ waitingFor = '' }) => waitingFor,
+  Since: ({ since = '' }) => since,
+};
+
+const ListQuery = ResourceFilter.extend({
+  sort: z.enum(resourceColumns).optional(),
+  order: z.literal('desc').optional(),
+  page: z.coerce.number().int().min(1).default(1),
+});
+
+/** Renders the resource list. The server filters, sorts and paginates it, so that it stays fast with many resources. */
+export function renderResourceListPage(context: WebContext, authorizer: Authorizer, query: PageQuery): WebPage {
+  const { sort, order, page, ...filter } = parsePageQuery(ListQuery, query);
   const found = listVisibleSummaries(context, authorizer, filter);
-  const { items, next, remaining } = paginateSummaries(context.view.kinds, found, pageSize, after);
-  const query = (extraParams: Record<string, string | undefined>): string => {
-    const entries = Object.entries({ ...filter, ...extraParams }).flatMap(([name, value]) =>
-      value === undefined ? [] : [[name, value] as [string, string]],
-    );
-    return entries.length === 0 ? '' : `?${new URLSearchParams(entries).toString()}`;
+  if (sort !== undefined) {
+    const [key, sign] = [sortKeys[sort], order === 'desc' ? -1 : 1];
+    found.sort((a, b) => sign * (Number(key(a) > key(b)) - Number(key(a) < key(b))));
+  }
+  const renderHeader = (column: Column): Html => {
+    const isSorted = column === sort;
+    const href = withQuery('/resources', {
+      ...filter,
+      sort: column,
+      order: isSorted && order === undefined ? 'desc' : undefined,
+    });
+    return html`<th
+      role="columnheader"
+      ${isSorted && html`aria-sort="${order === 'desc' ? 'descending' : 'ascending'}"`}
+    >
+      <a class="sort" href="${href}">${column}</a>
+    </th>`;
   };
-  const namespaces = [...new Set(listVisibleSummaries(context, authorizer).map(({ namespace }) => namespace))].sort();
-  const option = (value: string, selectedValue: string | undefined, label = value) =>
-    html`<option value="${value}" ${value === (selectedValue ?? '') ? html` selected` : ''}>${label}</option>`;
-  const body = html`<h1>Resources</h1>
-    <form class="filter" method="get" action="/resources" role="search">
-      <label
-        >Search<input type="search" name="q" id="search" value="${filter.q ?? ''}" placeholder="Name or status message"
-      /></label>
-      <label
-        >Kind<select name="kind">
-          ${option('', filter.kind, 'All')}${context.view.kinds.map(({ declaration: { kind } }) => option(kind, filter.kind))}
-        </select></label
-      >
-      <label
-        >Namespace<select name="namespace">
-          ${option('', filter.namespace, 'All')}${namespaces.map((name) => option(name, filter.namespace))}
-        </select></label
-      >
-      <label
-        >Status<select name="health">
-          ${option('', filter.health, 'All')}${healthValues.map((health) => option(health, filter.health, healthLabels[health]))}
-        </select></label
-      >
-      <label>State<input name="state" value="${filter.state ?? ''}" size="14" /></label>
-      <button>Filter</button>
-    </form>
-    <p class="note" id="count">
-      ${found.length} ${found.length === 1 ? 'resource' : 'resources'}${after === undefined ? '' : ', continued'}
-    </p>
-    ${found.length === 0 ? html`<p>No resources match the filter. <a href="/resources">Clear the filter</a></p>` : renderResourceTable(items)}
-    ${next === undefined ? '' : html`<p><a rel="next" href="/resources${query({ after: next })}">Next page (${remaining} more)</a></p>`}`;
-  return { title: 'Resources', path: '/resources', streamQuery: query({}), body };
+  const { items, pager } = paginate(found, page, (number) => withQuery('/resources', { ...query, page: number }));
+  const kinds = context.view.kinds.map(({ declaration: { kind } }) => [kind, kind] as const);
+  const clear = html`<a class="button" href="/resources">Clear the filter</a>`;
+  const body = html`${renderPageHeader('Resources')}
+    <div class="card">
+      <div class="card-header">
+        <form class="filter" method="get" action="/resources" role="search" aria-label="Filter" data-auto-submit>
+          ${renderHiddenFields({ namespace: filter.namespace, waitingOn: filter.waitingOn, sort, order })}
+          <label
+            >Search<input
+              type="search"
+              name="q"
+              id="search"
+              maxlength="200"
+              value="${filter.q ?? ''}"
+              placeholder="Name or status message"
+          /></label>
+          ${renderSelect('Kind', 'kind', filter.kind, [['', 'All'], ...kinds])}
+          ${renderSelect('Status', 'health', filter.health, [['', 'All'], ...healthValues.map((health) => [health, capitalize(healthLabels[health])] as const)])}
+          <label>State<input name="state" value="${filter.state ?? ''}" size="14" placeholder="Any" /></label>
+          <button class="button">Filter</button>
+        </form>
+        <span class="note" id="count">${found.length} ${found.length === 1 ? 'resource' : 'resources'}</span>
+      </div>
+      ${
+        found.length > 0
+          ? renderResourceTable(items, renderHeader)
+          : Object.keys(filter).length > 0
+            ? renderEmptyState(
+                'search-x',
+                'No matching resources',
+                'No resource that you may list matches the filter.',
+                clear,
+              )
+            : renderEmptyState(
+                'inbox',
+                'No resources',
+                'No custom resources exist, or you do not have permission to list them.',
+              )
+      }
+      ${pager}
+    </div>`;
+  return { title: 'Resources', path: '/resources', streamQuery: withQuery('', filter), body };
+}
+
+/**
+ * Validates the query parameters of a page.
+ * @throws A 400 `HttpProblemError` if a parameter is invalid.
+ */
+export function parsePageQuery<T>(schema: z.ZodType<T>, query: PageQuery): T {
+  const result = schema.safeParse(query);
+  if (result.success) return result.data;
+  throw new HttpProblemError(400, 'Invalid filter', result.error.issues.map(({ message }) => message).join('; '));
+}
+
+/** Renders hidden form fields, so that submitting a filter keeps the other query parameters. */
+export function renderHiddenFields(fields: Readonly<Record<string, string | undefined>>): Html {
+  return html`${Object.entries(fields).map(([name, value]) => value !== undefined && html`<input type="hidden" name="${name}" value="${value}" />`)}`;
+}
+
+/** Returns one page of a list and the links to its neighbors. Page numbers start at 1 and stop at the last page. */
+export function paginate<T>(
+  list: readonly T[],
+  requestedPage: number,
+  hrefOf: (page: string) => string,
+): { items: readonly T[]; pager: Html | '' } {
+  const pageCount = Math.ceil(list.length / pageSize);
+  if (pageCount <= 1) return { items: list, pager: '' };
+  const page = Math.min(requestedPage, pageCount);
+  const pager = html`<nav class="pager" aria-label="Pagination">
+    <span class="note">Page ${page} of ${pageCount}</span>
+    ${page > 1 && html`<a class="button small" rel="prev" href="${hrefOf(String(page - 1))}">Previous</a>`}
+    ${page < pageCount && html`<a class="button small" rel="next" href="${hrefOf(String(page + 1))}">Next</a>`}
+  </nav>`;
+  return { items: list.slice((page - 1) * pageSize, page * pageSize), pager };
 }

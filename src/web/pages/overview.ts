@@ -40,10 +40,10 @@ interface ControlPlaneOverview {
  * Renders the overview page. It first shows the availability, incidents and outages of each control plane. It then
  * shows standalone resources, counts by kind and recent activity.
  */
-export function renderOverviewPage(context: WebContext, authorizer: Authorizer): WebPage {
+export function renderOverviewPage(context: WebContext, authorizer: Authorizer, namespace?: string): WebPage {
   const { view } = context;
   const now = view.now();
-  const all = listVisibleSummaries(context, authorizer);
+  const all = listVisibleSummaries(context, authorizer, { namespace });
   const controlPlanes = listControlPlanes(context, authorizer, all);
   const controlPlaneKeys = new Set(
     controlPlanes.flatMap(({ summary, members }) => [summary, ...members].map(formatResourceKey)),

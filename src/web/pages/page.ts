@@ -1,57 +1,156 @@
 import { html, type Html } from '../html.ts';
+import { renderIcon, renderSelect, withQuery } from './components.ts';
 
 export interface WebPage {
   readonly title: string;
+  /** The path of the navigation link that the page belongs to. */
   readonly path: string;
   /**
    * The query string for `/api/v1/stream`. It selects which resource changes refresh the page. If undefined, the page
    * has no live updates.
    */
   readonly streamQuery?: string;
+  /** Links between the navigation link and this page in the breadcrumb trail. */
+  readonly parents?: readonly { readonly label: string; readonly href: string }[];
   readonly body: Html;
 }
+
+/** The query parameters of a page request. Parameters without a value are omitted. */
+export type PageQuery = Readonly<Record<string, string>>;
 
 export interface AssetPaths {
   readonly style: string;
   readonly script: string;
+  readonly logo: string;
 }
 
-const navLinks = [
-  ['/', 'Overview'],
-  ['/resources', 'Resources'],
-  ['/statemachines', 'State machines'],
-  ['/dependencies', 'Dependencies'],
-  ['/help', 'Help'],
-] as const;
+export interface NavLink {
+  readonly href: string;
+  readonly label: string;
+  readonly icon: string;
+  /** True if the page applies the `namespace` query parameter. */
+  readonly isNamespaced?: boolean;
+}
 
-/** Wraps the body of a page in a complete HTML document with the navigation bar. */
-export function renderHtmlDocument(
-  { title, path, streamQuery, body }: WebPage,
-  { style, script }: AssetPaths,
-  hasSession: boolean,
-): string {
-  const isCurrent = (href: string): boolean => (href === '/' ? path === '/' : path.startsWith(href));
+/** The inputs of the application shell, which surrounds every page. */
+interface Shell {
+  readonly assets: AssetPaths;
+  /** The options of the namespace filter. */
+  readonly namespaces: readonly string[];
+  readonly query: PageQuery;
+  readonly hasSession: boolean;
+  /** The theme that the user selected. If undefined, the page follows the system theme. */
+  readonly theme: string | undefined;
+  readonly extension: { readonly link: NavLink; readonly notice: string } | undefined;
+}
+
+const navLinks: readonly NavLink[] = [
+  { href: '/', label: 'Overview', icon: 'layout-dashboard', isNamespaced: true },
+  { href: '/resources', label: 'Resources', icon: 'boxes', isNamespaced: true },
+  { href: '/dependencies', label: 'Dependencies', icon: 'network', isNamespaced: true },
+  { href: '/activity', label: 'Activity', icon: 'history', isNamespaced: true },
+  { href: '/statemachines', label: 'State machines', icon: 'workflow' },
+];
+const helpLink: NavLink = { href: '/help', label: 'Help', icon: 'circle-help' };
+
+/** Limits the size of every page. Any other namespace can be selected in the URL or found through the search. */
+const maxNamespaceOptions = 200;
+
+/** Wraps the body of a page in a complete HTML document with the application shell. */
+export function renderHtmlDocument(page: WebPage, shell: Shell): string {
+  const { title, path, streamQuery, body } = page;
+  const { assets, theme, extension } = shell;
+  const links = [...navLinks, ...(extension === undefined ? [] : [extension.link]), helpLink];
+  const section = links.find(({ href }) => href === path);
+  const isSignIn = path === '/sign-in';
+  const brand = html`<a class="brand" href="/"
+    ><img src="${assets.logo}" width="28" height="28" alt="" />OpenStack Operator</a
+  >`;
   return html`<!doctype html>
-<html lang="en">
-<head>
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<title>${title} · openstack-operator</title>
-<link rel="icon" href="data:,">
-<link rel="stylesheet" href="${style}">
-<script type="module" src="${script}"></script>
-<noscript><meta http-equiv="refresh" content="10"></noscript>
-</head>
-<body${streamQuery === undefined ? '' : html` data-stream-query="${streamQuery}"`}>
-<a class="skip" href="#main">Skip to main content</a>
-<header class="top"><strong>openstack-operator</strong>
-<nav aria-label="Main">${navLinks.map(([href, name]) => html`<a href="${href}" ${isCurrent(href) ? html` aria-current="page"` : ''}>${name}</a>`)}</nav>
-<span class="live" id="live" role="status" aria-live="polite"></span>
-<button type="button" id="theme" hidden>Dark</button>${hasSession ? html`<form method="post" action="/sign-out"><button>Sign out</button></form>` : ''}
-</header>
-<div id="stale" role="alert"></div>
-<main id="main" tabindex="-1">${body}</main>
-</body>
-</html>
-`.text;
+    <html lang="en" ${theme !== undefined && html` data-theme="${theme}"`}>
+      <head>
+        <meta charset="utf-8" />
+        <meta name="viewport" content="width=device-width, initial-scale=1" />
+        <title>${title} · openstack-operator</title>
+        <link rel="icon" href="${assets.logo}" />
+        <link rel="stylesheet" href="${assets.style}" />
+        <script type="module" src="${assets.script}"></script>
+        ${streamQuery !== undefined && html`<noscript><meta http-equiv="refresh" content="10" /></noscript>`}
+      </head>
+      <body
+        class="${isSignIn ? 'centered' : 'app'}"
+        ${streamQuery !== undefined && html` data-stream-query="${streamQuery}"`}
+      >
+        <a class="skip" href="#main">Skip to main content</a>
+        ${isSignIn ? html`<header>${brand}</header>` : html`${renderSidebar(brand, links, section, shell)}${renderTopBar(page, section, shell)}`}
+        <div id="stale" role="alert"></div>
+        <main id="main" tabindex="-1">${body}</main>
+        <div id="announcer" class="visually-hidden" role="status"></div>
+      </body>
+    </html> `.text;
+}
+
+function renderSidebar(brand: Html, links: readonly NavLink[], section: NavLink | undefined, shell: Shell): Html {
+  const { namespace } = shell.query;
+  return html`<aside class="sidebar" aria-label="Navigation">
+    ${brand} ${renderNamespaceFilter(section, shell)}
+    <nav aria-label="Main">
+      ${links.map((link) => html`<a href="${withQuery(link.href, { namespace })}" ${link === section && html`aria-current="page"`}>${renderIcon(link.icon)}${link.label}</a>`)}
+    </nav>
+    <p class="notice">${shell.extension?.notice ?? 'This web UI is read-only. Use kubectl to change resources.'}</p>
+  </aside>`;
+}
+
+/** Renders the namespace filter. On a page that has no namespace, a selection opens the overview. */
+function renderNamespaceFilter(section: NavLink | undefined, { namespaces, query }: Shell): Html | '' {
+  const { namespace, page: _, ...filters } = query;
+  const names = [
+    ...new Set([...namespaces.slice(0, maxNamespaceOptions), ...(namespace === undefined ? [] : [namespace])]),
+  ];
+  if (names.length === 0) return '';
+  const isNamespaced = section?.isNamespaced === true;
+  return html`<form
+    class="namespace-filter"
+    method="get"
+    action="${isNamespaced ? section.href : '/'}"
+    data-auto-submit
+  >
+    ${isNamespaced && Object.entries(filters).map(([name, value]) => html`<input type="hidden" name="${name}" value="${value}" />`)}
+    ${renderSelect('Namespace', 'namespace', namespace, [['', 'All namespaces'], ...names.map((name) => [name, name] as const)])}
+    <noscript><button class="button small">Apply</button></noscript>
+  </form>`;
+}
+
+function renderTopBar({ title, parents = [] }: WebPage, section: NavLink | undefined, { hasSession }: Shell): Html {
+  const trail = section === undefined || section.label === title ? [] : [section, ...parents];
+  return html`<header class="topbar">
+    <nav class="crumbs" aria-label="Breadcrumb">
+      ${trail.map(({ href, label }) => html`<a href="${href}">${label}</a>${renderIcon('chevron-right')}`)}<span
+        >${title}</span
+      >
+    </nav>
+    <form method="get" action="/resources" role="search" aria-label="All resources">
+      <label class="search"
+        >${renderIcon('search')}<input
+          type="search"
+          name="q"
+          id="global-search"
+          maxlength="200"
+          placeholder="Search resources"
+          aria-label="Search resources"
+        /><kbd aria-hidden="true">/</kbd></label
+      >
+    </form>
+    <span class="live" id="live" role="status" aria-live="polite"></span>
+    <button
+      type="button"
+      class="button icon-only needs-script"
+      id="theme"
+      aria-label="Switch between the light and dark theme"
+      title="Switch theme"
+    >
+      ${renderIcon('moon')}${renderIcon('sun')}
+    </button>
+    ${hasSession && html`<form method="post" action="/sign-out"><button class="button icon-only" aria-label="Sign out" title="Sign out">${renderIcon('log-out')}</button></form>`}
+  </header>`;
 }

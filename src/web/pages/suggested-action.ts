@@ -1,10 +1,13 @@
 import type { SuggestedAction } from '../advice.ts';
 import { html, type Html } from '../html.ts';
+import { renderCommands, renderIcon } from './components.ts';
 
 /** Renders the description and commands of a suggested action. */
 export function renderSuggestedAction(advice: SuggestedAction | undefined): Html | '' {
   if (advice === undefined) return '';
   const { description, commands } = advice;
-  return html`<p><strong>Suggested action:</strong> ${description}</p>
-    ${commands.length === 0 ? '' : html`<pre class="commands">${commands.join('\n')}</pre>`}`;
+  return html`<div class="advice">
+    <p>${renderIcon('lightbulb')} <strong>Suggested action:</strong> ${description}</p>
+    ${renderCommands(commands)}
+  </div>`;
 }

@@ -1,0 +1,103 @@
+import { z } from 'zod';
+import type { Authorizer } from '../access/access.ts';
+import { listVisibleResources, type WebContext } from '../context.ts';
+import { buildActivityTimeline, type TimelineEntry } from '../history/activity.ts';
+import { html, type Html } from '../html.ts';
+import {
+  renderEmptyState,
+  renderHealthBadge,
+  renderHtmlTable,
+  renderPageHeader,
+  renderResourceLink,
+  renderSelect,
+  renderTimestamp,
+  withQuery,
+} from './components.ts';
+import { paginate, parsePageQuery, renderHiddenFields } from './list.ts';
+import type { PageQuery, WebPage } from './page.ts';
+import { renderOutagePeriod } from './timeline.ts';
+
+const ActivityQuery = z.object({
+  namespace: z.string().optional(),
+  q: z.string().max(200).optional(),
+  type: z.enum(['outages', 'transitions']).optional(),
+  hours: z.coerce.number().positive().optional(),
+  page: z.coerce.number().int().min(1).default(1),
+});
+
+/** Renders the recorded state transitions and outages of all visible resources, newest first. */
+export function renderActivityPage(context: WebContext, authorizer: Authorizer, query: PageQuery): WebPage {
+  const { namespace, q = '', type, hours = Infinity, page } = parsePageQuery(ActivityQuery, query);
+  const now = context.view.now();
+  const words = q.toLowerCase().split(/\s+/);
+  const found = listActivity(context, authorizer, namespace).filter(({ at, kind, name, from, to, reason, outage }) => {
+    // An outage belongs to the period if any part of it is in the period.
+    const lastMs =
+      outage === undefined ? Date.parse(at) : outage.endTime === undefined ? now : Date.parse(outage.endTime);
+    if (now - lastMs > hours * 3_600_000) return false;
+    if (type !== undefined && (type === 'outages') !== (outage !== undefined)) return false;
+    const text = `${kind}/${name} ${from} ${to} ${reason}`.toLowerCase();
+    return words.every((word) => text.includes(word));
+  });
+  const { items, pager } = paginate(found, page, (number) => withQuery('/activity', { ...query, page: number }));
+  const body = html`${renderPageHeader('Activity', 'State transitions and outages, newest first. Each resource keeps its most recent entries in its status.')}
+    <div class="card">
+      <div class="card-header">
+        <form class="filter" method="get" action="/activity" role="search" aria-label="Filter" data-auto-submit>
+          ${renderHiddenFields({ namespace })}
+          <label
+            >Search<input
+              type="search"
+              name="q"
+              id="search"
+              maxlength="200"
+              value="${q}"
+              placeholder="Resource, state or message"
+          /></label>
+          ${renderSelect('Type', 'type', type, [
+            ['', 'All'],
+            ['outages', 'Outages'],
+            ['transitions', 'Transitions'],
+          ])}
+          ${renderSelect('Period', 'hours', query['hours'], [
+            ['', 'All'],
+            ['1', 'Last hour'],
+            ['12', 'Last 12 hours'],
+            ['24', 'Last 24 hours'],
+            ['168', 'Last 7 days'],
+          ])}
+          <button class="button">Filter</button>
+        </form>
+        <span class="note" id="count">${found.length} ${found.length === 1 ? 'entry' : 'entries'}</span>
+      </div>
+      ${items.length === 0 ? renderEmptyState('history', 'No activity', 'No recorded transition or outage matches the filter.') : renderActivityTable(items, now)}
+      ${pager}
+    </div>`;
+  return { title: 'Activity', path: '/activity', streamQuery: withQuery('', { namespace }), body };
+}
+
+export function listActivity(
+  context: WebContext,
+  authorizer: Authorizer,
+  namespace: string | undefined,
+): TimelineEntry[] {
+  return buildActivityTimeline(
+    listVisibleResources(context, authorizer, namespace).map((cr) => ({ kind: cr.kind, cr })),
+  );
+}
+
+export function renderActivityTable(entries: readonly TimelineEntry[], now: number): Html {
+  const rows = entries.map((entry) => {
+    const { at, from, to, reason, outage, blocked = [] } = entry;
+    const cells =
+      outage === undefined
+        ? [html`<span class="mono transition">${from} → <strong>${to}</strong></span>`, reason]
+        : [
+            html`${outage.remainedAvailable === true ? renderHealthBadge('waiting', 'degraded') : renderHealthBadge('failed', 'unavailable')}
+              <span class="note">${renderOutagePeriod(outage, now)}</span>`,
+            html`${reason}${blocked.length > 0 && html`<div class="note">Also affected: ${blocked.join(', ')}</div>`}`,
+          ];
+    return [renderTimestamp(at), renderResourceLink(entry), ...cells];
+  });
+  return renderHtmlTable(['Time', 'Resource', 'Transition', 'Message'], rows, { id: 'activity' });
+}
